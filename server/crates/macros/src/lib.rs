@@ -1,15 +1,16 @@
-//! The attribute behind `tandem_common::boxed`.
-//!
-//! The crates `async-recursion` and `async-trait` do the same, but give each function its own lifetime bounds. The compiler keys its cache
-//! of trait proofs by those bounds, so it would prove again for every function that the cluster state and the services are `Send`. That
-//! would dominate the time of a type check. Here all borrowed arguments share one lifetime, which needs no bounds.
+//! The attributes behind `tandem_common::boxed` and the typed responses of the REST API.
 
 use proc_macro::TokenStream;
 use quote::quote;
 use syn::visit_mut::{self, VisitMut};
-use syn::{ItemFn, Lifetime, Receiver, ReceiverKind, ReturnType, TypeReference, parse_macro_input, parse_quote};
+use syn::{Field, GenericArgument, ItemFn, ItemStruct, Lifetime, PathArguments, Receiver, ReceiverKind, ReturnType, Type, TypeReference};
+use syn::{parse_macro_input, parse_quote};
 
 /// Turns an `async fn` without generic parameters into a function that returns a boxed future.
+///
+/// The crates `async-recursion` and `async-trait` do the same, but give each function its own lifetime bounds. The compiler keys its cache
+/// of trait proofs by those bounds, so it would prove again for every function that the cluster state and the services are `Send`. That
+/// would dominate the time of a type check. Here all borrowed arguments share one lifetime, which needs no bounds.
 #[proc_macro_attribute]
 pub fn boxed(_arguments: TokenStream, item: TokenStream) -> TokenStream {
     let mut function = parse_macro_input!(item as ItemFn);
@@ -51,4 +52,34 @@ impl VisitMut for NameLifetimes {
 
     // The lifetimes in `Fn(&str)` belong to that signature.
     fn visit_parenthesized_generic_arguments_mut(&mut self, _arguments: &mut syn::ParenthesizedGenericArguments) {}
+}
+
+/// Derives `Serialize` and `JsonSchema` for a struct in a response. A field whose type is written `Option<…>` is left out when it is
+/// `None`, and its schema has no `null`. A field that shows `null` has an alias of `Option` as its type.
+///
+/// `serde_with` has the first half of this, and would bring a parser of attributes into the build for it.
+#[proc_macro_attribute]
+pub fn response(_arguments: TokenStream, item: TokenStream) -> TokenStream {
+    let mut item = parse_macro_input!(item as ItemStruct);
+    for field in item.fields.iter_mut().filter(|field| !is_flattened(field)) {
+        if let Some(inner) = option_of(&field.ty).map(|inner| quote!(#inner).to_string()) {
+            field.attrs.push(parse_quote!(#[serde(skip_serializing_if = "Option::is_none")]));
+            field.attrs.push(parse_quote!(#[schemars(with = #inner)]));
+        }
+    }
+    quote!(#[derive(::serde::Serialize, ::schemars::JsonSchema)] #item).into()
+}
+
+/// A flattened `None` has no keys anyway, and its schema must stay optional.
+fn is_flattened(field: &Field) -> bool {
+    field.attrs.iter().any(|attribute| attribute.path().is_ident("serde") && quote!(#attribute).to_string().contains("flatten"))
+}
+
+/// Returns the `T` of a type that is written `Option<T>`.
+fn option_of(written: &Type) -> Option<&GenericArgument> {
+    let Type::Path(written) = written else { return None };
+    match &written.path.segments.first().filter(|segment| segment.ident == "Option")?.arguments {
+        PathArguments::AngleBracketed(arguments) => arguments.args.first(),
+        _ => None,
+    }
 }

@@ -37,6 +37,7 @@ pub mod retired;
 mod roles;
 pub mod rule_progress;
 pub mod rules;
+pub mod sections;
 mod services;
 pub mod standby;
 pub mod stats;

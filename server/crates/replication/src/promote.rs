@@ -5,6 +5,7 @@
 
 use super::drain::{Drain, LOOK_INTERVAL};
 use super::groups::refuse_member;
+use super::sections::SynchronousState;
 use super::status::{ShardStatus, SharedHistory, ask_leader, describe_request, of_shards};
 use super::{CcrServices, api, names, roles, synchronous};
 use serde::{Deserialize, Serialize};
@@ -15,6 +16,7 @@ use tandem_common::{Context, Error, Result, join_in_batches, planted, poll_until
 use tandem_proto::history::DescribeIndexResponse;
 use tandem_security::access;
 use tandem_state::definitions::Lacks;
+use tandem_state::synchronous::PartState;
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
 
 /// How many indices are promoted at once.
@@ -61,7 +63,7 @@ pub struct Promoted {
     /// What the index needs and this cluster does not have.
     pub lacks: Lacks,
     /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it was never synchronous.
-    pub synchronous: Option<serde_json::Value>,
+    pub synchronous: Option<SynchronousState>,
     /// Why acknowledged writes may be missing although the checkpoints do not show it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
@@ -84,8 +86,8 @@ impl Promoted {
     }
 
     fn revoke_complete(&mut self) {
-        if let Some(synchronous) = self.synchronous.as_mut().filter(|synchronous| synchronous["state"] == "complete") {
-            *synchronous = serde_json::json!({"state": "joining"});
+        if let Some(synchronous) = self.synchronous.as_mut().filter(|synchronous| synchronous.state == PartState::Complete.as_str()) {
+            *synchronous = SynchronousState::new(PartState::Joining, None);
         }
     }
 }
@@ -206,7 +208,7 @@ pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, prom
     let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
     let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
-    promoted.synchronous = synchronous::noted_json(before, &promoted.index);
+    promoted.synchronous = synchronous::noted_state(before, &promoted.index);
     if promoted.is_leader_reachable && !promoted.leader_answered {
         promoted.put_in_doubt("the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable");
     }

@@ -2,8 +2,8 @@
 
 use super::{CcrServices, delay, roles, synchronous};
 use crate::requests::GetShardStatus;
+use crate::sections::{DelayStatus, RestLeaderStatus, SynchronousStatus};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::ask;
@@ -96,11 +96,11 @@ pub struct StatusDetails {
     /// The group of the index, if it is in one.
     pub group: Option<String>,
     /// `tandem.synchronous`, if the leader lists this follower as synchronous.
-    pub synchronous: Option<Value>,
+    pub synchronous: Option<SynchronousStatus>,
     /// `tandem.delay`, if operations are held back.
-    pub delay: Option<Value>,
+    pub delay: Option<DelayStatus>,
     /// `tandem.rest_leader`, if the leader is followed over its REST API.
-    pub rest_leader: Option<Value>,
+    pub rest_leader: Option<RestLeaderStatus>,
 }
 
 /// `syncing_details`.
@@ -233,7 +233,7 @@ pub(crate) async fn progress(services: &CcrServices, context: &Context, index: &
         let shards = crate::bridge::follower::progress(services, context, index).await.unwrap_or_default();
         is_copying = shards.iter().any(|shard| shard.is_copying);
         details.shards = shards.iter().map(|shard| shard.status(index)).collect();
-        details.rest_leader = Some(crate::bridge::follower::summary_json(&shards));
+        details.rest_leader = Some(crate::bridge::follower::summary(&shards));
     } else {
         details.shards = of_shards(services, context, &state, follower).await;
     }

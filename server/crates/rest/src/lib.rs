@@ -2,7 +2,7 @@
 //!
 //! - *What it is*: the list of routes, the axum router built from it, and the listener.
 //! - *Types to know*: [`Dispatcher`] (wraps the router: limits, body, parameters, panics, response), [`App`], [`Route`], `Call` (the extractor
-//!   of every handler), `Response`.
+//!   of every handler), `Response`, and `Json<T>` for a response whose schema is derived from its type.
 //! - **Invariants**: a handler parses, calls one action and renders. Every route declares its action and its parameters. Nothing here
 //!   retries or knows where a shard is. No body is buffered beyond its limit.
 //! - *How it fails*: with an error in OpenSearch's format (`errors`); a panic is a 500 for that request alone.

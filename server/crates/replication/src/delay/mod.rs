@@ -12,5 +12,5 @@ mod status;
 pub use contact_clock::{DelayMemory, contact_millis_since};
 pub(crate) use coverage::gap_before;
 pub use release::start;
-pub use rollback_plan::{Plan, Target, plan};
+pub use rollback_plan::{IndexCut, Plan, ShardCut, Target, plan};
 pub use status::{index_status, status};

@@ -6,11 +6,9 @@
 use super::coverage::{self, Contact, label};
 use super::status::{Primaries, primaries};
 use crate::{CcrServices, names};
-use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, poll_until};
 use tandem_shard::ShardStats;
 use tandem_state::command::delay::PromotionTarget;
@@ -46,28 +44,36 @@ pub struct Plan {
     pub way_back: PromotionTarget,
     /// The follower indices to open, by their present names.
     pub indices: Vec<String>,
-    at_millis: Option<i64>,
-    /// The report of each index, by the name that it will have.
-    reports: Map<String, Value>,
-    dropped_operations: u64,
+    /// The time of the moment, in epoch milliseconds.
+    pub at_millis: Option<i64>,
+    /// What each index loses.
+    pub cuts: Vec<IndexCut>,
     /// The members that stay followers.
-    left: Vec<String>,
+    pub left: Vec<String>,
     /// What the indices may lack of the state that was asked for.
-    warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
-impl Plan {
-    /// Returns the plan as the promotion reports it.
-    pub fn to_json(&self) -> Value {
-        json!({
-            "moment": self.way_back.moment,
-            "at": self.at_millis.map(iso_time),
-            "dropped_operations": self.dropped_operations,
-            "indices": self.reports,
-            "not_opened": self.left,
-            "warnings": self.warnings,
-        })
-    }
+/// What a promotion discards of one index.
+#[derive(Clone, Debug)]
+pub struct IndexCut {
+    /// The name that the index will have.
+    pub name: String,
+    /// The folder in which each node saves the discarded operations, if there are any.
+    pub saved_in: Option<String>,
+    /// Its shards, in order.
+    pub shards: Vec<ShardCut>,
+}
+
+/// What a promotion discards of one shard.
+#[derive(Clone, Debug)]
+pub struct ShardCut {
+    /// The last operation that stays.
+    pub seq_no: i64,
+    /// How many follow it.
+    pub dropped_operations: u64,
+    /// The name of the primary's node.
+    pub node: Option<String>,
 }
 
 /// Plans the promotion of a group, or of the members that `indices` names. Changes nothing.
@@ -366,18 +372,16 @@ impl<'a> Planner<'a> {
         let mut plan = Plan { way_back, at_millis: moment.map(|moment| moment.at_millis), ..Plan::default() };
         for (Member { index, .. }, cut_points) in cuts {
             let name = if moment.is_some() { index.wanted_name() } else { index.name.as_str() };
-            let (mut shards, mut total) = (Vec::new(), 0);
+            let mut shards = Vec::new();
             for (shard, cut_at) in (0u32..).zip(&cut_points) {
                 let received = self.stats(index, shard)?.max_seq_no;
                 let last = cut_at.map_or(received, |cut_at| cut_at.0);
-                let dropped = u64::try_from(received - last).unwrap_or(0);
+                let dropped_operations = u64::try_from(received - last).unwrap_or(0);
                 let node = self.state.primary(&index.uuid, shard).and_then(|primary| self.state.nodes.get(primary.node.as_ref()?));
-                shards.push(json!({"shard": shard, "seq_no": last, "dropped_operations": dropped, "node": node.map(|node| &node.name)}));
-                total += dropped;
+                shards.push(ShardCut { seq_no: last, dropped_operations, node: node.map(|node| node.name.clone()) });
             }
-            let folder = (total > 0).then(|| format!("dropped/{name}"));
-            plan.reports.insert(name.to_owned(), json!({"dropped_operations": total, "saved_in": folder, "shards": shards}));
-            plan.dropped_operations += total;
+            let saved_in = shards.iter().any(|shard| shard.dropped_operations > 0).then(|| format!("dropped/{name}"));
+            plan.cuts.push(IndexCut { name: name.to_owned(), saved_in, shards });
             plan.indices.push(index.name.clone());
             if cut_points.iter().any(Option::is_some) {
                 plan.way_back.cut_points.insert(index.uuid.clone(), cut_points);

@@ -2,15 +2,14 @@
 
 use super::release::missing_at;
 use crate::CcrServices;
-use serde_json::{Value, json};
+use crate::sections::DelayStatus;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::requests::copy_stats;
-use tandem_common::units::{format_time, iso_time};
 use tandem_common::{Context, IndexUuid};
 use tandem_shard::ShardStats;
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, Moment};
+use tandem_state::groups::Group;
 
 /// The statistics of primaries, by follower index and shard.
 pub(super) type Primaries = BTreeMap<(IndexUuid, u32), ShardStats>;
@@ -28,7 +27,7 @@ pub(super) async fn primaries(services: &CcrServices, context: &Context, state: 
 
 /// Returns what a group holds back; `None` if it has no delay.
 #[tandem_common::boxed]
-pub async fn status(services: &CcrServices, context: &Context, group: &Group) -> Option<Value> {
+pub async fn status(services: &CcrServices, context: &Context, group: &Group) -> Option<DelayStatus> {
     if !group.is_delayed() {
         return None;
     }
@@ -39,17 +38,23 @@ pub async fn status(services: &CcrServices, context: &Context, group: &Group) ->
 
 /// Returns what one follower index holds back; `None` if it has no delay.
 #[tandem_common::boxed]
-pub async fn index_status(services: &CcrServices, context: &Context, index: &str) -> Option<Value> {
+pub async fn index_status(services: &CcrServices, context: &Context, index: &str) -> Option<DelayStatus> {
     let state = services.cluster.state();
     let uuid = state.indices.get(index).filter(|index| state.holds_back(index))?.uuid.clone();
     Some(describe(services, context, &state, state.group_of_follower(index).map(Arc::as_ref), vec![uuid]).await)
 }
 
 /// `group` is `None` for an index whose group was promoted without it.
-async fn describe(services: &CcrServices, context: &Context, state: &ClusterState, group: Option<&Group>, uuids: Vec<IndexUuid>) -> Value {
+async fn describe(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    group: Option<&Group>,
+    uuids: Vec<IndexUuid>,
+) -> DelayStatus {
     let missing = group.and_then(|group| Some(missing_at(state, group, group.moments.newest()?))).unwrap_or_default();
-    let deletions: Vec<&String> =
-        missing.into_iter().filter(|(_, entry)| uuids.contains(&entry.follower_uuid)).map(|(name, _)| name).collect();
+    let held_deletions: Vec<String> =
+        missing.into_iter().filter(|(_, entry)| uuids.contains(&entry.follower_uuid)).map(|(name, _)| name.clone()).collect();
     let kept = group.map(|group| group.moments.kept.as_slice()).unwrap_or_default();
     // A delta resync has brought these indices to their leader's state of that time, so the moments before it do not apply to them.
     let first_moment = |uuid: &IndexUuid| {
@@ -60,14 +65,13 @@ async fn describe(services: &CcrServices, context: &Context, state: &ClusterStat
     let earliest = kept.iter().find(|moment| resynced.values().all(|first| moment.id >= *first));
     let primaries = primaries(services, context, state, uuids).await;
     let held = || primaries.values().filter_map(|stats| stats.held);
-    let label = |moment: &Arc<Moment>| json!({"moment": moment.id, "at": iso_time(moment.at_millis)});
-    json!({
-        "apply_delay": group.map(|group| format_time(group.options.apply_delay)),
-        "released": group.and_then(|group| group.moments.released()).map(label),
-        "earliest": earliest.map(label),
-        "resynced": resynced.keys().collect::<Vec<_>>(),
-        "held_operations": held().map(|held| held.operations).sum::<u64>(),
-        "held_bytes": held().map(|held| held.bytes).sum::<u64>(),
-        "held_deletions": deletions,
-    })
+    DelayStatus {
+        apply_delay: group.map(|group| group.options.apply_delay),
+        released: group.and_then(|group| group.moments.released()).cloned(),
+        earliest: earliest.cloned(),
+        resynced: resynced.into_keys().cloned().collect(),
+        held_operations: held().map(|held| held.operations).sum(),
+        held_bytes: held().map(|held| held.bytes).sum(),
+        held_deletions,
+    }
 }

@@ -7,7 +7,6 @@ use crate::bridge::push;
 use crate::delay::{self, Target};
 use crate::promote::{OPEN_LIMIT, PROMOTE, Promoted};
 use crate::{CcrServices, api, lead, promote as single, synchronous};
-use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +51,7 @@ pub struct PromotedGroup {
     /// The indices of the group that were not promoted, each with the reason.
     pub not_promoted: Vec<(String, &'static str)>,
     /// What is discarded by going back to an earlier moment.
-    pub way_back: Option<Value>,
+    pub way_back: Option<delay::Plan>,
 }
 
 /// A promotion that is ready to be committed.
@@ -61,7 +60,7 @@ struct Planned {
     before: Arc<ClusterState>,
     command: PromoteGroup,
     opened: Vec<Arc<IndexMetadata>>,
-    way_back: Option<Value>,
+    way_back: Option<delay::Plan>,
 }
 
 /// Promotes a group, or some of its members. Works without the leader.
@@ -258,8 +257,7 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         way_back: cut.as_ref().map(|cut| cut.way_back.clone()),
         removed: super::metadata::removals(services, context, deleted).await,
     };
-    let way_back = cut.as_ref().map(|cut| cut.to_json());
-    Ok(Planned { before: Arc::clone(&before), command, opened, way_back })
+    Ok(Planned { before: Arc::clone(&before), command, opened, way_back: cut })
 }
 
 /// Waits until a promoted member accepts writes, and reports on it. `after` is `None` in a dry run.

@@ -3,10 +3,10 @@
 use super::requests::GetProgress;
 use super::{require_whole, take};
 use crate::lead::{self, LeadStatus};
+use crate::sections::DelayStatus;
 use crate::status::{FollowerState, ReplicationStatus, of_each};
 use crate::{CcrServices, delay, roles, synchronous};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,9 +76,9 @@ pub struct GroupStatus {
     /// The indices that the group has retired in this cluster.
     pub retired: Vec<crate::retired::RetiredIndex>,
     /// `tandem.synchronous`.
-    pub synchronous: Option<Value>,
+    pub synchronous: Option<synchronous::GroupSynchronous>,
     /// `tandem.delay`.
-    pub delay: Option<Value>,
+    pub delay: Option<DelayStatus>,
     /// `tandem.lead`.
     pub lead: Option<LeadStatus>,
 }

@@ -154,10 +154,10 @@ pub(super) fn checkpoints_here(services: &CcrServices, shards: &[ShardKey], id: 
     let seq_nos = holds.iter().map(|hold| (hold.checkpoint, hold.primary_term)).collect();
     let Some(id) = id else { return Ok(seq_nos) };
     services.memory::<GroupMemory>().holds.0.lock().insert(id, holds);
-    let memory = Arc::clone(services.memory::<GroupMemory>());
+    let owned = services.clone();
     services.tasks.spawn("moment-hold", async move {
         clock::sleep(HOLD_MAX).await;
-        memory.holds.release(id);
+        owned.memory::<GroupMemory>().holds.release(id);
     });
     Ok(seq_nos)
 }

@@ -10,7 +10,7 @@ use tandem_state::definitions::{Difference, Digests, Guard, Kind, Mismatch, plur
 use tandem_state::groups::Peer;
 
 /// How the definitions of one kind differ from the leader's.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Differences {
     /// Only the leader has these.
     pub missing: Vec<String>,
@@ -19,12 +19,7 @@ pub struct Differences {
     /// Only this cluster has these.
     pub extra: Vec<String>,
     /// How many more are missing or different, whose names the caller may not see.
-    #[serde(skip_serializing_if = "is_zero")]
     pub withheld: usize,
-}
-
-fn is_zero(count: &usize) -> bool {
-    *count == 0
 }
 
 /// Asks a leader for its digests under `role`, and returns the differences by kind. `position` is the one that it has just sent.

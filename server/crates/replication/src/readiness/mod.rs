@@ -8,7 +8,6 @@ mod members;
 mod placement;
 
 pub use digests::Differences;
-pub(crate) use last_seen::LastSeen;
 pub use last_seen::{remotes_as_last_seen, start};
 pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
 
@@ -255,7 +254,7 @@ async fn check_group(
     }
     findings.add_lacks(&state, group);
     findings.add_group_filters(&state, group, &kept);
-    let synchronous = part.filter(|_| group.options.synchronous).and_then(|part| Some(part["state"].as_str()?.to_owned()));
+    let synchronous = part.filter(|_| group.options.synchronous).map(|part| part.weakest.state);
     if let Some(part) = synchronous.as_deref().filter(|part| *part != "complete") {
         findings.add("synchronous", format!("the leader may have acknowledged writes without this cluster, which is [{part}]"));
     }

@@ -22,8 +22,8 @@ pub use manager::start;
 pub(crate) use proof::has_caught_up;
 pub use serve::answer_follower;
 pub(crate) use serve::check_group;
-pub use status::PartStatus;
-pub(crate) use status::{group_status, incomplete_followers, is_peer_connected, noted_json, parts, status_of};
+pub use status::{GroupSynchronous, PartStatus};
+pub(crate) use status::{group_status, incomplete_followers, is_peer_connected, noted_state, parts, status_of};
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

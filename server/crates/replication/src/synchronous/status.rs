@@ -2,13 +2,13 @@
 
 use super::follower::{is_unproven, noted};
 use super::requests::{Goal, reports};
+use crate::sections::{SynchronousState, SynchronousStatus};
 use crate::{CcrServices, lead, readiness};
-use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
-use tandem_common::{Context, IndexUuid, feature_level, units};
+use tandem_common::{Context, IndexUuid, feature_level};
 use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState};
@@ -36,31 +36,23 @@ impl PartStatus {
     pub fn is_of(&self, follower: &FollowerIndex) -> bool {
         if self.part.state.holds_writes() { self.part.follower.is(follower) } else { follower.is_in(&self.key) }
     }
-
-    /// Returns the section `tandem.synchronous`.
-    pub fn to_json(&self) -> Value {
-        let mut shown = state_json(self.part.state, self.part.since_millis);
-        add_confirmed(&mut shown, self.shards.iter().map(|(shard, confirmed, _)| (*shard, *confirmed)).collect());
-        shown["unconfirmed_operations"] = self.shards.iter().map(|(_, confirmed, last)| (last - confirmed).max(0)).sum::<i64>().into();
-        shown["connected"] = self.is_connected.into();
-        shown["waiting_writes"] = self.waits.waiting.into();
-        shown["alone_after"] = limit_json(self.alone_after);
-        shown
-    }
 }
 
-fn limit_json(alone_after: Option<Duration>) -> Value {
-    alone_after.map_or_else(|| "-1".to_owned(), units::format_time).into()
-}
-
-fn state_json(state: PartState, since_millis: i64) -> Value {
-    json!({"state": state.as_str(), "since": units::iso_time(since_millis), "since_millis": since_millis})
-}
-
-/// Adds what each shard has confirmed, and the sum, as the status API sums the other checkpoints.
-fn add_confirmed(shown: &mut Value, shards: Vec<(u32, i64)>) {
-    shown["confirmed"] = shards.iter().map(|(_, confirmed)| confirmed).sum::<i64>().into();
-    shown["shards"] = shards.into_iter().map(|(shard, confirmed)| json!({"shard": shard, "confirmed": confirmed})).collect();
+/// The synchronous state of a group.
+#[derive(Clone, Debug)]
+pub struct GroupSynchronous {
+    /// The weakest state among its indices and its metadata.
+    pub weakest: SynchronousState,
+    /// The indices that are not complete.
+    pub incomplete: BTreeSet<String>,
+    /// `alone_after`, if it is an option of this group; `Some(None)` for a strict group.
+    pub alone_after: Option<Option<Duration>>,
+    /// What an operator has to do, if the follower cannot come back by itself.
+    pub reason: Option<String>,
+    /// On the leader: whether the follower is connected to every primary that responded.
+    pub is_connected: Option<bool>,
+    /// On the leader: how many writes wait.
+    pub waiting_writes: Option<u64>,
 }
 
 /// Returns the parts of those indices that have any.
@@ -98,8 +90,8 @@ pub(crate) async fn parts(
 }
 
 /// Returns the part of a follower index as of its last contact with the leader, if it has one.
-pub(crate) fn noted_json(state: &ClusterState, index: &str) -> Option<Value> {
-    noted(state, index).map(|(_, noted)| state_json(known_state(state, index, noted), noted.since_millis))
+pub(crate) fn noted_state(state: &ClusterState, index: &str) -> Option<SynchronousState> {
+    noted(state, index).map(|(_, noted)| SynchronousState::new(known_state(state, index, noted), Some(noted.since_millis)))
 }
 
 /// Returns what a follower can claim on the strength of its note. Pure.
@@ -110,16 +102,15 @@ fn known_state(state: &ClusterState, index: &str, noted: NotedPart) -> PartState
 
 /// Returns `tandem.synchronous` of a follower index.
 #[tandem_common::boxed]
-pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<Value> {
+pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<SynchronousStatus> {
     let state = services.cluster.state();
-    let (mut shown, index) = (noted_json(&state, index)?, state.indices.get(index)?);
+    let (noted, index) = (noted_state(&state, index)?, state.indices.get(index)?);
     let stats = copy_stats(services, context, vec![index.uuid.clone()]).await;
     let confirmed = |shard| {
         let node = state.primary(&index.uuid, shard)?.node.clone()?;
         Some((shard, stats.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed()))
     };
-    add_confirmed(&mut shown, (0..index.number_of_shards()).filter_map(confirmed).collect());
-    Some(shown)
+    Some(SynchronousStatus { noted, confirmed: (0..index.number_of_shards()).filter_map(confirmed).collect() })
 }
 
 /// Returns the indices of a followed group that may lack acknowledged writes, those without a follower among them. What a follower has
@@ -150,7 +141,7 @@ pub(crate) async fn is_peer_connected(services: &CcrServices, context: &Context,
 
 /// Returns `tandem.synchronous` of a group: the weakest state among its indices, and those that are not complete.
 #[tandem_common::boxed]
-pub(crate) async fn group_status(services: &CcrServices, context: &Context, group: &Group) -> Option<Value> {
+pub(crate) async fn group_status(services: &CcrServices, context: &Context, group: &Group) -> Option<GroupSynchronous> {
     let state = services.cluster.state();
     let members: Vec<Arc<IndexMetadata>> = state.members_of(group).into_iter().cloned().collect();
     let led = if group.is_followed() { BTreeMap::new() } else { parts(services, context, &members).await };
@@ -183,17 +174,14 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
     };
     let times = each.iter().filter_map(|(_, part)| *part).filter(|(is, _)| is.as_str() == weakest.as_str()).map(|(_, since)| since);
     let since = if weakest == PartState::Complete { times.max() } else { times.min() };
-    let mut shown = since.map_or_else(|| json!({"state": weakest.as_str()}), |since| state_json(weakest, since));
-    shown["incomplete_indices"] = json!(incomplete);
-    if group.options.synchronous && state.feature_level >= feature_level::GROUP_ALONE_AFTER {
-        shown["alone_after"] = limit_json(group.options.alone_after.limit);
-    }
-    if is_replaced {
-        shown["reason"] = format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name).into();
-    }
-    if !group.is_followed() {
-        shown["connected"] = is_connected.into();
-        shown["waiting_writes"] = members.iter().filter_map(|index| led_part(index)).map(|status| status.waits.waiting).sum::<u64>().into();
-    }
-    Some(shown)
+    let has_alone_after = group.options.synchronous && state.feature_level >= feature_level::GROUP_ALONE_AFTER;
+    let waiting_writes: u64 = members.iter().filter_map(|index| led_part(index)).map(|status| status.waits.waiting).sum();
+    Some(GroupSynchronous {
+        weakest: SynchronousState::new(weakest, since),
+        incomplete,
+        alone_after: has_alone_after.then_some(group.options.alone_after.limit),
+        reason: is_replaced.then(|| format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name)),
+        is_connected: (!group.is_followed()).then_some(is_connected),
+        waiting_writes: (!group.is_followed()).then_some(waiting_writes),
+    })
 }

@@ -6,6 +6,7 @@ use super::security::refuse_unless_admin;
 use super::{App, Call};
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::response;
 use crate::monitor::prometheus::{labels, write_series};
 use http::Method;
 use serde_json::{Map, Value, json};
@@ -115,18 +116,26 @@ fn names_of(one: &Description) -> String {
     if names.is_empty() { String::new() } else { format!("[{}]", names.join(", ")) }
 }
 
-/// Adds `tls` to the health response of a secured node. It covers only this node, so that a hanging node cannot delay the response.
-pub(crate) async fn add_health(app: &App, _call: &Call, health: &mut Value) {
-    let (Some(tls), Some(health)) = (app.services.cluster.tls(), health.as_object_mut()) else { return };
+/// The certificates of the node that answers.
+#[response]
+pub(crate) struct TlsHealthJson {
+    dual_mode: bool,
+    expires_at: String,
+    expires_in_days: i64,
+    warnings: Vec<String>,
+}
+
+/// Returns `tls` of the health response of a secured node. It covers only this node, so that a hanging node cannot delay the response.
+pub(crate) fn health(app: &App) -> Option<TlsHealthJson> {
+    let tls = app.services.cluster.tls()?;
     let expires = PORTS.into_iter().filter_map(|port| tls.expires_millis(port)).min().unwrap_or_default();
     let mut warnings = tls.expiry_warnings();
     // `tandem doctor` expects this one last.
     if tls.is_dual_mode() {
         warnings.push(format!("the transport port also takes connections without TLS, from anybody, until [{DUAL_MODE}] is false"));
     }
-    let days = (expires - clock::wall_millis()).div_euclid(24 * 3_600_000);
-    let tls = json!({"dual_mode": tls.is_dual_mode(), "expires_at": iso_time(expires), "expires_in_days": days, "warnings": warnings});
-    health.insert("tls".to_owned(), tls);
+    let expires_in_days = (expires - clock::wall_millis()).div_euclid(24 * 3_600_000);
+    Some(TlsHealthJson { dual_mode: tls.is_dual_mode(), expires_at: iso_time(expires), expires_in_days, warnings })
 }
 
 /// Returns the Prometheus metrics of the certificates of all nodes; nothing on an open node.

@@ -3,9 +3,11 @@
 use crate::framework::call::{CLUSTER_MANAGER, INDICES};
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{Named, response};
 use crate::indices::settings::shown;
 use crate::monitor::nodes::ephemeral_id;
-use crate::{App, Call, replication};
+use crate::replication::state::{PersistentTasksJson, ReplicationMetadataJson};
+use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -94,15 +96,25 @@ fn state_uuid(state: &ClusterState) -> String {
 
 /// Renders the nodes, keyed by id.
 pub(crate) fn nodes_json(state: &ClusterState) -> Value {
-    Value::Object(state.nodes.values().map(|node| (node.id.to_string(), node_json(node))).collect())
+    json!(state.nodes.values().map(|node| (node.id.to_string(), node_json(node))).collect::<Named<_>>())
 }
 
 /// Renders one node.
-pub(crate) fn node_json(node: &DiscoveryNode) -> Value {
-    json!({
-        "name": node.name, "ephemeral_id": ephemeral_id(node.session), "transport_address": node.transport_address,
-        "attributes": node.attributes,
-    })
+pub(crate) fn node_json(node: &DiscoveryNode) -> DiscoveryNodeJson {
+    DiscoveryNodeJson {
+        name: node.name.clone(),
+        ephemeral_id: ephemeral_id(node.session),
+        transport_address: node.transport_address.clone(),
+        attributes: node.attributes.clone().into_iter().collect(),
+    }
+}
+
+#[response]
+pub(crate) struct DiscoveryNodeJson {
+    name: String,
+    ephemeral_id: String,
+    transport_address: String,
+    attributes: Named<String>,
 }
 
 fn blocks_json(view: &ClusterStateView) -> Value {
@@ -170,8 +182,8 @@ fn metadata_json(view: &ClusterStateView, flat: bool) -> Value {
             body["transient_settings"] = shown(&state.transient, flat);
         }
         if view.sees_all && !(state.replications.is_empty() && state.follow_rules.is_empty()) {
-            body["replication_metadata"] = replication::state::replications_json(state);
-            body["persistent_tasks"] = replication::state::tasks_json(state, view.manager.as_ref());
+            body["replication_metadata"] = json!(ReplicationMetadataJson::of(state));
+            body["persistent_tasks"] = json!(PersistentTasksJson::of(state, view.manager.as_ref()));
         }
         if !state.scripts.is_empty() {
             body["stored_scripts"] = json!(state.scripts);

@@ -44,7 +44,7 @@ fn search_shards_json(found: &SearchShardsResponse) -> Value {
     let mut shards = Vec::new();
     for shard in &found.shards {
         for node in shard.copies.iter().filter_map(|copy| found.state.nodes.get(copy.node.as_ref()?)) {
-            nodes.insert(node.id.to_string(), node_json(node));
+            nodes.insert(node.id.to_string(), json!(node_json(node)));
         }
         shards.push(shard.copies.iter().map(|copy| copy_json(copy, &shard.copies, &shard.index, shard.shard as usize)).collect::<Value>());
     }

@@ -1,13 +1,15 @@
 //! Writing one document: `_doc`, `_create`, and deletes.
 
+use crate::framework::errors;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{non_empty, response};
 use crate::{App, Call};
 use http::Method;
 use http::header::{HeaderName, LOCATION};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
-use serde::ser::{SerializeMap as _, Serializer};
+use serde_json::Value;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use tandem_action::ShardsHeader;
@@ -146,7 +148,7 @@ pub(crate) struct WrittenJson<'a> {
     result: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     forced_refresh: Option<bool>,
-    _shards: CopiesJson<'a>,
+    _shards: CopiesJson,
     #[serde(skip_serializing_if = "Option::is_none")]
     _seq_no: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -187,7 +189,7 @@ impl<'a> WrittenJson<'a> {
             _version: written.version,
             result: written.result.as_str(),
             forced_refresh: written.forced_refresh.then_some(true),
-            _shards: CopiesJson(&written.shards),
+            _shards: CopiesJson::of(&written.shards),
             _seq_no: is_sequenced.then_some(written.seq_no.0),
             _primary_term: is_sequenced.then_some(written.primary_term.0),
             get,
@@ -196,19 +198,18 @@ impl<'a> WrittenJson<'a> {
 }
 
 /// The `_shards` header of a write or a broadcast. It counts shard copies.
-pub(crate) struct CopiesJson<'a>(pub(crate) &'a ShardsHeader);
+#[response]
+pub(crate) struct CopiesJson {
+    total: u32,
+    successful: u32,
+    failed: u32,
+    failures: Option<Vec<Value>>,
+}
 
-impl Serialize for CopiesJson<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let shards = self.0;
-        let mut fields = serializer.serialize_map(None)?;
-        fields.serialize_entry("total", &shards.total)?;
-        fields.serialize_entry("successful", &shards.successful)?;
-        fields.serialize_entry("failed", &shards.failed)?;
-        if !shards.failures.is_empty() {
-            fields.serialize_entry("failures", &shards.failures.iter().map(crate::framework::errors::shard_failure).collect::<Vec<_>>())?;
-        }
-        fields.end()
+impl CopiesJson {
+    pub(crate) fn of(shards: &ShardsHeader) -> Self {
+        let failures = non_empty(shards.failures.iter().map(errors::shard_failure));
+        Self { total: shards.total, successful: shards.successful, failed: shards.failed, failures }
     }
 }
 

@@ -15,4 +15,5 @@ pub(crate) mod render;
 pub(crate) mod request_target;
 pub(crate) mod respond;
 pub(crate) mod routes;
+pub(crate) mod typed;
 pub(crate) mod unsent;

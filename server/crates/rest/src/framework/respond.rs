@@ -3,6 +3,7 @@
 use super::filter_path::FilterPath;
 use super::format::Format;
 use super::params::Params;
+use super::typed::AcknowledgedJson;
 use super::{errors, render, unsent};
 use crate::documents::document::CopiesJson;
 use axum::Extension;
@@ -26,18 +27,13 @@ const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
 /// Smaller bodies only grow by compression.
 const GZIP_FROM_BYTES: usize = 256;
 
-/// The response to a change of the cluster state.
-#[derive(Serialize)]
-struct AcknowledgedJson {
-    acknowledged: bool,
-}
-
 /// The response to a request that went to all copies of some shards.
 #[derive(Serialize)]
-struct BroadcastJson<'a> {
+struct BroadcastJson {
     #[serde(rename = "_shards")]
-    shards: CopiesJson<'a>,
+    shards: CopiesJson,
 }
+
 /// Bodies of at least this size are compressed on the blocking pool, so that they do not stall the network threads.
 const GZIP_ON_POOL_FROM_BYTES: usize = 64 << 10;
 
@@ -120,7 +116,7 @@ impl Response {
 
     /// `{"_shards": …}`.
     pub(crate) fn broadcast(shards: &ShardsHeader) -> Result<Self> {
-        Self::ok(&BroadcastJson { shards: CopiesJson(shards) })
+        Self::ok(&BroadcastJson { shards: CopiesJson::of(shards) })
     }
 
     /// Returns the HTTP status.

@@ -1,12 +1,16 @@
 //! Builds the axum router from the list of routes.
 
 use super::respond::{Outcome, Response};
+use super::typed::Json;
 use crate::{App, Call, missing_plugins};
 use axum::Router;
 use axum::extract::{FromRef, OriginalUri, State};
 use axum::routing::{MethodFilter, MethodRouter};
+use futures::TryFutureExt as _;
 use http::header::ALLOW;
 use http::{Method, Uri};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Serialize;
 use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -41,6 +45,8 @@ pub struct Route {
     pub action: Action,
     /// The parameters that it takes besides the common ones, in groups.
     pub params: &'static [&'static [&'static str]],
+    /// Derives the schema of its successful response, if that has a type.
+    pub(crate) schema: Option<fn(&mut SchemaGenerator) -> Schema>,
     served: MethodRouter<RouteState>,
 }
 
@@ -81,7 +87,24 @@ impl Route {
         Fut: Future<Output = Result<Response>> + Send + 'static,
     {
         let served = served(methods, Arc::new(move |app, call| Box::pin(handler(app, call))));
-        Self { methods, path, action, params, served }
+        Self { methods, path, action, params, schema: None, served }
+    }
+
+    /// As [`Route::new`], for a handler whose response has a type. The OpenAPI document describes that type.
+    pub(crate) fn typed<F, Fut, T>(
+        methods: &'static [Method],
+        path: &'static str,
+        action: Action,
+        params: &'static [&'static [&'static str]],
+        handler: F,
+    ) -> Self
+    where
+        F: Fn(App, Call) -> Fut + Send + Sync + 'static,
+        Fut: Future<Output = Result<Json<T>>> + Send + 'static,
+        T: Serialize + JsonSchema + 'static,
+    {
+        let untyped = move |app: App, call: Call| handler(app, call).map_ok(Json::into_response);
+        Self { schema: Some(SchemaGenerator::subschema_for::<T>), ..Self::new(methods, path, action, params, untyped) }
     }
 }
 

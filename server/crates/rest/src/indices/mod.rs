@@ -208,7 +208,7 @@ async fn force_merge(app: App, call: Call) -> Result<Response> {
     let indices = call.indices(IndicesOptions::default())?;
     detached(&app, &call, description, move |services, context| async move {
         let shards = broadcast::execute(&services, &context, indices, order_to_merge).await?;
-        Ok(json!({"_shards": CopiesJson(&shards)}))
+        Ok(json!({"_shards": CopiesJson::of(&shards)}))
     })
 }
 

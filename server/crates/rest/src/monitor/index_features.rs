@@ -1,6 +1,7 @@
 //! Which field types and analysis components the indices use, for `_cluster/stats`.
 
-use serde_json::{Map, Value, json};
+use crate::framework::typed::{Named, response};
+use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use tandem_state::ClusterState;
 
@@ -19,22 +20,34 @@ impl Usage {
         }
     }
 
-    fn into_json(self) -> Value {
-        self.0.into_iter().map(|(name, (count, indices))| json!({"name": name, "count": count, "index_count": indices})).collect()
+    fn into_json(self) -> Vec<FeatureUsageJson> {
+        self.0.into_iter().map(|(name, (count, index_count))| FeatureUsageJson { name, count, index_count }).collect()
     }
 }
 
+#[response]
+pub(super) struct FeatureUsageJson {
+    name: String,
+    count: usize,
+    index_count: usize,
+}
+
+#[response]
+pub(super) struct MappingsUsageJson {
+    field_types: Vec<FeatureUsageJson>,
+}
+
 /// `indices.mappings`.
-pub(crate) fn mappings_json(state: &ClusterState) -> Value {
+pub(super) fn mappings_json(state: &ClusterState) -> MappingsUsageJson {
     let mut types = Usage::default();
     for index in state.indices.values() {
         types.add_index(fields_of(&index.mapping.to_json()).into_iter().map(|field| field["type"].as_str().unwrap_or("object")));
     }
-    json!({"field_types": types.into_json()})
+    MappingsUsageJson { field_types: types.into_json() }
 }
 
 /// `indices.analysis`: the types of the components that indices define, and the built-in ones that they refer to.
-pub(crate) fn analysis_json(state: &ClusterState) -> Value {
+pub(super) fn analysis_json(state: &ClusterState) -> Named<Vec<FeatureUsageJson>> {
     let mut kinds = ["char_filter", "tokenizer", "filter", "analyzer"].map(|kind| (kind, Usage::default(), Usage::default()));
     for index in state.indices.values() {
         let (settings, mapping) = (index.settings.to_nested_json(), index.mapping.to_json());
@@ -76,6 +89,7 @@ fn names_in(reference: &Value) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn fields_are_counted_at_every_depth_and_indices_once() {

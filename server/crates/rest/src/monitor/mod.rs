@@ -1,4 +1,7 @@
 //! Statistics, metrics and tasks.
+//!
+//! The responses have OpenSearch's keys, and what Tandem does not measure is zero. A section that is constant as a whole, because it is
+//! about a feature that Tandem lacks, is a JSON literal without a schema of its own.
 
 pub(crate) mod cluster_metrics;
 pub(crate) mod cluster_stats;

@@ -1,26 +1,27 @@
 //! `_nodes/stats`: statistics per node.
 
-use super::nodes::{attributes_json, responses_json};
-use super::stats::{self, StatsSelection};
-use super::thread_pools;
-use crate::framework::respond::Response;
+mod activity;
+pub(super) mod machine;
+
+use super::nodes::{NodeHeadJson, NodesJson, attributes_json, responses_json};
+use super::stats::metrics::MetricsJson;
+use super::stats::{self, CopyStatsJson, StatsSelection};
+use super::thread_pools::{self, PoolStatsJson};
 use crate::framework::routes::Route;
+use crate::framework::typed::{Json, Named, response};
 use crate::{App, Call};
+use activity::{BreakersJson, CachesJson, DiscoveryJson, HttpStatsJson, IndexingPressureJson, ResponseTimesJson};
+use activity::{ScriptCacheJson, ScriptStatsJson, TransportStatsJson};
 use http::Method;
-use serde_json::{Map, Value, json};
-use tandem_action::memory::OVERHEAD;
+use machine::{FsJson, JvmStatsJson, OsStatsJson, ProcessStatsJson, ResourceUsageJson};
+use serde_json::{Value, json};
 use tandem_action::monitor::node_stats::{self, NodeStats};
-use tandem_action::monitor::nodes::{NodeDescription, host_of};
+use tandem_action::monitor::nodes::NodeDescription;
 use tandem_action::monitor::stats::{IndexStats, ShardCopy, sum_on};
 use tandem_action::monitor::stores;
-use tandem_action::monitor::volume::DeviceStats;
-use tandem_action::read::replica_selection::ResponseStats;
-use tandem_common::budget::MemoryUse;
 use tandem_common::settings::split_list;
-use tandem_common::units::format_bytes;
 use tandem_common::{Action, Error, Result};
 use tandem_security::access;
-use tandem_shard::ShardStats;
 
 const STATS: &[&[&str]] = &[
     &["level", "groups", "types", "fields", "fielddata_fields", "completion_fields", "include_segment_file_sizes", "timeout"],
@@ -71,7 +72,7 @@ pub(crate) fn routes() -> Vec<Route> {
         "/_nodes/{node}/stats/{metric}/{index_metric}",
     ]
     .into_iter()
-    .map(|path| Route::new(&[Method::GET], path, action, STATS, node_stats))
+    .map(|path| Route::typed(&[Method::GET], path, action, STATS, node_stats))
     .collect()
 }
 
@@ -130,7 +131,7 @@ fn path_of(call: &Call) -> String {
     path
 }
 
-async fn node_stats(app: App, call: Call) -> Result<Response> {
+async fn node_stats(app: App, call: Call) -> Result<Json<NodesJson<NodeStatsJson>>> {
     let wanted = wanted(&call)?;
     let (services, context, filter) = (&app.services, &call.context, call.value("node"));
     let needs_shards = wanted.metrics.iter().any(|metric| ["indices", "caches", "breaker"].contains(metric));
@@ -143,137 +144,109 @@ async fn node_stats(app: App, call: Call) -> Result<Response> {
         stores::describe(&app.services, &call.context, &mut indices).await;
     }
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    Response::ok(&responses_json(&app, &responses, |node, stats| stats_json(node, stats, &indices, &wanted, &sees)))
+    Json::ok(&responses_json(&app, &responses, |node, stats| NodeStatsJson::of(node, stats, &indices, &wanted, &sees)))
 }
 
-fn stats_json(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
-    let mut body = json!({
-        "timestamp": stats.timestamp, "name": node.name, "transport_address": node.transport_address,
-        "host": host_of(&node.transport_address), "ip": node.transport_address, "roles": node.roles,
-    });
-    body["attributes"] = attributes_json(node).into();
-    for metric in &wanted.metrics {
-        let (key, part) = match *metric {
-            "indices" => ("indices", indices_json(node, stats, indices, wanted, sees)),
-            "caches" => ("caches", caches_json(&stats.shard_sums(&node.id, indices))),
-            "resource_usage_stats" => (*metric, json!({node.id.as_str(): resource_usage_json(stats)})),
-            "breaker" => ("breakers", breakers_json(stats, sum_on(&node.id, indices).field_data.values().sum())),
-            other => (other, metric_json(other, stats)),
-        };
-        if !part.is_null() {
-            body[key] = part;
+/// The statistics of a node, as far as the request selects them.
+#[response]
+struct NodeStatsJson {
+    timestamp: i64,
+    #[serde(flatten)]
+    head: NodeHeadJson,
+    attributes: Named<String>,
+    indices: Option<NodeIndicesJson>,
+    os: Option<OsStatsJson>,
+    process: Option<ProcessStatsJson>,
+    jvm: Option<JvmStatsJson>,
+    thread_pool: Option<Named<PoolStatsJson>>,
+    fs: Option<FsJson>,
+    transport: Option<TransportStatsJson>,
+    http: Option<HttpStatsJson>,
+    breakers: Option<BreakersJson>,
+    script: Option<ScriptStatsJson>,
+    discovery: Option<DiscoveryJson>,
+    ingest: Option<Value>,
+    adaptive_selection: Option<Named<ResponseTimesJson>>,
+    script_cache: Option<ScriptCacheJson>,
+    indexing_pressure: Option<IndexingPressureJson>,
+    shard_indexing_pressure: Option<Value>,
+    search_backpressure: Option<Value>,
+    cluster_manager_throttling: Option<Value>,
+    weighted_routing: Option<Value>,
+    task_cancellation: Option<Value>,
+    search_pipeline: Option<Value>,
+    resource_usage_stats: Option<Named<ResourceUsageJson>>,
+    segment_replication_backpressure: Option<Value>,
+    repositories: Option<Value>,
+    admission_control: Option<Value>,
+    caches: Option<CachesJson>,
+    remote_store: Option<Value>,
+}
+
+impl NodeStatsJson {
+    fn of(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Self {
+        let has = |metric: &'static str| wanted.metrics.contains(&metric);
+        let absent = |metric: &'static str| has(metric).then(|| absent_feature_json(metric));
+        // The pipelines describe themselves. A node that has sent no description has no such section.
+        let described = |metric: &'static str, section: &Value| (has(metric) && !section.is_null()).then(|| section.clone());
+        let response_times = stats.response_times.iter().map(|(node, seen)| (node.clone(), ResponseTimesJson::of(seen)));
+        Self {
+            timestamp: stats.timestamp,
+            head: NodeHeadJson::of(node),
+            attributes: attributes_json(node),
+            indices: has("indices").then(|| NodeIndicesJson::of(node, stats, indices, wanted, sees)),
+            os: has("os").then(|| OsStatsJson::of(stats)),
+            process: has("process").then(|| ProcessStatsJson::of(stats)),
+            jvm: has("jvm").then(|| JvmStatsJson::of(stats)),
+            thread_pool: has("thread_pool").then(|| thread_pools::stats_json(stats)),
+            fs: has("fs").then(|| FsJson::of(stats)),
+            transport: has("transport").then(|| TransportStatsJson::of(stats)),
+            http: has("http").then(|| HttpStatsJson::of(stats)),
+            breakers: has("breaker").then(|| BreakersJson::of(stats, sum_on(&node.id, indices).field_data.values().sum())),
+            script: has("script").then(|| ScriptStatsJson::of(stats)),
+            discovery: has("discovery").then(|| DiscoveryJson::of(stats)),
+            ingest: described("ingest", &stats.ingest),
+            adaptive_selection: has("adaptive_selection").then(|| response_times.collect()),
+            script_cache: has("script_cache").then(|| ScriptCacheJson::of(stats)),
+            indexing_pressure: has("indexing_pressure").then(|| IndexingPressureJson::of(&stats.writes)),
+            shard_indexing_pressure: absent("shard_indexing_pressure"),
+            search_backpressure: absent("search_backpressure"),
+            cluster_manager_throttling: absent("cluster_manager_throttling"),
+            weighted_routing: absent("weighted_routing"),
+            task_cancellation: absent("task_cancellation"),
+            search_pipeline: described("search_pipeline", &stats.search_pipelines),
+            resource_usage_stats: has("resource_usage_stats").then(|| Named::from([(node.id.to_string(), ResourceUsageJson::of(stats))])),
+            segment_replication_backpressure: absent("segment_replication_backpressure"),
+            repositories: absent("repositories"),
+            admission_control: absent("admission_control"),
+            caches: has("caches").then(|| CachesJson::of(&stats.shard_sums(&node.id, indices))),
+            remote_store: absent("remote_store"),
         }
     }
-    body
 }
 
-fn indices_json(node: &NodeDescription, of_node: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Value {
-    let here = |index: &IndexStats| -> Vec<ShardCopy> {
-        index.copies.iter().filter(|copy| copy.node.as_ref() == Some(&node.id)).cloned().collect()
-    };
-    let mut held: Vec<(&str, Vec<ShardCopy>)> =
-        indices.iter().map(|index| (index.index.as_str(), here(index))).filter(|(_, copies)| !copies.is_empty()).collect();
-    let (mut body, requests) = (stats::metrics_json(&of_node.shard_sums(&node.id, indices), &wanted.asked), &of_node.requests);
-    if let Some(indexing) = body.get_mut("indexing") {
-        indexing["doc_status"] = requests.doc_status.iter().map(|(class, count)| (format!("{class}xx"), *count)).collect();
-    }
-    if let Some(search) = body.get_mut("search") {
-        let millis = u64::try_from(requests.search_time.as_millis()).unwrap_or(u64::MAX);
-        search["request"] = json!({"took": {"time_in_millis": millis, "current": requests.searches_running, "total": requests.searches}});
-    }
-    held.retain(|(name, _)| wanted.level != Level::Node && sees(name));
-    match wanted.level {
-        Level::Node => {}
-        Level::Indices => {
-            let shown =
-                |(name, copies): &(&str, Vec<ShardCopy>)| ((*name).to_owned(), stats::sum_json(copies.iter(), &wanted.asked).into());
-            body.insert("indices".into(), Value::Object(held.iter().map(shown).collect()));
-        }
-        Level::Shards => {
-            let one = |copy: &ShardCopy| json!({copy.shard.to_string(): stats::copy_json(copy, &wanted.asked)});
-            let shown = |(name, copies): &(&str, Vec<ShardCopy>)| ((*name).to_owned(), copies.iter().map(one).collect::<Value>());
-            body.insert("shards".into(), Value::Object(held.iter().map(shown).collect()));
-        }
-    }
-    Value::Object(body)
+/// The shard copies of a node. By `level`, it lists their sums by index, or each copy under its shard number.
+#[response]
+struct NodeIndicesJson {
+    #[serde(flatten)]
+    totals: MetricsJson,
+    indices: Option<Named<MetricsJson>>,
+    shards: Option<Named<Vec<Named<CopyStatsJson>>>>,
 }
 
-/// Returns `part` as a percentage of `whole`, from 0 to 100.
-fn percent(part: u64, whole: u64) -> u64 {
-    part.saturating_mul(100).checked_div(whole).unwrap_or(0).min(100)
-}
-
-/// Renders the `os.mem` section of node and cluster statistics.
-pub(crate) fn memory_json(total: u64, free: u64) -> Value {
-    let used = total.saturating_sub(free);
-    let free_percent = percent(free, total);
-    json!({
-        "total_in_bytes": total, "free_in_bytes": free, "used_in_bytes": used, "free_percent": free_percent,
-        "used_percent": 100 - free_percent,
-    })
-}
-
-/// Renders one metric in OpenSearch's format, or null to omit it. Values that are not measured are zero.
-fn metric_json(metric: &str, stats: &NodeStats) -> Value {
-    let machine = &stats.machine;
-    let now = stats.timestamp;
-    let scripts = || json!({"compilations": stats.scripts.0, "cache_evictions": stats.scripts.1, "compilation_limit_triggered": 0});
-    match metric {
-        "os" => {
-            let [one, five, fifteen] = machine.load_average;
-            json!({
-                "timestamp": now,
-                "cpu": {"percent": machine.cpu_percent, "load_average": {"1m": one, "5m": five, "15m": fifteen}},
-                "mem": memory_json(machine.memory_total, machine.memory_available),
-                "swap": {
-                    "total_in_bytes": machine.swap_total, "free_in_bytes": machine.swap_free,
-                    "used_in_bytes": machine.swap_total.saturating_sub(machine.swap_free),
-                },
-            })
+impl NodeIndicesJson {
+    fn of(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Self {
+        let asked = &wanted.asked;
+        let is_here = |copy: &&ShardCopy| copy.node.as_ref() == Some(&node.id);
+        let is_shown = |index: &&IndexStats| index.copies.iter().any(|copy| is_here(&copy)) && sees(&index.index);
+        let sum = |index: &IndexStats| (index.index.clone(), MetricsJson::sum(index.copies.iter().filter(is_here), asked));
+        let one = |copy: &ShardCopy| Named::from([(copy.shard.to_string(), CopyStatsJson::of(copy, asked))]);
+        let each = |index: &IndexStats| (index.index.clone(), index.copies.iter().filter(is_here).map(one).collect::<Vec<_>>());
+        Self {
+            totals: MetricsJson::of(&stats.shard_sums(&node.id, indices), asked).with_requests(&stats.requests),
+            indices: (wanted.level == Level::Indices).then(|| indices.iter().filter(is_shown).map(sum).collect()),
+            shards: (wanted.level == Level::Shards).then(|| indices.iter().filter(is_shown).map(each).collect()),
         }
-        "process" => json!({
-            "timestamp": now, "open_file_descriptors": machine.open_files, "max_file_descriptors": machine.open_files_max,
-            "cpu": {"percent": machine.process_cpu_percent, "total_in_millis": machine.process_cpu_millis},
-            "mem": {"total_virtual_in_bytes": machine.virtual_size},
-            "tandem": {"memory_maps": machine.memory_maps.count, "max_memory_maps": machine.memory_maps.max},
-        }),
-        // The resident memory of the process is reported as the heap.
-        "jvm" => json!({
-            "timestamp": now, "uptime_in_millis": stats.uptime_millis,
-            "mem": {
-                "heap_used_in_bytes": machine.resident, "heap_used_percent": percent(machine.resident, stats.memory_max),
-                "heap_committed_in_bytes": machine.resident, "heap_max_in_bytes": stats.memory_max,
-                "non_heap_used_in_bytes": 0, "non_heap_committed_in_bytes": 0, "pools": {},
-            },
-            "threads": {"count": machine.threads, "peak_count": machine.threads},
-            "gc": {"collectors": {
-                "young": {"collection_count": 0, "collection_time_in_millis": 0},
-                "old": {"collection_count": 0, "collection_time_in_millis": 0},
-            }},
-            "buffer_pools": {}, "classes": {"current_loaded_count": 0, "total_loaded_count": 0, "total_unloaded_count": 0},
-        }),
-        "thread_pool" => thread_pools::stats_json(stats),
-        "fs" => fs_json(stats),
-        "transport" => {
-            let traffic = stats.traffic;
-            json!({
-                "server_open": traffic.accepted_open, "total_outbound_connections": traffic.connected, "rx_count": traffic.received.0,
-                "rx_size_in_bytes": traffic.received.1, "tx_count": traffic.sent.0, "tx_size_in_bytes": traffic.sent.1,
-            })
-        }
-        "http" => json!({"current_open": stats.connections_open, "total_opened": stats.connections_opened}),
-        "script" => scripts(),
-        "discovery" => json!({
-            "cluster_state_queue": {"total": stats.pending_changes, "pending": stats.pending_changes, "committed": 0},
-            "published_cluster_states": {"full_states": 0, "incompatible_diffs": 0, "compatible_diffs": 0},
-            "cluster_state_stats": {"overall": {"update_count": stats.state_version, "total_time_in_millis": 0, "failed_count": 0}},
-        }),
-        "ingest" => stats.ingest.clone(),
-        "search_pipeline" => stats.search_pipelines.clone(),
-        "adaptive_selection" => stats.response_times.iter().map(|(node, seen)| (node.clone(), response_times_json(seen))).collect(),
-        "script_cache" => json!({"sum": scripts(), "contexts": []}),
-        "indexing_pressure" => indexing_pressure_json(&stats.writes),
-        other => absent_feature_json(other),
     }
 }
 
@@ -305,90 +278,6 @@ fn absent_feature_json(metric: &str) -> Value {
     }
 }
 
-fn fs_json(stats: &NodeStats) -> Value {
-    let disk = &stats.disk;
-    let sizes = json!({
-        "total_in_bytes": disk.total, "free_in_bytes": disk.available, "available_in_bytes": disk.available, "cache_reserved_in_bytes": 0,
-    });
-    let mut data = sizes.clone();
-    data["path"] = disk.path.as_str().into();
-    if let Some(volume) = &stats.volume {
-        data["mount"] = volume.mount.as_str().into();
-        data["type"] = volume.kind.as_str().into();
-    }
-    let io_stats = stats.volume.as_ref().and_then(|volume| volume.device.as_ref()).map_or_else(|| json!({}), io_stats_json);
-    json!({"timestamp": stats.timestamp, "total": sizes, "data": [data], "io_stats": io_stats})
-}
-
-fn io_stats_json(DeviceStats { name, read, write, busy_millis, queue_millis }: &DeviceStats) -> Value {
-    let total = json!({
-        "operations": read.operations.saturating_add(write.operations),
-        "read_operations": read.operations, "write_operations": write.operations,
-        "read_kilobytes": read.kilobytes, "write_kilobytes": write.kilobytes, "read_time": read.millis, "write_time": write.millis,
-        "queue_size": queue_millis, "io_time_in_millis": busy_millis,
-    });
-    let mut device = total.clone();
-    device["device_name"] = name.as_str().into();
-    json!({"devices": [device], "total": total})
-}
-
-fn caches_json(stats: &ShardStats) -> Value {
-    let cache = stats.request_cache;
-    json!({"request_cache": {
-        "size_in_bytes": cache.bytes, "evictions": cache.evictions, "hit_count": cache.hits, "miss_count": cache.misses,
-    }})
-}
-
-fn resource_usage_json(stats: &NodeStats) -> Value {
-    let memory = stats.machine.resident as f64 * 100.0 / stats.memory_max.max(1) as f64;
-    json!({
-        "timestamp": stats.timestamp, "cpu_utilization_percent": format!("{}.0", stats.machine.process_cpu_percent),
-        "memory_utilization_percent": format!("{memory:.1}"),
-    })
-}
-
-fn response_times_json(seen: &ResponseStats) -> Value {
-    // The rank is shown in milliseconds for readability.
-    let rank = format!("{:.1}", seen.rank() / 1e6);
-    json!({"outgoing_searches": seen.under_way, "avg_response_time_ns": seen.response_nanos as u64, "rank": rank})
-}
-
-fn breakers_json(stats: &NodeStats, field_data: u64) -> Value {
-    let breaker = |used: u64, limit: u64, overhead: f64, tripped: u64| {
-        let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        json!({
-            "limit_size_in_bytes": limit, "limit_size": format_bytes(limit.unsigned_abs()), "estimated_size_in_bytes": used,
-            "estimated_size": format_bytes(used), "overhead": overhead, "tripped": tripped,
-        })
-    };
-    let (bodies, aggregations, resident) = (&stats.in_flight, &stats.aggregations, stats.machine.resident);
-    json!({
-        "request": breaker(aggregations.used, aggregations.limit, 1.0, aggregations.refused),
-        "fielddata": breaker(field_data, stats.memory_max, 1.03, 0),
-        "in_flight_requests": breaker(bodies.used, bodies.limit, OVERHEAD as f64, bodies.refused),
-        "parent": breaker(resident, stats.memory_max, 1.0, 0),
-    })
-}
-
-fn indexing_pressure_json(writes: &MemoryUse) -> Value {
-    let bytes = |coordinating: u64| {
-        Map::from_iter([
-            ("combined_coordinating_and_primary_in_bytes".to_owned(), Value::from(coordinating)),
-            ("coordinating_in_bytes".to_owned(), coordinating.into()),
-            ("primary_in_bytes".to_owned(), 0.into()),
-            ("replica_in_bytes".to_owned(), 0.into()),
-            ("all_in_bytes".to_owned(), coordinating.into()),
-        ])
-    };
-    let mut total = bytes(writes.taken);
-    total.insert("coordinating_rejections".into(), writes.refused.into());
-    total.insert("primary_rejections".into(), 0.into());
-    total.insert("replica_rejections".into(), 0.into());
-    json!({"memory": {
-        "current": bytes(writes.used), "total": total, "limit_in_bytes": i64::try_from(writes.limit).unwrap_or(i64::MAX),
-    }})
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -411,11 +300,5 @@ mod tests {
         ] {
             assert_eq!(asked(metric, index_metric).map(|_| ()).unwrap_err().to_string(), reason);
         }
-    }
-
-    #[test]
-    fn a_percentage_of_zero_is_zero() {
-        assert_eq!((percent(1, 0), percent(5, 10), percent(20, 10)), (0, 50, 100));
-        assert_eq!(memory_json(0, 0)["free_percent"], 0);
     }
 }

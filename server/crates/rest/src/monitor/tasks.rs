@@ -1,14 +1,15 @@
 //! `_tasks`: the running tasks.
 
-use super::nodes::attributes_json;
-use crate::framework::errors;
-use crate::framework::respond::Response;
+use super::nodes::{NodeHeadJson, attributes_json};
 use crate::framework::routes::Route;
+use crate::framework::typed::{ErrorJson, Json, Named, non_empty, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::{Value, json};
 use std::time::Duration;
-use tandem_action::monitor::nodes::{NodeDescription, host_of};
+use tandem_action::monitor::nodes::NodeDescription;
 use tandem_action::monitor::tasks::{self, NodeTasks, Task, TaskId, TaskInfo, TasksRequest};
 use tandem_common::{Action, Error, Result};
 
@@ -23,10 +24,10 @@ const WAIT: Duration = Duration::from_secs(30);
 pub(crate) fn routes() -> Vec<Route> {
     let cancel_action = Action("cluster:admin/tasks/cancel");
     vec![
-        Route::new(&[Method::GET], "/_tasks", Action("cluster:monitor/tasks/lists"), LIST, list),
-        Route::new(&[Method::GET], "/_tasks/{task_id}", Action("cluster:monitor/task/get"), GET, get),
-        Route::new(&[Method::POST], "/_tasks/_cancel", cancel_action, CANCEL, cancel),
-        Route::new(&[Method::POST], "/_tasks/{task_id}/_cancel", cancel_action, CANCEL, cancel),
+        Route::typed(&[Method::GET], "/_tasks", Action("cluster:monitor/tasks/lists"), LIST, list),
+        Route::typed(&[Method::GET], "/_tasks/{task_id}", Action("cluster:monitor/task/get"), GET, get),
+        Route::typed(&[Method::POST], "/_tasks/_cancel", cancel_action, CANCEL, cancel),
+        Route::typed(&[Method::POST], "/_tasks/{task_id}/_cancel", cancel_action, CANCEL, cancel),
     ]
 }
 
@@ -42,7 +43,7 @@ pub(crate) fn request(call: &Call) -> Result<TasksRequest> {
     Ok(TasksRequest { nodes, actions: call.params.list("actions"), parent, wait: wait(call)? })
 }
 
-async fn list(app: App, call: Call) -> Result<Response> {
+async fn list(app: App, call: Call) -> Result<Json<TasksJson>> {
     let detailed = call.params.bool("detailed", false)?;
     let group_by = call.params.text("group_by").unwrap_or("nodes");
     if !["nodes", "parents", "none"].contains(&group_by) {
@@ -50,36 +51,32 @@ async fn list(app: App, call: Call) -> Result<Response> {
         return Err(Error::illegal_argument(reason));
     }
     let found = tasks::list(&app.services, &call.context, request(&call)?).await;
-    let mut body = failures(&found);
-    match group_by {
-        "nodes" => drop(body.insert("nodes".into(), by_node(&found, detailed))),
-        "parents" => drop(body.insert("tasks".into(), all(&found, detailed).collect::<Map<_, _>>().into())),
-        _ => drop(body.insert("tasks".into(), all(&found, detailed).map(|(_, task)| task).collect())),
-    }
-    Response::ok(&Value::Object(body))
+    let all = told(&found).flat_map(|(node, tasks)| tasks_json(node, tasks, detailed));
+    let tasks = match group_by {
+        "nodes" => return Json::ok(&by_node(&found, detailed)),
+        "parents" => TaskListJson::Named(all.collect()),
+        _ => TaskListJson::Listed(all.map(|(_, task)| task).collect()),
+    };
+    Json::ok(&TasksJson { node_failures: failures(&found), nodes: None, tasks: Some(tasks) })
 }
 
-async fn get(app: App, call: Call) -> Result<Response> {
+async fn get(app: App, call: Call) -> Result<Json<TaskResultJson>> {
     let id = TaskId::parse(call.value("task_id"))?;
     let node = id.node.to_string();
     let found = tasks::get(&app.services, &call.context, &id, wait(&call)?).await?;
-    let mut body = Map::new();
-    body.insert("completed".into(), matches!(found, Task::Finished(_)).into());
-    let info = match &found {
-        Task::Running(info) => info,
-        Task::Finished(finished) => &finished.info,
+    let (info, outcome) = match &found {
+        Task::Running(info) => (info, None),
+        Task::Finished(finished) => (&finished.info, Some(finished.outcome.as_ref())),
     };
-    body.insert("task".into(), described(task_json(&node, info, false), info));
-    if let Task::Finished(finished) = &found {
-        match &finished.outcome {
-            Ok(response) => drop(body.insert("response".into(), response.clone())),
-            Err(error) => drop(body.insert("error".into(), errors::item(error))),
-        }
-    }
-    Response::ok(&Value::Object(body))
+    Json::ok(&TaskResultJson {
+        completed: outcome.is_some(),
+        task: TaskJson::of(&node, info).described(info),
+        response: outcome.and_then(|outcome| outcome.ok()).cloned(),
+        error: outcome.and_then(|outcome| outcome.err()).map(ErrorJson::of),
+    })
 }
 
-async fn cancel(app: App, call: Call) -> Result<Response> {
+async fn cancel(app: App, call: Call) -> Result<Json<TasksJson>> {
     // In the path, or as a parameter.
     let asked = match call.value("task_id") {
         "" => call.params.text("task_id").unwrap_or_default(),
@@ -89,31 +86,53 @@ async fn cancel(app: App, call: Call) -> Result<Response> {
         "" => tasks::cancel(&app.services, &call.context, request(&call)?).await,
         id => vec![tasks::cancel_one(&app.services, &call.context, &TaskId::parse(id)?, wait(&call)?).await],
     };
-    let mut body = failures(&found);
-    body.insert("nodes".into(), by_node(&found, false));
-    Response::ok(&Value::Object(body))
+    Json::ok(&by_node(&found, false))
+}
+
+/// Tasks, under `nodes` or under `tasks` as `group_by` says.
+#[response]
+pub(crate) struct TasksJson {
+    node_failures: Option<Vec<ErrorJson>>,
+    nodes: Option<Named<NodeTasksJson>>,
+    tasks: Option<TaskListJson>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+enum TaskListJson {
+    Named(Named<TaskJson>),
+    Listed(Vec<TaskJson>),
+}
+
+#[response]
+struct NodeTasksJson {
+    #[serde(flatten)]
+    head: NodeHeadJson,
+    attributes: Option<Named<String>>,
+    tasks: Named<TaskJson>,
+}
+
+/// A task and, once it is completed, its `response` or its `error`.
+#[response]
+struct TaskResultJson {
+    completed: bool,
+    task: TaskJson,
+    response: Option<Value>,
+    error: Option<ErrorJson>,
 }
 
 /// Renders the tasks of one node in detail, or its failure.
-pub(crate) fn detailed_json(found: NodeTasks) -> Value {
-    let found = [found];
-    let mut body = failures(&found);
-    body.insert("nodes".into(), by_node(&found, true));
-    body.into()
+pub(crate) fn detailed_json(found: NodeTasks) -> TasksJson {
+    by_node(&[found], true)
 }
 
 /// Renders the failures by node, if there are any.
-fn failures(found: &[NodeTasks]) -> Map<String, Value> {
+fn failures(found: &[NodeTasks]) -> Option<Vec<ErrorJson>> {
     let failure = |node: &NodeTasks| {
         let id = node.node.as_ref().map_or_else(|id| id, |node| &node.id);
-        Some(errors::failed_node(id, node.tasks.as_ref().err()?))
+        Some(ErrorJson::of_node(id, node.tasks.as_ref().err()?))
     };
-    let failures: Vec<Value> = found.iter().filter_map(failure).collect();
-    let mut body = Map::new();
-    if !failures.is_empty() {
-        body.insert("node_failures".into(), failures.into());
-    }
-    body
+    non_empty(found.iter().filter_map(failure))
 }
 
 /// Returns the nodes that responded, each with its tasks.
@@ -121,61 +140,75 @@ pub(crate) fn told(found: &[NodeTasks]) -> impl Iterator<Item = (&NodeDescriptio
     found.iter().filter_map(|node| Some((node.node.as_ref().ok()?, node.tasks.as_deref().ok()?)))
 }
 
-/// Every task with its name.
-fn all(found: &[NodeTasks], detailed: bool) -> impl Iterator<Item = (String, Value)> {
-    told(found).flat_map(move |(node, tasks)| tasks_json(node, tasks, detailed))
-}
-
-fn tasks_json(node: &NodeDescription, tasks: &[TaskInfo], detailed: bool) -> impl Iterator<Item = (String, Value)> {
+/// Returns the tasks of a node, each with its name.
+fn tasks_json(node: &NodeDescription, tasks: &[TaskInfo], detailed: bool) -> impl Iterator<Item = (String, TaskJson)> {
     let id = node.id.as_str();
-    tasks.iter().map(move |task| (format!("{id}:{}", task.id), task_json(id, task, detailed)))
+    tasks.iter().map(move |task| {
+        let shown = TaskJson::of(id, task);
+        (format!("{id}:{}", task.id), if detailed { shown.detailed(task) } else { shown })
+    })
 }
 
-fn by_node(found: &[NodeTasks], detailed: bool) -> Value {
+fn by_node(found: &[NodeTasks], detailed: bool) -> TasksJson {
     let busy = told(found).filter(|(_, tasks)| !tasks.is_empty());
-    let shown = busy.map(|(node, tasks)| {
-        let mut shown = json!({
-            "name": node.name,
-            "transport_address": node.transport_address,
-            "host": host_of(&node.transport_address),
-            "ip": node.transport_address,
-            "roles": node.roles,
-        });
-        if !node.attributes.is_empty() {
-            shown["attributes"] = attributes_json(node).into();
-        }
-        shown["tasks"] = tasks_json(node, tasks, detailed).collect::<Map<_, _>>().into();
-        (node.id.to_string(), shown)
+    let nodes = busy.map(|(node, tasks)| {
+        let (attributes, tasks) = (non_empty(attributes_json(node)), tasks_json(node, tasks, detailed).collect());
+        (node.id.to_string(), NodeTasksJson { head: NodeHeadJson::of(node), attributes, tasks })
     });
-    shown.collect::<Map<_, _>>().into()
+    TasksJson { node_failures: failures(found), nodes: Some(nodes.collect()), tasks: None }
 }
 
-fn task_json(node: &str, task: &TaskInfo, detailed: bool) -> Value {
-    let mut headers = Map::new();
-    headers.extend(task.opaque_id.iter().map(|id| ("X-Opaque-Id".to_owned(), Value::from(id.as_str()))));
-    let mut body = json!({
-        "node": node,
-        "id": task.id,
-        "type": task.kind(),
-        "action": task.action,
-        "start_time_in_millis": task.start_millis,
-        "running_time_in_nanos": u64::try_from(task.running.as_nanos()).unwrap_or(u64::MAX),
-        "cancellable": task.cancellable,
-        "cancelled": task.cancelled_millis.is_some(),
-    });
-    if let Some(parent) = task.parent_name() {
-        body["parent_task_id"] = parent.into();
+#[response]
+struct TaskJson {
+    node: String,
+    id: u64,
+    r#type: &'static str,
+    action: String,
+    status: Option<Value>,
+    description: Option<String>,
+    start_time_in_millis: i64,
+    running_time_in_nanos: u64,
+    cancellable: bool,
+    cancelled: bool,
+    parent_task_id: Option<String>,
+    headers: TaskHeadersJson,
+    cancellation_time_millis: Option<i64>,
+    resource_stats: Option<Value>,
+}
+
+#[response]
+struct TaskHeadersJson {
+    #[serde(rename = "X-Opaque-Id")]
+    opaque_id: Option<String>,
+}
+
+impl TaskJson {
+    fn of(node: &str, task: &TaskInfo) -> Self {
+        Self {
+            node: node.to_owned(),
+            id: task.id,
+            r#type: task.kind(),
+            action: task.action.clone(),
+            status: None,
+            description: None,
+            start_time_in_millis: task.start_millis,
+            running_time_in_nanos: u64::try_from(task.running.as_nanos()).unwrap_or(u64::MAX),
+            cancellable: task.cancellable,
+            cancelled: task.cancelled_millis.is_some(),
+            parent_task_id: task.parent_name(),
+            headers: TaskHeadersJson { opaque_id: task.opaque_id.clone() },
+            cancellation_time_millis: task.cancelled_millis,
+            resource_stats: None,
+        }
     }
-    body["headers"] = headers.into();
-    if let Some(millis) = task.cancelled_millis {
-        body["cancellation_time_millis"] = millis.into();
+
+    fn described(self, task: &TaskInfo) -> Self {
+        Self { status: task.status.clone(), description: Some(task.description.clone()), ..self }
     }
-    if !detailed {
-        return body;
+
+    fn detailed(self, task: &TaskInfo) -> Self {
+        Self { resource_stats: Some(resources_json()), ..self.described(task) }
     }
-    let mut body = described(body, task);
-    body["resource_stats"] = resources_json();
-    body
 }
 
 /// Renders the resource usage of a task as zeros. Time and memory are not measured per request; OpenSearch also shows zeros until it has
@@ -186,21 +219,6 @@ pub(crate) fn resources_json() -> Value {
         "average": nothing(), "total": nothing(), "min": nothing(), "max": nothing(),
         "thread_info": {"thread_executions": 0, "active_threads": 0},
     })
-}
-
-/// Inserts the `status` and the `description` of a task after its `action`.
-fn described(body: Value, task: &TaskInfo) -> Value {
-    let Value::Object(fields) = body else { return body };
-    let mut with = Map::new();
-    for (name, value) in fields {
-        let is_action = name == "action";
-        with.insert(name, value);
-        if is_action {
-            with.extend(task.status.clone().map(|status| ("status".to_owned(), status)));
-            with.insert("description".into(), task.description.as_str().into());
-        }
-    }
-    with.into()
 }
 
 #[cfg(test)]
@@ -223,10 +241,10 @@ mod tests {
             status: None,
         };
         assert_eq!(
-            serde_json::to_string(&described(task_json("n", &task, false), &task)).unwrap(),
+            serde_json::to_string(&TaskJson::of("n", &task).described(&task)).unwrap(),
             r#"{"node":"n","id":7,"type":"transport","action":"indices:data/read/search","description":"indices[a]","start_time_in_millis":1,"running_time_in_nanos":5,"cancellable":true,"cancelled":false,"headers":{"X-Opaque-Id":"me"}}"#
         );
-        assert!(task_json("n", &task, false).get("description").is_none());
-        assert!(task_json("n", &task, true)["resource_stats"]["total"].is_object());
+        assert!(TaskJson::of("n", &task).description.is_none());
+        assert!(json!(TaskJson::of("n", &task).detailed(&task))["resource_stats"]["total"].is_object());
     }
 }

@@ -4,7 +4,7 @@
 //! queues. A request that a node coordinates is counted in the pool of its kind, and as rejected if it is refused for lack of memory.
 //! Only history reads for other clusters have a configured concurrency and a real queue.
 
-use serde_json::{Map, Value, json};
+use crate::framework::typed::{Named, response};
 use tandem_action::monitor::node_stats::NodeStats;
 
 /// The pool that reads history for other clusters.
@@ -135,38 +135,52 @@ fn pool_of(action: &str) -> &'static str {
     STARTS.iter().find(|(start, _)| action.starts_with(start)).map_or("management", |(_, pool)| pool)
 }
 
+/// A pool has either a `size`, or `core`, `max` and `keep_alive`.
+#[response]
+pub(super) struct PoolInfoJson {
+    r#type: &'static str,
+    size: Option<u64>,
+    core: Option<u32>,
+    max: Option<u32>,
+    keep_alive: Option<&'static str>,
+    queue_size: i64,
+}
+
 /// Renders the pools for nodes info.
-pub(crate) fn info_json(stats: &NodeStats) -> Value {
+pub(super) fn info_json(stats: &NodeStats) -> Named<PoolInfoJson> {
     let shown = |pool: &Pool| {
-        let Use { threads, queue_size, .. } = Use::of(pool, stats);
-        let body = if pool.has_size() {
-            json!({"type": pool.kind, "size": threads, "queue_size": queue_size})
-        } else {
-            json!({"type": pool.kind, "core": 1, "max": stats.processors, "keep_alive": "5m", "queue_size": queue_size})
-        };
-        (pool.name.to_owned(), body)
+        let (Use { threads, queue_size, .. }, scales) = (Use::of(pool, stats), !pool.has_size());
+        PoolInfoJson {
+            r#type: pool.kind,
+            size: pool.has_size().then_some(threads),
+            core: scales.then_some(1),
+            max: scales.then_some(stats.processors),
+            keep_alive: scales.then_some("5m"),
+            queue_size,
+        }
     };
-    Value::Object(POOLS.iter().map(shown).collect())
+    POOLS.iter().map(|pool| (pool.name.to_owned(), shown(pool))).collect()
+}
+
+#[response]
+pub(super) struct PoolStatsJson {
+    threads: u64,
+    queue: u64,
+    active: u64,
+    rejected: u64,
+    largest: u64,
+    completed: u64,
+    total_wait_time_in_nanos: Option<u64>,
 }
 
 /// Renders the pools for nodes stats.
-pub(crate) fn stats_json(stats: &NodeStats) -> Value {
+pub(super) fn stats_json(stats: &NodeStats) -> Named<PoolStatsJson> {
     let shown = |pool: &Pool| {
-        let used = Use::of(pool, stats);
-        let mut body = Map::from_iter([
-            ("threads".to_owned(), used.threads.into()),
-            ("queue".to_owned(), used.queue.into()),
-            ("active".to_owned(), used.active.into()),
-            ("rejected".to_owned(), used.rejected.into()),
-            ("largest".to_owned(), used.threads.into()),
-            ("completed".to_owned(), used.completed.into()),
-        ]);
-        if pool.counts_waiting {
-            body.insert("total_wait_time_in_nanos".to_owned(), 0.into());
-        }
-        (pool.name.to_owned(), Value::Object(body))
+        let Use { threads, queue, active, rejected, completed, .. } = Use::of(pool, stats);
+        let total_wait_time_in_nanos = pool.counts_waiting.then_some(0);
+        PoolStatsJson { threads, queue, active, rejected, largest: threads, completed, total_wait_time_in_nanos }
     };
-    Value::Object(POOLS.iter().map(shown).collect())
+    POOLS.iter().map(|pool| (pool.name.to_owned(), shown(pool))).collect()
 }
 
 #[cfg(test)]
@@ -180,7 +194,7 @@ mod tests {
         measured.writes.refused = 3;
         measured.leader_readers.active = 2;
         let stats = stats_json(&measured);
-        assert_eq!((&stats["replication_leader"]["active"], &stats["get"]["active"]), (&json!(2), &json!(0)));
-        assert_eq!((&stats["write"]["rejected"], &stats["search"]["rejected"]), (&json!(3), &json!(0)));
+        assert_eq!((stats["replication_leader"].active, stats["get"].active), (2, 0));
+        assert_eq!((stats["write"].rejected, stats["search"].rejected), (3, 0));
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Paths, methods, actions and the names of parameters come from the route list. `routes.yaml` adds types, bodies and statuses by pattern,
 //! so a new route is described even before it has an entry there. The document is built for each request and takes no memory in between.
+//! The schema of a response is derived from the type that its handler returns, if that is a `Json<T>`.
 
 mod schema;
 
@@ -11,6 +12,8 @@ use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::{Method, StatusCode};
 use schema::{entries, reference};
+use schemars::SchemaGenerator;
+use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 use tandem_common::{Action, Error, Result, blocking, pattern};
 
@@ -39,7 +42,9 @@ fn read(yaml: &str) -> Result<Value> {
 }
 
 fn document(mode: Security) -> Result<Value> {
-    let mut builder = Builder { facts: read(ROUTES)?, mode, parameters: Map::new(), responses: Map::new() };
+    let settings = SchemaSettings::draft2020_12().for_serialize().with(|settings| settings.definitions_path = "/components/schemas".into());
+    let derived = settings.into_generator();
+    let mut builder = Builder { facts: read(ROUTES)?, mode, parameters: Map::new(), responses: Map::new(), derived };
     let (mut paths, mut tags) = (json!({}), Vec::new());
     for (family, routes) in super::families() {
         tags.push(json!({"name": family}));
@@ -58,7 +63,7 @@ fn document(mode: Security) -> Result<Value> {
     document["paths"] = paths;
     document["components"]["parameters"] = Value::Object(builder.parameters);
     document["components"]["responses"] = Value::Object(builder.responses);
-    document["components"]["schemas"] = Value::Object(schema::named(&read(SCHEMAS)?));
+    document["components"]["schemas"] = schema::named(&read(SCHEMAS)?).into_iter().chain(builder.derived.take_definitions(true)).collect();
     if mode == Security::On {
         document["security"] = json!([{"basic": []}, {"bearer": []}, {"token": []}, {"certificate": []}]);
         document["components"]["securitySchemes"] = json!({
@@ -78,6 +83,8 @@ struct Builder {
     mode: Security,
     parameters: Map<String, Value>,
     responses: Map<String, Value>,
+    /// Collects the schemas of the typed responses.
+    derived: SchemaGenerator,
 }
 
 impl Builder {
@@ -137,8 +144,14 @@ impl Builder {
         statuses.sort_unstable();
         let mut responses = Map::new();
         for status in statuses {
-            self.responses.entry(status).or_insert_with(|| response(status));
-            responses.insert(status.to_owned(), reference("responses", status));
+            let described = match route.schema.filter(|_| status == "200") {
+                Some(derive) => json!({"description": "OK", "content": {"application/json": {"schema": derive(&mut self.derived)}}}),
+                None => {
+                    self.responses.entry(status).or_insert_with(|| response(status));
+                    reference("responses", status)
+                }
+            };
+            responses.insert(status.to_owned(), described);
         }
         Value::Object(responses)
     }
@@ -167,6 +180,32 @@ mod tests {
     fn every_reference_leads_to_a_component() {
         let document = document(Security::On).unwrap();
         check_references(&document, &document);
+    }
+
+    #[test]
+    fn every_json_response_of_replication_and_monitoring_has_a_type() {
+        let is_text = |route: &Route| route.path.ends_with("/metrics") || route.path.ends_with("threads");
+        let families = crate::families().into_iter().filter(|(family, _)| ["Replication", "Monitoring"].contains(family));
+        let routes = families.flat_map(|(_, routes)| routes);
+        let untyped: Vec<&str> = routes.filter(|route| route.schema.is_none() && !is_text(route)).map(|route| route.path).collect();
+        assert!(untyped.is_empty(), "{untyped:?} should use `Route::typed`");
+    }
+
+    #[test]
+    fn a_response_is_described_by_the_type_that_its_handler_returns() {
+        let document = document(Security::Off).unwrap();
+        let ok = &document["paths"]["/_plugins/_replication/{index}/_status"]["get"]["responses"]["200"];
+        assert_eq!(ok["content"]["application/json"]["schema"], reference("schemas", "StatusJson"));
+        assert_eq!(document["components"]["schemas"]["LagJson"]["required"], json!(["operations", "bytes", "seconds"]));
+    }
+
+    /// The second of two structs with one name would get a number, which depends on the order of the routes.
+    #[test]
+    fn a_derived_schema_has_a_name_of_its_own() {
+        let (document, written) = (document(Security::On).unwrap(), schema::named(&read(SCHEMAS).unwrap()));
+        for (name, _) in entries(&document["components"]["schemas"]) {
+            assert_ne!(name.ends_with("Json"), written.contains_key(name), "{name}");
+        }
     }
 
     #[test]

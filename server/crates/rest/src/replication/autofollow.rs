@@ -1,17 +1,16 @@
 //! Auto-follow rules: `/_plugins/_replication/_autofollow`.
 
-use super::lifecycle::{required_fields_for, unread, use_roles};
+use super::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::framework::fields::Field;
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, non_empty, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use tandem_common::{Action, Error, Result, Settings};
 use tandem_replication::rules::{self, RuleRequest};
-use tandem_state::FollowRule;
+use tandem_state::{FollowRule, UseRoles};
 
-const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
 const PATH: &str = "/_plugins/_replication/_autofollow";
 const PARSER: &str = "AutoFollowRequestParser";
 pub(super) const ACTION: Action = Action("cluster:admin/plugins/replication/autofollow/update");
@@ -19,52 +18,51 @@ pub(super) const ACTION: Action = Action("cluster:admin/plugins/replication/auto
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::POST], PATH, ACTION, CHANGE, put),
-        Route::new(&[Method::DELETE], PATH, ACTION, CHANGE, delete),
-        Route::new(&[Method::POST], "/_plugins/_replication/_autofollow/_pause", ACTION, CHANGE, pause),
-        Route::new(&[Method::POST], "/_plugins/_replication/_autofollow/_resume", ACTION, CHANGE, resume),
-        Route::new(&[Method::GET], PATH, Action("indices:admin/plugins/replication/autofollow/stats"), &[], list),
+        Route::typed(&[Method::POST], PATH, ACTION, CHANGE, put),
+        Route::typed(&[Method::DELETE], PATH, ACTION, CHANGE, delete),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_autofollow/_pause", ACTION, CHANGE, pause),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_autofollow/_resume", ACTION, CHANGE, resume),
+        Route::typed(&[Method::GET], PATH, Action("indices:admin/plugins/replication/autofollow/stats"), &[], list),
     ]
 }
 
-async fn put(app: App, call: Call) -> Result<Response> {
+async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     rules::put(&app.services, &call.context, request).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn delete(app: App, call: Call) -> Result<Response> {
+async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     rules::delete(&app.services, &call.context, request).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn pause(app: App, call: Call) -> Result<Response> {
+async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     set_paused(app, call, true).await
 }
 
-async fn resume(app: App, call: Call) -> Result<Response> {
+async fn resume(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     set_paused(app, call, false).await
 }
 
-async fn set_paused(app: App, call: Call, paused: bool) -> Result<Response> {
+async fn set_paused(app: App, call: Call, paused: bool) -> Result<Json<AcknowledgedJson>> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     rules::pause(&app.services.cluster, &call.context, request, paused).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn list(app: App, _call: Call) -> Result<Response> {
-    let rules: Vec<Value> = rules::list(&app.services).iter().map(rule_json).collect();
-    Response::ok(&json!({"rules": rules}))
+async fn list(app: App, _call: Call) -> Result<Json<RulesJson>> {
+    Json::ok(&RulesJson { rules: rules::list(&app.services).iter().map(RuleJson::of).collect() })
 }
 
 fn read(call: &Call) -> Result<RuleRequest> {
@@ -119,36 +117,76 @@ pub(super) fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
     }
 }
 
-pub(super) fn rule_json(rule: &FollowRule) -> Value {
-    let mut body = json!({"name": rule.name, "leader_alias": rule.leader_alias, "pattern": rule.pattern});
-    if let Some(pattern) = &rule.follower_pattern {
-        body["follower_index_pattern"] = pattern.as_str().into();
-    }
-    if !rule.excludes.is_empty() {
-        body["filters"] = json!({"exclude_index": rule.excludes});
-    }
-    body["settings"] = rule.settings.to_flat_json();
-    let kept = &rule.kept;
-    for (key, names) in
-        [("templates", &rule.templates), ("pipelines", &kept.pipelines), ("scripts", &kept.scripts), ("policies", &kept.policies)]
-    {
-        if !names.is_empty() {
-            body[key] = json!(names);
+#[response]
+struct RulesJson {
+    rules: Vec<RuleJson>,
+}
+
+/// An auto-follow rule.
+#[response]
+struct RuleJson {
+    name: String,
+    leader_alias: String,
+    pattern: String,
+    follower_index_pattern: Option<String>,
+    #[serde(flatten)]
+    options: RuleOptionsJson,
+    paused: Option<bool>,
+}
+
+impl RuleJson {
+    fn of(rule: &FollowRule) -> Self {
+        Self {
+            name: rule.name.clone(),
+            leader_alias: rule.leader_alias.clone(),
+            pattern: rule.pattern.clone(),
+            follower_index_pattern: rule.follower_pattern.clone(),
+            options: RuleOptionsJson::of(rule),
+            paused: rule.paused.then_some(true),
         }
     }
-    if let Some(roles) = &rule.roles {
-        body["use_roles"] = json!({"leader_cluster_role": roles.leader, "follower_cluster_role": roles.follower});
+}
+
+/// The options that rules and groups share.
+#[response]
+pub(super) struct RuleOptionsJson {
+    filters: Option<FiltersJson>,
+    settings: Value,
+    templates: Option<Vec<String>>,
+    pipelines: Option<Vec<String>>,
+    scripts: Option<Vec<String>>,
+    policies: Option<Vec<String>>,
+    use_roles: Option<RolesJson>,
+    synchronous: Option<bool>,
+    accept_filtered_source: Option<bool>,
+}
+
+#[response]
+struct FiltersJson {
+    exclude_index: Vec<String>,
+}
+
+#[response]
+struct RolesJson {
+    leader_cluster_role: String,
+    follower_cluster_role: String,
+}
+
+impl RuleOptionsJson {
+    pub(super) fn of(rule: &FollowRule) -> Self {
+        let roles = |UseRoles { leader, follower }: UseRoles| RolesJson { leader_cluster_role: leader, follower_cluster_role: follower };
+        Self {
+            filters: non_empty(rule.excludes.clone()).map(|exclude_index: Vec<String>| FiltersJson { exclude_index }),
+            settings: rule.settings.to_flat_json(),
+            templates: non_empty(rule.templates.clone()),
+            pipelines: non_empty(rule.kept.pipelines.clone()),
+            scripts: non_empty(rule.kept.scripts.clone()),
+            policies: non_empty(rule.kept.policies.clone()),
+            use_roles: rule.roles.clone().map(roles),
+            synchronous: rule.synchronous.then_some(true),
+            accept_filtered_source: rule.accepts_filtered_source.then_some(true),
+        }
     }
-    if rule.synchronous {
-        body["synchronous"] = true.into();
-    }
-    if rule.accepts_filtered_source {
-        body["accept_filtered_source"] = true.into();
-    }
-    if rule.paused {
-        body["paused"] = true.into();
-    }
-    body
 }
 
 #[cfg(test)]

@@ -1,67 +1,68 @@
 //! Bulk replication APIs: start, stop, pause, resume and status for many indices, and the tasks that run them.
 
 use super::autofollow::excludes;
-use super::lifecycle::{required_fields_for, status_json, unread, use_roles};
+use super::request::{CHANGE, required_fields_for, unread, use_roles};
+use super::status::StatusesJson;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 use tandem_action::monitor::tasks::TaskId;
 use tandem_common::{Action, Result};
 use tandem_replication::bulk::{self, BulkRequest, BulkStatus, Verb};
 
 const PARSER: &str = "BulkReplicationRequestParser";
-const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     let (post, get) = (&[Method::POST], &[Method::GET]);
     let action = |name| Action(name);
     vec![
-        Route::new(
+        Route::typed(
             post,
             "/_plugins/_replication/_bulk_start",
             action("cluster:admin/plugins/replication/bulk/start"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Start).await,
         ),
-        Route::new(
+        Route::typed(
             post,
             "/_plugins/_replication/_bulk_stop",
             action("cluster:admin/plugins/replication/bulk/stop"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Stop).await,
         ),
-        Route::new(
+        Route::typed(
             post,
             "/_plugins/_replication/_bulk_pause",
             action("cluster:admin/plugins/replication/bulk/pause"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Pause).await,
         ),
-        Route::new(
+        Route::typed(
             post,
             "/_plugins/_replication/_bulk_resume",
             action("cluster:admin/plugins/replication/bulk/resume"),
             CHANGE,
             async |app, call| begin(app, call, Verb::Resume).await,
         ),
-        Route::new(
+        Route::typed(
             get,
             "/_plugins/_replication/_bulk_status",
             action("indices:admin/plugins/replication/index/status_check"),
             &[&["pattern"]],
             status,
         ),
-        Route::new(
+        Route::typed(
             get,
             "/_plugins/_replication/_task_status/{task_id}",
             action("cluster:admin/plugins/replication/bulk/status"),
             &[],
             task_status,
         ),
-        Route::new(
+        Route::typed(
             post,
             "/_plugins/_replication/_task_cancel/{task_id}",
             action("cluster:admin/plugins/replication/bulk/cancel"),
@@ -71,13 +72,13 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn begin(app: App, call: Call, verb: Verb) -> Result<Response> {
+async fn begin(app: App, call: Call, verb: Verb) -> Result<Json<BulkBegunJson>> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     let task = bulk::begin(&app.services, &call.context, verb, request).await?;
-    Response::ok(&json!({"acknowledged": true, "task_id": format!("{}:{}", task.node, task.id)}))
+    Json::ok(&BulkBegunJson { acknowledged: true, task_id: format!("{}:{}", task.node, task.id) })
 }
 
 fn read(call: &Call) -> Result<BulkRequest> {
@@ -95,41 +96,66 @@ fn read(call: &Call) -> Result<BulkRequest> {
     Ok(request)
 }
 
-async fn status(app: App, call: Call) -> Result<Response> {
+async fn status(app: App, call: Call) -> Result<Json<StatusesJson>> {
     let Some(pattern) = call.params.get("pattern") else {
-        return Ok(Response::plain(400, "pattern parameter is required"));
+        return Ok(Json::refusal(Response::plain(400, "pattern parameter is required")));
     };
     let found = bulk::status_of(&app.services, &call.context, pattern).await?;
-    let indices: Map<String, Value> = found.iter().map(|(name, status)| (name.clone(), status_json(status, false))).collect();
-    Response::ok(&json!({"indices": indices}))
+    Json::ok(&StatusesJson::of(&found, false))
 }
 
-async fn task_status(app: App, call: Call) -> Result<Response> {
+async fn task_status(app: App, call: Call) -> Result<Json<BulkTaskJson>> {
     let status = bulk::task_status(&app.services, &call.context, call.value("task_id")).await?;
-    Response::ok(&task_json(&status))
+    Json::ok(&BulkTaskJson::of(status))
 }
 
-async fn task_cancel(app: App, call: Call) -> Result<Response> {
+async fn task_cancel(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let id = call.value("task_id");
     if TaskId::parse(id).is_err() {
-        return Ok(Response::plain(400, "Invalid task_id format"));
+        return Ok(Json::refusal(Response::plain(400, "Invalid task_id format")));
     }
     bulk::cancel(&app.services, &call.context, id).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-fn task_json(status: &BulkStatus) -> Value {
-    let failed: Vec<Value> = status.failed.iter().map(|(index, reason)| json!({"index": index, "failure_reason": reason})).collect();
-    json!({
-        "operation_type": status.operation_type,
-        "pattern": status.pattern,
-        "start_time": status.start_time,
-        "num_success": status.succeeded,
-        "num_failed": status.failed.len(),
-        "num_pending": status.pending,
-        "num_cancelled": status.cancelled,
-        "failed_indices": failed,
-    })
+#[response]
+struct BulkBegunJson {
+    acknowledged: bool,
+    task_id: String,
+}
+
+/// The progress of a bulk request.
+#[response]
+struct BulkTaskJson {
+    operation_type: String,
+    pattern: String,
+    start_time: i64,
+    num_success: u64,
+    num_failed: usize,
+    num_pending: u64,
+    num_cancelled: u64,
+    failed_indices: Vec<FailedIndexJson>,
+}
+
+#[response]
+struct FailedIndexJson {
+    index: String,
+    failure_reason: String,
+}
+
+impl BulkTaskJson {
+    fn of(status: BulkStatus) -> Self {
+        Self {
+            operation_type: status.operation_type,
+            pattern: status.pattern,
+            start_time: status.start_time,
+            num_success: status.succeeded,
+            num_failed: status.failed.len(),
+            num_pending: status.pending,
+            num_cancelled: status.cancelled,
+            failed_indices: status.failed.into_iter().map(|(index, failure_reason)| FailedIndexJson { index, failure_reason }).collect(),
+        }
+    }
 }
 
 #[cfg(test)]

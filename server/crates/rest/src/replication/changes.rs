@@ -1,12 +1,10 @@
 //! `_changes`: the feed of an index's operations, and its consumers.
 
 use crate::framework::fields;
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, response};
 use crate::{App, Call};
 use http::Method;
-use serde::Serialize;
-use serde_json::json;
 use serde_json::value::RawValue;
 use tandem_common::{Action, Error, Result};
 use tandem_replication::bridge::changes::{self, Change, MANAGE, READ, ReadRequest, SIZE_MAX, Start, WAIT_MAX};
@@ -18,49 +16,57 @@ const CONSUMER: &str = "/{index}/_changes/{consumer}";
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(
+        Route::typed(
             &[Method::GET, Method::POST],
             "/{index}/_changes",
             Action(READ),
             &[&["consumer", "since", "size", "timeout", "wait"]],
             read,
         ),
-        Route::new(&[Method::PUT], CONSUMER, Action(MANAGE), &[&["timeout"]], put),
-        Route::new(&[Method::DELETE], CONSUMER, Action(MANAGE), &[&["timeout"]], delete),
+        Route::typed(&[Method::PUT], CONSUMER, Action(MANAGE), &[&["timeout"]], put),
+        Route::typed(&[Method::DELETE], CONSUMER, Action(MANAGE), &[&["timeout"]], delete),
     ]
 }
 
-#[derive(Serialize)]
-struct Rendered<'a> {
-    changes: Vec<RenderedChange<'a>>,
-    next: &'a str,
+/// A page of the feed.
+#[response]
+struct ChangesJson {
+    changes: Vec<ChangeJson>,
+    next: String,
     pending: u64,
 }
 
-#[derive(Serialize)]
-struct RenderedChange<'a> {
+#[response]
+struct ChangeJson {
     op: &'static str,
-    _id: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    _routing: Option<&'a str>,
+    _id: String,
+    _routing: Option<String>,
     _version: i64,
     _shard: u32,
     _seq_no: i64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    _source: Option<&'a RawValue>,
+    _source: Option<Box<RawValue>>,
 }
 
-fn render((shard, change): &(u32, Change)) -> Result<RenderedChange<'_>> {
-    let source = change.source.as_deref().map(serde_json::from_str).transpose();
-    Ok(RenderedChange {
-        op: if change.source.is_some() { "index" } else { "delete" },
-        _id: &change.id,
-        _routing: change.routing.as_deref(),
-        _version: change.version,
-        _shard: *shard,
-        _seq_no: change.seq_no,
-        _source: source.map_err(|error| Error::Corrupt { reason: format!("the source of [{}] is not JSON: {error}", change.id) })?,
-    })
+impl ChangeJson {
+    fn of((shard, change): (u32, Change)) -> Result<Self> {
+        let source = change.source.map(RawValue::from_string).transpose();
+        let source = source.map_err(|error| Error::Corrupt { reason: format!("the source of [{}] is not JSON: {error}", change.id) })?;
+        Ok(Self {
+            op: if source.is_some() { "index" } else { "delete" },
+            _id: change.id,
+            _routing: change.routing,
+            _version: change.version,
+            _shard: shard,
+            _seq_no: change.seq_no,
+            _source: source,
+        })
+    }
+}
+
+#[response]
+struct ConsumerJson {
+    acknowledged: bool,
+    next: String,
 }
 
 /// Returns the one field that a body may have.
@@ -79,7 +85,7 @@ pub(super) fn start_of(name: &str) -> Result<Start> {
     Start::named(name).ok_or_else(|| Error::illegal_argument(format!("[from] must be [now] or [snapshot], not [{name}]")))
 }
 
-async fn read(app: App, call: Call) -> Result<Response> {
+async fn read(app: App, call: Call) -> Result<Json<ChangesJson>> {
     let size = call.params.long("size")?.map_or(Ok(SIZE), usize::try_from).ok().filter(|size| (1..=SIZE_MAX).contains(size));
     let wait = call.params.time("wait")?.unwrap_or_default();
     if wait > WAIT_MAX {
@@ -93,16 +99,17 @@ async fn read(app: App, call: Call) -> Result<Response> {
         wait,
     };
     let found = changes::read(&app.services, &call.context, request).await?;
-    Response::ok(&Rendered { changes: found.changes.iter().map(render).collect::<Result<_>>()?, next: &found.next, pending: found.pending })
+    let changes = found.changes.into_iter().map(ChangeJson::of).collect::<Result<_>>()?;
+    Json::ok(&ChangesJson { changes, next: found.next, pending: found.pending })
 }
 
-async fn put(app: App, call: Call) -> Result<Response> {
+async fn put(app: App, call: Call) -> Result<Json<ConsumerJson>> {
     let start = only_field(&call, "from")?.as_deref().map_or(Ok(Start::Now), start_of)?;
     let next = changes::put_consumer(&app.services, &call.context, call.value("index"), call.value("consumer"), start).await?;
-    Response::ok(&json!({"acknowledged": true, "next": next}))
+    Json::ok(&ConsumerJson { acknowledged: true, next })
 }
 
-async fn delete(app: App, call: Call) -> Result<Response> {
+async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     changes::delete_consumer(&app.services, &call.context, call.value("index"), call.value("consumer")).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }

@@ -1,11 +1,11 @@
 //! The API of what replication has deleted: `/_plugins/_replication/_deleted`.
 
-use super::lifecycle::CHANGE;
-use crate::framework::respond::Response;
+use super::request::CHANGE;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, Nullable, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, Result};
@@ -16,37 +16,38 @@ use tandem_state::deleted::DeletedDefinition;
 /// Returns the routes of this module. The permission that a request needs is that of the kind of thing that it is about.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::GET], "/_plugins/_replication/_deleted", Action("deleted:list"), &[], list),
-        Route::new(&[Method::POST], "/_plugins/_replication/_deleted/{id}/_restore", Action("deleted:restore"), CHANGE, restore),
-        Route::new(&[Method::DELETE], "/_plugins/_replication/_deleted/{id}", Action("deleted:purge"), CHANGE, purge),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_deleted", Action("deleted:list"), &[], list),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_deleted/{id}/_restore", Action("deleted:restore"), CHANGE, restore),
+        Route::typed(&[Method::DELETE], "/_plugins/_replication/_deleted/{id}", Action("deleted:purge"), CHANGE, purge),
     ]
 }
 
-async fn list(app: App, call: Call) -> Result<Response> {
+async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
     let (state, found) = (app.services.cluster.state(), deleted::list(&app.services, &call.context).await);
-    let head = |id: &str, kind: &str, name: &str, at_millis: i64| {
-        let expires_at = state.expiry_of(at_millis).map(iso_time);
-        json!({"id": id, "type": kind, "name": name, "deleted_at": iso_time(at_millis), "expires_at": expires_at})
+    let head = |id: &str, kind: &str, name: &str, at_millis: i64| DeletedJson {
+        id: id.to_owned(),
+        r#type: kind.to_owned(),
+        name: name.to_owned(),
+        deleted_at: iso_time(at_millis),
+        expires_at: state.expiry_of(at_millis).map(iso_time),
+        index: None,
+        replaced: None,
     };
-    let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| {
-        let mut body = head(id.as_str(), "index", &retired.index, retired.at_millis);
-        body["aliases"] = retired.aliases.keys().cloned().collect();
-        body["size_in_bytes"] = json!(bytes);
-        body
+    let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| DeletedJson {
+        index: Some(DeletedIndexJson { aliases: retired.aliases.keys().cloned().collect(), size_in_bytes: *bytes }),
+        ..head(id.as_str(), "index", &retired.index, retired.at_millis)
     };
-    let definition = |one: &Arc<DeletedDefinition>| {
-        let mut body = head(&one.id, &one.definition.kind, &one.definition.name, one.at_millis);
-        body["replaced"] = one.is_replaced.into();
-        body
+    let definition = |one: &Arc<DeletedDefinition>| DeletedJson {
+        replaced: Some(one.is_replaced),
+        ..head(&one.id, &one.definition.kind, &one.definition.name, one.at_millis)
     };
-    let all: Vec<Value> = found.indices.iter().map(index).chain(found.definitions.iter().map(definition)).collect();
-    Response::ok(&json!({"deleted": all}))
+    Json::ok(&DeletedListJson { deleted: found.indices.iter().map(index).chain(found.definitions.iter().map(definition)).collect() })
 }
 
-async fn restore(app: App, call: Call) -> Result<Response> {
+async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
     let wrong = || Error::illegal_argument("the body may only have the name [index], and the booleans [include_aliases] and [overwrite]");
     let mut request = RestoreRequest::default();
-    for (key, value) in call.json()?.unwrap_or_else(|| json!({})).as_object().ok_or_else(wrong)? {
+    for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
         match (key.as_str(), value) {
             ("index", Value::String(name)) => request.index = Some(name.clone()),
             ("include_aliases", Value::Bool(flag)) => request.include_aliases = Some(*flag),
@@ -55,10 +56,41 @@ async fn restore(app: App, call: Call) -> Result<Response> {
         }
     }
     let (kind, name) = deleted::restore(&app.services, &call.context, call.value("id"), request).await?;
-    Response::ok(&json!({"acknowledged": true, "type": kind, "name": name}))
+    Json::ok(&UndeletedJson { acknowledged: true, r#type: kind, name })
 }
 
-async fn purge(app: App, call: Call) -> Result<Response> {
+async fn purge(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     deleted::purge(&app.services, &call.context, call.value("id")).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
+}
+
+#[response]
+struct DeletedListJson {
+    deleted: Vec<DeletedJson>,
+}
+
+/// A deleted index, with `aliases` and `size_in_bytes`, or a deleted definition, with `replaced`.
+#[response]
+struct DeletedJson {
+    id: String,
+    r#type: String,
+    name: String,
+    deleted_at: String,
+    expires_at: Nullable<String>,
+    #[serde(flatten)]
+    index: Option<DeletedIndexJson>,
+    replaced: Option<bool>,
+}
+
+#[response]
+struct DeletedIndexJson {
+    aliases: Vec<String>,
+    size_in_bytes: Nullable<u64>,
+}
+
+#[response]
+struct UndeletedJson {
+    acknowledged: bool,
+    r#type: String,
+    name: String,
 }

@@ -1,16 +1,16 @@
 //! Failover: `_promote` makes followers writable, `_verify` compares a follower with its leader.
 
-use super::lifecycle::{required_fields_for, unread};
-use crate::framework::errors;
-use crate::framework::respond::Response;
+use super::request::{required_fields_for, unread};
+use super::sections::SynchronousJson;
 use crate::framework::routes::Route;
+use crate::framework::typed::{ErrorJson, Json, Named, Nullable, non_empty, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 use std::time::Duration;
-use tandem_common::{Action, Result};
-use tandem_replication::promote::{self, PromoteRequest, Promoted};
-use tandem_replication::verify::{self, Depth, VerifiedShard};
+use tandem_common::{Action, Error, Result};
+use tandem_replication::promote::{self, PromoteRequest, Promoted, PromotedShard};
+use tandem_replication::verify::{self, Depth, Difference, VerifiedShard};
 use tandem_state::definitions::Lacks;
 
 const PARSER: &str = "PromoteReplicationRequestParser";
@@ -20,14 +20,14 @@ pub(super) const DRAIN: Duration = Duration::from_secs(30);
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(
+        Route::typed(
             &[Method::POST],
             "/_plugins/_replication/_promote",
             Action("indices:admin/plugins/replication/index/promote"),
             &[&["cluster_manager_timeout", "drain_timeout"]],
             promote,
         ),
-        Route::new(
+        Route::typed(
             &[Method::GET],
             "/_plugins/_replication/{index}/_verify",
             Action("indices:admin/plugins/replication/index/verify"),
@@ -37,13 +37,13 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn promote(app: App, call: Call) -> Result<Response> {
+async fn promote(app: App, call: Call) -> Result<Json<PromotionJson>> {
     let request = match read(&call) {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
     let promoted = promote::promote(&app.services, &call.context, request).await?;
-    Response::ok(&promoted_json(&promoted))
+    Json::ok(&PromotionJson::of(&promoted))
 }
 
 fn read(call: &Call) -> Result<PromoteRequest> {
@@ -65,97 +65,166 @@ fn read(call: &Call) -> Result<PromoteRequest> {
     Ok(request)
 }
 
-pub(super) fn promoted_json(promoted: &[Promoted]) -> Value {
-    let indices: Map<String, Value> = promoted.iter().map(|one| (one.index.clone(), one_json(one))).collect();
-    let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
-    json!({"acknowledged": failed == 0, "promoted": promoted.len() - failed, "failed": failed, "indices": indices})
+/// The report of a promotion.
+#[response]
+pub(super) struct PromotionJson {
+    acknowledged: bool,
+    promoted: usize,
+    failed: usize,
+    indices: Named<PromotedJson>,
 }
 
-fn one_json(one: &Promoted) -> Value {
-    let shards: Vec<Value> = one
-        .shards
-        .iter()
-        .map(|shard| {
-            let mut body = json!({
-                "shard_id": shard.shard_id,
-                "leader_checkpoint": shard.leader_checkpoint,
-                "follower_checkpoint": shard.follower_checkpoint,
-                "missing_operations": shard.missing(),
-            });
-            if shard.missing() > 0 {
-                body["missing_from_seq_no"] = (shard.follower_checkpoint + 1).into();
-            } else if one.warning.is_some() {
-                body["missing_operations"] = Value::Null;
-            }
-            body
-        })
-        .collect();
-    let mut body = json!({
-        "promoted": one.failure.is_none(),
-        "leader": if one.is_leader_reachable { "reachable" } else { "unreachable" },
-        "shards": shards,
-    });
-    if one.lacks != Lacks::default() {
-        body["lacks"] = json!(one.lacks);
+impl PromotionJson {
+    pub(super) fn of(promoted: &[Promoted]) -> Self {
+        let indices = promoted.iter().map(|one| (one.index.clone(), PromotedJson::of(one))).collect();
+        let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
+        Self { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices }
     }
-    if let Some(synchronous) = &one.synchronous {
-        body["synchronous"] = synchronous.clone();
+
+    /// Turns a report into that of a dry run, in which nothing was promoted.
+    pub(super) fn into_dry_run(mut self) -> Self {
+        self.promoted = 0;
+        self.indices.values_mut().for_each(|index| index.promoted = false);
+        self
     }
-    if let Some(warning) = &one.warning {
-        body["warning"] = warning.as_str().into();
-    }
-    if let Some(failure) = &one.failure {
-        body["error"] = errors::item(failure);
-    }
-    body
 }
 
-async fn verify(app: App, call: Call) -> Result<Response> {
+#[response]
+struct PromotedJson {
+    promoted: bool,
+    leader: &'static str,
+    shards: Vec<PromotedShardJson>,
+    lacks: Option<LacksJson>,
+    synchronous: Option<SynchronousJson>,
+    warning: Option<String>,
+    error: Option<ErrorJson>,
+}
+
+#[response]
+struct PromotedShardJson {
+    shard_id: String,
+    leader_checkpoint: i64,
+    follower_checkpoint: i64,
+    /// `null` if writes may be missing although the checkpoints do not show it.
+    missing_operations: Nullable<i64>,
+    missing_from_seq_no: Option<i64>,
+}
+
+impl PromotedJson {
+    fn of(one: &Promoted) -> Self {
+        let shard = |shard: &PromotedShard| PromotedShardJson {
+            shard_id: shard.shard_id.clone(),
+            leader_checkpoint: shard.leader_checkpoint,
+            follower_checkpoint: shard.follower_checkpoint,
+            missing_operations: Some(shard.missing()).filter(|missing| *missing > 0 || one.warning.is_none()),
+            missing_from_seq_no: (shard.missing() > 0).then(|| shard.follower_checkpoint + 1),
+        };
+        Self {
+            promoted: one.failure.is_none(),
+            leader: if one.leader_answered { "reachable" } else { "unreachable" },
+            shards: one.shards.iter().map(shard).collect(),
+            lacks: (one.lacks != Lacks::default()).then(|| LacksJson::of(one.lacks.clone())),
+            synchronous: one.synchronous.as_ref().map(SynchronousJson::of),
+            warning: one.warning.clone(),
+            error: one.failure.as_ref().map(ErrorJson::of),
+        }
+    }
+}
+
+/// The definitions that an index needs and this cluster does not have.
+#[response]
+struct LacksJson {
+    pipelines: Option<Vec<String>>,
+    scripts: Option<Vec<String>>,
+    search_pipelines: Option<Vec<String>>,
+    policies: Option<Vec<String>>,
+    template_for: Option<String>,
+}
+
+impl LacksJson {
+    fn of(Lacks { pipelines, scripts, search_pipelines, policies, template_for }: Lacks) -> Self {
+        Self {
+            pipelines: non_empty(pipelines),
+            scripts: non_empty(scripts),
+            search_pipelines: non_empty(search_pipelines),
+            policies: non_empty(policies),
+            template_for,
+        }
+    }
+}
+
+async fn verify(app: App, call: Call) -> Result<Json<VerifiedJson>> {
     let index = call.value("index");
     let shards = verify::verify(&app.services, &call.context, index, depth(&call)?).await?;
-    Response::ok(&verified_json(index, &shards))
+    Json::ok(&VerifiedJson::of(index, &shards))
 }
 
 pub(super) fn depth(call: &Call) -> Result<Depth> {
     Ok(if call.params.bool("full", false)? { Depth::Full } else { Depth::Counts })
 }
 
-pub(super) fn verified_json(index: &str, shards: &[VerifiedShard]) -> Value {
-    let each: Vec<Value> = shards
-        .iter()
-        .map(|shard| {
-            let mut body = json!({
-                "shard_id": format!("[{index}][{}]", shard.shard),
-                "checkpoint": shard.checkpoint,
-                "leader_documents": shard.leader_documents,
-                "follower_documents": shard.follower_documents,
-                "equal": shard.difference.is_none(),
-            });
-            if let Some(difference) = &shard.difference {
-                body["first_difference"] = json!({
-                    "from_seq_no": difference.from,
-                    "to_seq_no": difference.to,
-                    "leader_documents": difference.leader_documents,
-                    "follower_documents": difference.follower_documents,
-                });
-            }
-            body
-        })
-        .collect();
-    json!({"follower_index": index, "equal": shards.iter().all(|shard| shard.difference.is_none()), "shards": each})
+/// The comparison of a follower with its leader. A member of a group that could not be compared has `error` instead of `shards`.
+#[response]
+pub(super) struct VerifiedJson {
+    follower_index: String,
+    pub(super) equal: bool,
+    shards: Option<Vec<VerifiedShardJson>>,
+    error: Option<ErrorJson>,
+}
+
+#[response]
+struct VerifiedShardJson {
+    shard_id: String,
+    checkpoint: i64,
+    leader_documents: u64,
+    follower_documents: u64,
+    equal: bool,
+    first_difference: Option<DifferenceJson>,
+}
+
+#[response]
+struct DifferenceJson {
+    from_seq_no: i64,
+    to_seq_no: i64,
+    leader_documents: u64,
+    follower_documents: u64,
+}
+
+impl VerifiedJson {
+    pub(super) fn of(index: &str, shards: &[VerifiedShard]) -> Self {
+        let difference = |Difference { from, to, leader_documents, follower_documents }: Difference| DifferenceJson {
+            from_seq_no: from,
+            to_seq_no: to,
+            leader_documents,
+            follower_documents,
+        };
+        let one = |shard: &VerifiedShard| VerifiedShardJson {
+            shard_id: format!("[{index}][{}]", shard.shard),
+            checkpoint: shard.checkpoint,
+            leader_documents: shard.leader_documents,
+            follower_documents: shard.follower_documents,
+            equal: shard.difference.is_none(),
+            first_difference: shard.difference.map(difference),
+        };
+        let equal = shards.iter().all(|shard| shard.difference.is_none());
+        Self { follower_index: index.to_owned(), equal, shards: Some(shards.iter().map(one).collect()), error: None }
+    }
+
+    pub(super) fn failed(index: &str, error: &Error) -> Self {
+        Self { follower_index: index.to_owned(), equal: false, shards: None, error: Some(ErrorJson::of(error)) }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_replication::promote::PromotedShard;
-    use tandem_replication::verify::Difference;
+    use serde_json::json;
 
     #[test]
     fn missing_operations_are_reported_with_the_first_of_them() {
         let shard = PromotedShard { shard_id: "[a][0]".into(), leader_checkpoint: 9, follower_checkpoint: 7 };
         let one = Promoted { index: "a".into(), leader_answered: true, shards: vec![shard], ..Promoted::default() };
-        let body = promoted_json(&[one]);
+        let body = json!(PromotionJson::of(&[one]));
         assert_eq!((&body["acknowledged"], &body["promoted"]), (&json!(true), &json!(1)));
         let shard = &body["indices"]["a"]["shards"][0];
         assert_eq!((&shard["missing_operations"], &shard["missing_from_seq_no"]), (&json!(2), &json!(8)));
@@ -165,7 +234,7 @@ mod tests {
     fn the_first_range_that_differs_is_named() {
         let difference = Some(Difference { from: 4, to: 9, leader_documents: 2, follower_documents: 1 });
         let shard = VerifiedShard { shard: 1, checkpoint: 20, leader_documents: 5, follower_documents: 4, difference };
-        let body = verified_json("a", &[shard]);
+        let body = json!(VerifiedJson::of("a", &[shard]));
         assert_eq!((&body["equal"], &body["shards"][0]["first_difference"]["from_seq_no"]), (&json!(false), &json!(4)));
     }
 }

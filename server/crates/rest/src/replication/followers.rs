@@ -1,13 +1,13 @@
 //! Leader-side APIs: `_followers` lists the followers and the history retained for each; `_forget_follower` removes a follower's retention
 //! leases.
 
-use super::lifecycle::{required_fields_for, unread};
+use super::request::{required_fields_for, unread};
+use super::sections::AwaitedJson;
 use crate::framework::call::INDICES;
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{Json, Named, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::{Action, Error, Result};
 use tandem_replication::followers::{self, Follower, KeptHistory};
@@ -17,7 +17,7 @@ const PARSER: &str = "ForgetFollowerRequestParser";
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    let mut routes = vec![Route::new(
+    let mut routes = vec![Route::typed(
         &[Method::POST],
         "/_plugins/_replication/{index}/_forget_follower",
         Action("indices:admin/seq_no/remove_retention_lease"),
@@ -25,19 +25,19 @@ pub(super) fn routes() -> Vec<Route> {
         forget,
     )];
     for path in ["/_plugins/_replication/_followers", "/_plugins/_replication/{index}/_followers"] {
-        routes.push(Route::new(&[Method::GET], path, Action("indices:admin/plugins/replication/index/stats"), &[INDICES], list));
+        routes.push(Route::typed(&[Method::GET], path, Action("indices:admin/plugins/replication/index/stats"), &[INDICES], list));
     }
     routes
 }
 
-async fn list(app: App, call: Call) -> Result<Response> {
+async fn list(app: App, call: Call) -> Result<Json<FollowersJson>> {
     let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
     let found = followers::list(&app.services, &call.context, &call.indices(options)?).await?;
-    let shown = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect()));
-    Response::ok(&json!({"indices": shown.collect::<Map<_, Value>>()}))
+    let indices = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(FollowerJson::of).collect())).collect();
+    Json::ok(&FollowersJson { indices })
 }
 
-async fn forget(app: App, call: Call) -> Result<Response> {
+async fn forget(app: App, call: Call) -> Result<Json<ForgottenJson>> {
     let fields = match required_fields_for(&call, PARSER, "request body or source parameter is required") {
         Ok(fields) => fields,
         Err(error) => return unread(error),
@@ -54,35 +54,74 @@ async fn forget(app: App, call: Call) -> Result<Response> {
         return Err(Error::invalid_request("follower_cluster and follower_index are required"));
     };
     let forgotten = followers::forget(&app.services, &call.context, call.value("index"), &cluster, &index).await?;
-    Response::ok(&json!({"acknowledged": true, "leases": forgotten}))
+    Json::ok(&ForgottenJson { acknowledged: true, leases: forgotten })
 }
 
-fn follower_json(follower: &Follower) -> Value {
-    let sum = |value: fn(&KeptHistory) -> u64| follower.shards.iter().map(value).sum::<u64>();
-    let mut shown = json!({
-        "follower_cluster": follower.cluster_name,
-        "follower_cluster_uuid": follower.cluster_uuid,
-        "follower_index": follower.index,
-        "retained_operations": sum(|shard| shard.operations),
-        "retained_bytes": sum(|shard| shard.bytes),
-        "shards": follower.shards.iter().map(kept_json).collect::<Vec<_>>(),
-    });
-    if let Some(status) = &follower.synchronous {
-        shown["tandem"] = json!({"synchronous": status.to_json()});
+#[response]
+struct ForgottenJson {
+    acknowledged: bool,
+    leases: usize,
+}
+
+/// The followers of each leader index.
+#[response]
+struct FollowersJson {
+    indices: Named<Vec<FollowerJson>>,
+}
+
+/// A follower, and the history that is retained for it.
+#[response]
+struct FollowerJson {
+    follower_cluster: String,
+    follower_cluster_uuid: String,
+    follower_index: String,
+    retained_operations: u64,
+    retained_bytes: u64,
+    shards: Vec<RetainedJson>,
+    tandem: Option<OwnFollowerJson>,
+}
+
+#[response]
+struct OwnFollowerJson {
+    synchronous: AwaitedJson,
+}
+
+impl FollowerJson {
+    fn of(follower: &Follower) -> Self {
+        Self {
+            follower_cluster: follower.cluster_name.clone(),
+            follower_cluster_uuid: follower.cluster_uuid.clone(),
+            follower_index: follower.index.clone(),
+            retained_operations: follower.shards.iter().map(|shard| shard.operations).sum(),
+            retained_bytes: follower.shards.iter().map(|shard| shard.bytes).sum(),
+            shards: follower.shards.iter().map(RetainedJson::of).collect(),
+            tandem: follower.synchronous.as_ref().map(|status| OwnFollowerJson { synchronous: AwaitedJson::of(status) }),
+        }
     }
-    shown
 }
 
-fn kept_json(kept: &KeptHistory) -> Value {
-    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-    json!({
-        "shard": kept.shard,
-        "retaining_seq_no": kept.retaining_seq_no,
-        "retained_operations": kept.operations,
-        "retained_bytes": kept.bytes,
-        "renewed_millis_ago": millis(kept.age),
-        "expires_in_millis": millis(kept.time_left),
-    })
+#[response]
+struct RetainedJson {
+    shard: u32,
+    retaining_seq_no: i64,
+    retained_operations: u64,
+    retained_bytes: u64,
+    renewed_millis_ago: u64,
+    expires_in_millis: u64,
+}
+
+impl RetainedJson {
+    fn of(kept: &KeptHistory) -> Self {
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        Self {
+            shard: kept.shard,
+            retaining_seq_no: kept.retaining_seq_no,
+            retained_operations: kept.operations,
+            retained_bytes: kept.bytes,
+            renewed_millis_ago: millis(kept.age),
+            expires_in_millis: millis(kept.time_left),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -93,8 +132,8 @@ mod tests {
     fn retained_history_is_summed_over_the_shards_of_a_follower() {
         let kept = |shard| KeptHistory { shard, operations: 2, bytes: 30, age: Duration::from_secs(1), ..KeptHistory::default() };
         let follower = Follower { index: "f".into(), shards: vec![kept(0), kept(1)], ..Follower::default() };
-        let body = follower_json(&follower);
-        assert_eq!((&body["retained_operations"], &body["retained_bytes"]), (&json!(4), &json!(60)));
-        assert_eq!(body["shards"][1]["renewed_millis_ago"], 1_000);
+        let body = FollowerJson::of(&follower);
+        assert_eq!((body.retained_operations, body.retained_bytes), (4, 60));
+        assert_eq!(body.shards[1].renewed_millis_ago, 1_000);
     }
 }

@@ -1,10 +1,12 @@
 //! The API of automatic failover: `_leader` for load balancers, `_failover` of a group, and the votes of a witness.
 
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, Nullable, non_empty, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
 use std::time::Duration;
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result};
@@ -22,74 +24,71 @@ const UPDATE: Action = Action("cluster:admin/plugins/replication/autofollow/upda
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[&["index"]], leader),
-        Route::new(&[Method::GET], FAILOVER_PATH, MONITOR, &[], get),
-        Route::new(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
-        Route::new(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
-        Route::new(&[Method::GET], "/_plugins/_replication/_votes", MONITOR, &[], votes),
-        Route::new(&[Method::POST], "/_plugins/_replication/_votes/_keep", UPDATE, &[], keep),
+        Route::typed(&[Method::GET, Method::HEAD], "/_plugins/_replication/_group/{name}/_leader", MONITOR, &[&["index"]], leader),
+        Route::typed(&[Method::GET], FAILOVER_PATH, MONITOR, &[], get),
+        Route::typed(&[Method::PUT], FAILOVER_PATH, UPDATE, &[], put),
+        Route::typed(&[Method::DELETE], FAILOVER_PATH, UPDATE, &[&["accept_two_leaders"]], delete),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_votes", MONITOR, &[], votes),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_votes/_keep", UPDATE, &[], keep),
     ]
 }
 
-async fn leader(app: App, call: Call) -> Result<Response> {
+async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
     let name = call.value("name");
     let leader = lead::leader(&app.services, &call.context, name, call.params.text("index"));
-    let mut body = json!({"group": name, "leads": leader.refusal.is_none(), "leader": leader.name, "epoch": leader.epoch});
-    let Some(reason) = leader.refusal else { return Response::ok(&body) };
-    body["reason"] = reason.into();
-    Response::json(if leader.name.is_some() { 503 } else { 404 }, &body)
+    let status = match (&leader.refusal, &leader.name) {
+        (None, _) => 200,
+        (Some(_), Some(_)) => 503,
+        (Some(_), None) => 404,
+    };
+    let leads = leader.refusal.is_none();
+    Json::with_status(
+        status,
+        &LeaderJson { group: name.to_owned(), leads, leader: leader.name, epoch: leader.epoch, reason: leader.refusal },
+    )
 }
 
-async fn get(app: App, call: Call) -> Result<Response> {
+async fn get(app: App, call: Call) -> Result<Json<FailoverStatusJson>> {
     let name = call.value("name");
     app.services.cluster.state().group(name)?;
     let status = lead::status(&app.services, &call.context, name).await;
-    Response::ok(&status.as_ref().map_or_else(|| json!({"mode": Mode::Off.as_str()}), render_lead))
+    Json::ok(&match status {
+        Some(status) => FailoverStatusJson::On(Box::new(LeadJson::of(&status))),
+        None => FailoverStatusJson::Off { mode: Mode::Off.as_str() },
+    })
 }
 
-async fn put(app: App, call: Call) -> Result<Response> {
+async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let failover = parse_failover(&call.required_json()?)?.ok_or_else(not_an_object)?;
     lead::reconfigure(&app.services, &call.context, call.value("name"), failover).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn delete(app: App, call: Call) -> Result<Response> {
+async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let accept_two_leaders = call.params.bool("accept_two_leaders", false)?;
     lead::switch_off(&app.services, &call.context, call.value("name"), accept_two_leaders).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn votes(app: App, _call: Call) -> Result<Response> {
+async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
     let state = app.services.cluster.state();
     let (own, votes) = (state.presence(""), state.leads.votes.values().filter(|vote| vote.record.terms.mode != Mode::Off));
     let one = |vote: &Vote| {
         let record = &*vote.record;
-        let mut body = record_json(record, lead::accepted_heirs(vote).into_iter());
-        body["group"] = record.group.as_str().into();
-        body["voters"] = record.voters().map(|voter| voter_json(record, voter)).collect();
-        add_clones(&mut body, record, &Clones::known_to(vote));
-        if own.as_ref().is_some_and(|own| vote.acquaintance.is_unsure(own)) {
-            body["abstains"] = true.into();
+        VoteJson {
+            record: RecordJson::of(record, lead::accepted_heirs(vote).into_iter()),
+            group: record.group.clone(),
+            voters: record.voters().map(|voter| VoterJson::of(record, voter)).collect(),
+            clones: ClonesJson::all(record, &Clones::known_to(vote)),
+            abstains: own.as_ref().is_some_and(|own| vote.acquaintance.is_unsure(own)).then_some(true),
         }
-        body
     };
-    Response::ok(&json!({"votes": votes.map(one).collect::<Vec<_>>()}))
+    Json::ok(&VotesJson { votes: votes.map(one).collect() })
 }
 
-async fn keep(app: App, call: Call) -> Result<Response> {
+async fn keep(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     lead::keep(&app.services, &call.context).await?;
-    Response::acknowledged(true)
-}
-
-fn add_clones<'a>(body: &mut Value, record: &Record, clones: impl IntoIterator<Item = &'a Clones>) {
-    let one = |clones: &Clones| {
-        let (cluster, reason) = (record.name_of(&clones.cluster), lead::describe_clones(record, clones));
-        json!({"cluster": cluster, "heard": clones.heard, "barred": clones.barred, "reason": reason})
-    };
-    let clones: Vec<Value> = clones.into_iter().map(one).collect();
-    if !clones.is_empty() {
-        body["clones"] = clones.into();
-    }
+    Json::acknowledged()
 }
 
 /// Parses the `failover` of a group. `null` means none.
@@ -127,15 +126,26 @@ fn not_an_object() -> Error {
     Error::illegal_argument("[failover] must be an object")
 }
 
-/// Renders the `failover` of a group in the form that [`parse_failover`] reads.
-pub(super) fn render_failover(failover: &Failover) -> Value {
-    json!({
-        "mode": failover.mode.as_str(),
-        "witnesses": failover.witnesses,
-        "lease": time_text(failover.lease),
-        "max_loss": time_text(failover.max_loss),
-        "rejoin": failover.rejoin,
-    })
+/// The `failover` of a group, in the form that a request has.
+#[response]
+pub(super) struct FailoverJson {
+    mode: &'static str,
+    witnesses: Vec<String>,
+    lease: String,
+    max_loss: String,
+    rejoin: bool,
+}
+
+impl FailoverJson {
+    pub(super) fn of(failover: &Failover) -> Self {
+        Self {
+            mode: failover.mode.as_str(),
+            witnesses: failover.witnesses.clone(),
+            lease: time_text(failover.lease),
+            max_loss: time_text(failover.max_loss),
+            rejoin: failover.rejoin,
+        }
+    }
 }
 
 /// Formats a time without a fraction, which could not be sent back.
@@ -143,83 +153,187 @@ fn time_text(time: Duration) -> String {
     if time.subsec_millis() == 0 { format!("{}s", time.as_secs()) } else { format!("{}ms", time.as_millis()) }
 }
 
-/// Renders `tandem.lead`.
-pub(super) fn render_lead(status: &LeadStatus) -> Value {
-    let (record, report) = (&*status.record, &status.report);
-    let mut body = record_json(record, status.heirs.iter());
-    body["state"] = status.state.into();
-    body["lease_seconds_left"] = (status.lease_left.as_millis() as f64 / 1000.0).into();
-    let voter = |voter: &Peer| {
-        let mut body = voter_json(record, voter);
-        if let Some(failure) = report.voters.get(&voter.uuid) {
-            body["reachable"] = failure.is_none().into();
-            if let Some(error) = failure {
-                body["error"] = error.as_str().into();
-            }
+/// Whether this cluster takes the writes of a group. If it does not, the status is 503, or 404 if no leader is known.
+#[response]
+struct LeaderJson {
+    group: String,
+    leads: bool,
+    leader: Nullable<String>,
+    epoch: Nullable<u64>,
+    reason: Option<String>,
+}
+
+/// The automatic failover of a group. A group without one has only the `mode`.
+#[derive(Serialize, JsonSchema)]
+#[serde(untagged)]
+enum FailoverStatusJson {
+    On(Box<LeadJson>),
+    Off { mode: &'static str },
+}
+
+/// The lead of a group, as one of its two clusters sees it.
+#[response]
+pub(super) struct LeadJson {
+    #[serde(flatten)]
+    record: RecordJson,
+    state: &'static str,
+    lease_seconds_left: f64,
+    voters: Vec<ContactedVoterJson>,
+    clones: Option<Vec<ClonesJson>>,
+    takeover: Option<EligibilityJson>,
+    not_following: Option<Vec<String>>,
+    warning: Option<&'static str>,
+    forced: Option<bool>,
+    last_failure: Option<String>,
+}
+
+impl LeadJson {
+    pub(super) fn of(status: &LeadStatus) -> Self {
+        let (record, report) = (&*status.record, &status.report);
+        Self {
+            record: RecordJson::of(record, status.heirs.iter()),
+            state: status.state,
+            lease_seconds_left: status.lease_left.as_millis() as f64 / 1000.0,
+            voters: record.voters().map(|voter| ContactedVoterJson::of(record, report, voter)).collect(),
+            clones: ClonesJson::all(record, &report.clones),
+            takeover: EligibilityJson::of(report),
+            not_following: non_empty(status.not_following.clone()),
+            warning: status.doubt,
+            forced: status.is_forced.then_some(true),
+            last_failure: report.failure.clone(),
         }
-        if let Some(objection) = report.objections.get(&voter.uuid) {
-            body["objection"] = lead::describe_objection(*objection).into();
-            body["objection_type"] = lead::objection_type(*objection).into();
+    }
+}
+
+#[response]
+struct VotesJson {
+    votes: Vec<VoteJson>,
+}
+
+/// The lead of a group, as a voter has recorded it.
+#[response]
+struct VoteJson {
+    #[serde(flatten)]
+    record: RecordJson,
+    group: String,
+    voters: Vec<VoterJson>,
+    clones: Option<Vec<ClonesJson>>,
+    abstains: Option<bool>,
+}
+
+#[response]
+struct RecordJson {
+    mode: &'static str,
+    leader: String,
+    epoch: u64,
+    heirs: Vec<String>,
+    lease: String,
+    max_loss: String,
+    rejoin: bool,
+}
+
+impl RecordJson {
+    fn of(record: &Record, heirs: impl Iterator<Item = impl AsRef<str>>) -> Self {
+        let mut heirs: Vec<String> = heirs.map(|heir| record.name_of(heir.as_ref()).to_owned()).collect();
+        heirs.sort();
+        Self {
+            mode: record.terms.mode.as_str(),
+            leader: record.name_of(&record.holder).to_owned(),
+            epoch: record.epoch,
+            heirs,
+            lease: time_text(record.terms.lease),
+            max_loss: time_text(record.terms.max_loss),
+            rejoin: record.terms.rejoin,
         }
-        body
-    };
-    body["voters"] = record.voters().map(voter).collect();
-    add_clones(&mut body, record, &report.clones);
-    if let Some(takeover) = takeover_json(report) {
-        body["takeover"] = takeover;
     }
-    if !status.not_following.is_empty() {
-        body["not_following"] = json!(status.not_following);
-    }
-    if let Some(doubt) = status.doubt {
-        body["warning"] = doubt.into();
-    }
-    if status.is_forced {
-        body["forced"] = true.into();
-    }
-    if let Some(failure) = &report.failure {
-        body["last_failure"] = failure.as_str().into();
-    }
-    body
 }
 
-fn record_json(record: &Record, heirs: impl Iterator<Item = impl AsRef<str>>) -> Value {
-    let mut heirs: Vec<String> = heirs.map(|heir| record.name_of(heir.as_ref()).to_owned()).collect();
-    heirs.sort();
-    json!({
-        "mode": record.terms.mode.as_str(),
-        "leader": record.name_of(&record.holder),
-        "epoch": record.epoch,
-        "heirs": heirs,
-        "lease": time_text(record.terms.lease),
-        "max_loss": time_text(record.terms.max_loss),
-        "rejoin": record.terms.rejoin,
-    })
+#[response]
+struct VoterJson {
+    name: String,
+    uuid: String,
+    role: &'static str,
 }
 
-fn voter_json(record: &Record, voter: &Peer) -> Value {
-    let role = match voter.uuid == record.holder {
-        true => "leader",
-        false if record.is_contender(&voter.uuid) => "follower",
-        false => "witness",
-    };
-    json!({"name": voter.name, "uuid": voter.uuid, "role": role})
+impl VoterJson {
+    fn of(record: &Record, voter: &Peer) -> Self {
+        let role = match voter.uuid == record.holder {
+            true => "leader",
+            false if record.is_contender(&voter.uuid) => "follower",
+            false => "witness",
+        };
+        Self { name: voter.name.clone(), uuid: voter.uuid.clone(), role }
+    }
 }
 
-/// Renders whether this cluster would take over if the leader were lost now.
-fn takeover_json(report: &Report) -> Option<Value> {
-    let (is_eligible, reason) = report.eligibility()?;
-    Some(json!({"eligible": is_eligible, "reason": reason, "would_take_over": report.would_take_over}))
+/// A voter, and the outcome of the last call to it.
+#[response]
+struct ContactedVoterJson {
+    #[serde(flatten)]
+    voter: VoterJson,
+    reachable: Option<bool>,
+    error: Option<String>,
+    objection: Option<String>,
+    objection_type: Option<&'static str>,
+}
+
+impl ContactedVoterJson {
+    fn of(record: &Record, report: &Report, voter: &Peer) -> Self {
+        let (failure, objection) = (report.voters.get(&voter.uuid), report.objections.get(&voter.uuid).copied());
+        Self {
+            voter: VoterJson::of(record, voter),
+            reachable: failure.map(Option::is_none),
+            error: failure.cloned().flatten(),
+            objection: objection.map(lead::describe_objection),
+            objection_type: objection.map(lead::objection_type),
+        }
+    }
+}
+
+/// Two clusters with one identity.
+#[response]
+struct ClonesJson {
+    cluster: String,
+    heard: String,
+    barred: String,
+    reason: String,
+}
+
+impl ClonesJson {
+    fn all<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>) -> Option<Vec<Self>> {
+        non_empty(clones.into_iter().map(|clones| Self {
+            cluster: record.name_of(&clones.cluster).to_owned(),
+            heard: clones.heard.clone(),
+            barred: clones.barred.clone(),
+            reason: lead::describe_clones(record, clones),
+        }))
+    }
+}
+
+/// Whether this cluster would take over if the leader were lost now.
+#[response]
+struct EligibilityJson {
+    eligible: bool,
+    reason: String,
+    would_take_over: bool,
+}
+
+impl EligibilityJson {
+    fn of(report: &Report) -> Option<Self> {
+        let (eligible, reason) = report.eligibility()?;
+        Some(Self { eligible, reason, would_take_over: report.would_take_over })
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn a_failover_has_defaults_and_reads_back_as_it_is_rendered() {
         let failover = parse_failover(&json!({"witnesses": ["w"], "max_loss": "90500ms"})).unwrap().unwrap();
-        let rendered = render_failover(&failover);
+        let rendered = json!(FailoverJson::of(&failover));
         assert_eq!(rendered, json!({"mode": "automatic", "witnesses": ["w"], "lease": "6s", "max_loss": "90500ms", "rejoin": true}));
         assert_eq!(parse_failover(&rendered).unwrap(), Some(failover));
         assert_eq!(parse_failover(&Value::Null).unwrap(), None);

@@ -1,24 +1,25 @@
 //! `_migration`: the move from OpenSearch or Elasticsearch, step by step.
 
-use super::lifecycle::CHANGE;
 use super::push::keeps_versions;
+use super::request::CHANGE;
 use crate::framework::fields::{self, Field};
 use crate::framework::params::Params;
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, Nullable, response};
 use crate::{App, Call, search};
 use http::Method;
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
-use tandem_node::lifecycle::policies;
+use tandem_node::request::policies;
 use tandem_replication::bridge;
-use tandem_replication::bridge::migrate::compare::{self, Search};
-use tandem_replication::bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, Plan, Selection, Status};
-use tandem_replication::bridge::translate::Verdict;
+use tandem_replication::bridge::migrate::compare::{self, Compared, Search};
+use tandem_replication::bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, Plan, Selection, Status};
+use tandem_replication::bridge::translate::{Note, Verdict};
+use tandem_state::migration::Phase;
 
 const PARSER: &str = "migration";
 const STATUS: Action = Action("cluster:monitor/plugins/replication/migration");
@@ -32,15 +33,15 @@ const COPY_LIMIT: Duration = Duration::from_secs(600);
 pub(super) fn routes() -> Vec<Route> {
     const POST: &[Method] = &[Method::POST];
     vec![
-        Route::new(&[Method::GET], "/_plugins/_replication/_migration", STATUS, &[], list),
-        Route::new(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
-        Route::new(&[Method::DELETE], ONE, UPDATE, CHANGE, forget),
-        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_plan", UPDATE, &[], plan),
-        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_start", UPDATE, CHANGE, start),
-        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_compare", UPDATE, &[], compare_searches),
-        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_cutover", UPDATE, WAITING, cutover),
-        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_rollback", UPDATE, WAITING, rollback),
-        Route::new(POST, "/_plugins/_replication/_migration/{alias}/_finish", UPDATE, WAITING, finish),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_migration", STATUS, &[], list),
+        Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
+        Route::typed(&[Method::DELETE], ONE, UPDATE, CHANGE, forget),
+        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_plan", UPDATE, &[], plan),
+        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_start", UPDATE, CHANGE, start),
+        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_compare", UPDATE, &[], compare_searches),
+        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_cutover", UPDATE, WAITING, cutover),
+        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_rollback", UPDATE, WAITING, rollback),
+        Route::typed(POST, "/_plugins/_replication/_migration/{alias}/_finish", UPDATE, WAITING, finish),
     ]
 }
 
@@ -73,53 +74,16 @@ fn working(call: &Call) -> Context {
     Context { deadline: clock::now() + COPY_LIMIT, ..call.context.clone() }
 }
 
-fn plan_json(plan: &Plan) -> Value {
-    let count = |verdict| plan.items.iter().filter(|item| item.verdict == verdict).count();
-    json!({
-        "server": plan.server,
-        "same": count(Verdict::Same),
-        "translated": count(Verdict::Translated),
-        "without_effect": count(Verdict::WithoutEffect),
-        "refused": count(Verdict::Refused),
-        "items": plan.items,
-        "warnings": plan.warnings,
-    })
-}
-
-fn status_json(alias: &str, Status { migration, indices, time_left }: &Status) -> Value {
-    let mut body = json!({
-        "alias": alias,
-        "phase": migration.phase,
-        "settled": migration.phase.is_settled(),
-        "since": iso_time(migration.since_millis),
-        "started_at": iso_time(migration.started_millis),
-        "patterns": migration.patterns,
-        "definitions": migration.definitions,
-        "accept_filtered_source": migration.accepts_filtered_source.then_some(true),
-        "push": migration.pushes,
-        "copied_documents": indices.iter().map(|index| index.copied_documents).sum::<u64>(),
-        "total_documents": indices.iter().map(|index| index.total_documents).sum::<u64>(),
-        "time_left_millis": time_left.and_then(|left| u64::try_from(left.as_millis()).ok()),
-        "detail": migration.detail,
-        "failure": migration.failure,
-        "indices": indices,
-    });
-    if let Value::Object(fields) = &mut body {
-        fields.retain(|_, value| !value.is_null());
-    }
-    body
-}
-
-async fn list(app: App, call: Call) -> Result<Response> {
+async fn list(app: App, call: Call) -> Result<Json<MigrationsJson>> {
     let mut migrations = Vec::new();
     for alias in app.services.cluster.state().migrations.keys() {
-        migrations.extend(migrate::status(&app.services, &call.context, alias).await.ok().map(|status| status_json(alias, &status)));
+        migrations.extend(migrate::status(&app.services, &call.context, alias).await.ok().map(|status| MigrationJson::of(alias, status)));
     }
-    Response::ok(&json!({"connections": bridge::aliases(&app.services.settings), "migrations": migrations}))
+    Json::ok(&MigrationsJson { connections: bridge::aliases(&app.services.settings), migrations })
 }
 
 /// Answers the status, after the wait that the request asks for.
-async fn answer(app: &App, call: &Call, waits: bool) -> Result<Response> {
+async fn answer(app: &App, call: &Call, waits: bool) -> Result<Json<MigrationJson>> {
     let alias = call.value("alias");
     if waits {
         migrate::wait_until_settled(
@@ -129,33 +93,35 @@ async fn answer(app: &App, call: &Call, waits: bool) -> Result<Response> {
         )
         .await;
     }
-    Response::ok(&status_json(alias, &migrate::status(&app.services, &call.context, alias).await?))
+    Json::ok(&MigrationJson::of(alias, migrate::status(&app.services, &call.context, alias).await?))
 }
 
 fn waits(call: &Call) -> Result<bool> {
     call.params.bool("wait_for_completion", false)
 }
 
-async fn get(app: App, call: Call) -> Result<Response> {
+async fn get(app: App, call: Call) -> Result<Json<MigrationJson>> {
     answer(&app, &call, waits(&call)?).await
 }
 
-async fn forget(app: App, call: Call) -> Result<Response> {
+async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     migrate::forget(&app.services, &call.context, call.value("alias")).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn plan(app: App, call: Call) -> Result<Response> {
+async fn plan(app: App, call: Call) -> Result<Json<MigrationPlanJson>> {
     let selection = selection(&call)?;
-    Response::ok(&plan_json(&migrate::plan(&app.services, &call.context, call.value("alias"), &selection, policies::check).await?))
+    Json::ok(&MigrationPlanJson::of(migrate::plan(&app.services, &call.context, call.value("alias"), &selection, policies::check).await?))
 }
 
-async fn start(app: App, call: Call) -> Result<Response> {
+async fn start(app: App, call: Call) -> Result<Json<MigrationPlanJson>> {
     let selection = selection(&call)?;
-    Response::ok(&plan_json(&migrate::start(&app.services, &working(&call), call.value("alias"), &selection, policies::check).await?))
+    Json::ok(&MigrationPlanJson::of(
+        migrate::start(&app.services, &working(&call), call.value("alias"), &selection, policies::check).await?,
+    ))
 }
 
-async fn cutover(app: App, call: Call) -> Result<Response> {
+async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
     let (waits, mut request) = (waits(&call)?, CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false });
     for field in fields_of(&call)? {
         match field.name.as_str() {
@@ -169,7 +135,7 @@ async fn cutover(app: App, call: Call) -> Result<Response> {
     answer(&app, &call, waits).await
 }
 
-async fn rollback(app: App, call: Call) -> Result<Response> {
+async fn rollback(app: App, call: Call) -> Result<Json<MigrationJson>> {
     let (waits, mut limit) = (waits(&call)?, DRAIN_TIMEOUT);
     for field in fields_of(&call)? {
         limit = if field.name == "drain_timeout" { drain_timeout(&field)? } else { return Err(field.unknown()) };
@@ -178,7 +144,7 @@ async fn rollback(app: App, call: Call) -> Result<Response> {
     answer(&app, &call, waits).await
 }
 
-async fn finish(app: App, call: Call) -> Result<Response> {
+async fn finish(app: App, call: Call) -> Result<Json<MigrationJson>> {
     let waits = waits(&call)?;
     fields_of(&call)?.first().map_or(Ok(()), |field| Err(field.unknown()))?;
     migrate::finish(&app.services, &working(&call), call.value("alias")).await?;
@@ -188,7 +154,10 @@ async fn finish(app: App, call: Call) -> Result<Response> {
 fn searches(call: &Call) -> Result<Vec<Search>> {
     let one = |search: &Value| {
         let index = search["index"].as_str().filter(|index| !index.is_empty())?.to_owned();
-        Some(Search { index, body: search.get("body").map_or_else(|| Some(json!({})), |body| body.is_object().then(|| body.clone()))? })
+        Some(Search {
+            index,
+            body: search.get("body").map_or_else(|| Some(Value::Object(Map::new())), |body| body.is_object().then(|| body.clone()))?,
+        })
     };
     let mut searches = None;
     for field in fields_of(call)? {
@@ -200,7 +169,7 @@ fn searches(call: &Call) -> Result<Vec<Search>> {
     searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body]"))
 }
 
-async fn compare_searches(app: App, call: Call) -> Result<Response> {
+async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> {
     let (searches, alias, context) = (searches(&call)?, call.value("alias").to_owned(), call.context.clone());
     let app = &app;
     let here = |Search { index, body }| {
@@ -212,5 +181,157 @@ async fn compare_searches(app: App, call: Call) -> Result<Response> {
     };
     let compared = Box::pin(compare::compare(&app.services, &context, &alias, &searches, here)).await?;
     let different = compared.iter().filter(|one| one.difference.is_some()).count();
-    Response::ok(&json!({"same": compared.len() - different, "different": different, "searches": compared}))
+    Json::ok(&ComparisonJson {
+        same: compared.len() - different,
+        different,
+        searches: compared.into_iter().map(ComparedJson::of).collect(),
+    })
+}
+
+/// What a migration would do, with the number of items of each verdict.
+#[response]
+struct MigrationPlanJson {
+    server: String,
+    same: usize,
+    translated: usize,
+    without_effect: usize,
+    refused: usize,
+    items: Vec<PlanItemJson>,
+    warnings: Vec<String>,
+}
+
+impl MigrationPlanJson {
+    fn of(Plan { server, items, warnings }: Plan) -> Self {
+        let count = |verdict: Verdict| items.iter().filter(|item| item.verdict == verdict).count();
+        let [same, translated, without_effect, refused] =
+            [Verdict::Same, Verdict::Translated, Verdict::WithoutEffect, Verdict::Refused].map(count);
+        Self { server, same, translated, without_effect, refused, items: items.into_iter().map(PlanItemJson::of).collect(), warnings }
+    }
+}
+
+/// An index or a definition of the old cluster.
+#[response]
+struct PlanItemJson {
+    kind: &'static str,
+    name: String,
+    #[schemars(with = "String")]
+    verdict: Verdict,
+    documents: Option<u64>,
+    size_in_bytes: Option<u64>,
+    notes: Vec<NoteJson>,
+}
+
+#[response]
+struct NoteJson {
+    #[schemars(with = "String")]
+    verdict: Verdict,
+    subject: String,
+    reason: String,
+}
+
+impl PlanItemJson {
+    fn of(Item { kind, name, verdict, documents, size_in_bytes, notes, .. }: Item) -> Self {
+        let notes = notes.into_iter().map(|Note { verdict, subject, reason }| NoteJson { verdict, subject, reason }).collect();
+        Self { kind, name, verdict, documents, size_in_bytes, notes }
+    }
+}
+
+#[response]
+struct MigrationsJson {
+    connections: Vec<String>,
+    migrations: Vec<MigrationJson>,
+}
+
+/// A migration and its progress.
+#[response]
+struct MigrationJson {
+    alias: String,
+    #[schemars(with = "String")]
+    phase: Phase,
+    settled: bool,
+    since: String,
+    started_at: String,
+    patterns: Vec<String>,
+    definitions: Vec<String>,
+    accept_filtered_source: Option<bool>,
+    push: bool,
+    copied_documents: u64,
+    total_documents: u64,
+    time_left_millis: Option<u64>,
+    detail: Option<String>,
+    failure: Option<String>,
+    indices: Vec<MigratedIndexJson>,
+}
+
+impl MigrationJson {
+    fn of(alias: &str, Status { migration, indices, time_left }: Status) -> Self {
+        Self {
+            alias: alias.to_owned(),
+            phase: migration.phase,
+            settled: migration.phase.is_settled(),
+            since: iso_time(migration.since_millis),
+            started_at: iso_time(migration.started_millis),
+            patterns: migration.patterns.clone(),
+            definitions: migration.definitions.clone(),
+            accept_filtered_source: migration.accepts_filtered_source.then_some(true),
+            push: migration.pushes,
+            copied_documents: indices.iter().map(|index| index.copied_documents).sum(),
+            total_documents: indices.iter().map(|index| index.total_documents).sum(),
+            time_left_millis: time_left.and_then(|left| u64::try_from(left.as_millis()).ok()),
+            detail: migration.detail.clone(),
+            failure: migration.failure.clone(),
+            indices: indices.into_iter().map(MigratedIndexJson::of).collect(),
+        }
+    }
+}
+
+#[response]
+struct MigratedIndexJson {
+    index: String,
+    state: &'static str,
+    reason: Option<String>,
+    copied_documents: u64,
+    total_documents: u64,
+    write_lag_millis: Option<u64>,
+    delete_lag_millis: Option<u64>,
+    pending_operations: Option<u64>,
+}
+
+impl MigratedIndexJson {
+    fn of(status: IndexStatus) -> Self {
+        let IndexStatus {
+            index,
+            state,
+            reason,
+            copied_documents,
+            total_documents,
+            write_lag_millis,
+            delete_lag_millis,
+            pending_operations,
+        } = status;
+        Self { index, state, reason, copied_documents, total_documents, write_lag_millis, delete_lag_millis, pending_operations }
+    }
+}
+
+/// The outcomes of the same searches in the old cluster and in this one.
+#[response]
+struct ComparisonJson {
+    same: usize,
+    different: usize,
+    searches: Vec<ComparedJson>,
+}
+
+#[response]
+struct ComparedJson {
+    difference: Option<String>,
+    overlap: Option<f64>,
+    refused_by_both: Option<String>,
+    old_took_millis: Nullable<u64>,
+    new_took_millis: Nullable<u64>,
+}
+
+impl ComparedJson {
+    fn of(Compared { difference, overlap, refused_by_both, old_took_millis, new_took_millis }: Compared) -> Self {
+        Self { difference, overlap, refused_by_both, old_took_millis, new_took_millis }
+    }
 }

@@ -3,27 +3,31 @@
 mod autofollow;
 mod bulk;
 mod changes;
+mod control;
 mod deleted;
 mod failover;
 mod followers;
 mod groups;
 mod lead;
-mod lifecycle;
 pub(crate) mod metrics;
 mod migration;
 mod operations;
 mod push;
 mod readiness;
+mod request;
 mod retired;
+mod sections;
 pub(crate) mod state;
 mod stats;
+mod status;
 
 use crate::framework::routes::Route;
 
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     [
-        lifecycle::routes(),
+        control::routes(),
+        status::routes(),
         bulk::routes(),
         failover::routes(),
         followers::routes(),

@@ -1,15 +1,14 @@
 //! The API of switchover, failback and rejoin: starting them, and `_operations`.
 
 use super::autofollow::{ACTION as DEFINE, texts};
-use super::failover::promoted_json;
-use super::lifecycle::{unread, use_roles};
-use crate::framework::errors;
+use super::failover::PromotionJson;
+use super::request::{unread, use_roles};
+use super::status::ShardDeltaJson;
 use crate::framework::fields::{self, Field};
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, ErrorJson, Json, Named, Nullable, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,6 +17,8 @@ use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
 use tandem_replication::operations::{self, OperationRequest, Selection};
 use tandem_replication::promote::Promoted;
+use tandem_state::DeltaOutcome;
+use tandem_state::groups::Peer;
 use tandem_state::operations::{Kind, Operation, Outcome, Pair, Scope, Start, Step};
 
 const PARSER: &str = "ReplicationOperationParser";
@@ -37,32 +38,32 @@ const ONE: &str = "/_plugins/_replication/_operations/{id}";
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::POST], "/_plugins/_replication/_group/{name}/_switchover", DEFINE, BEGIN, switchover),
-        Route::new(&[Method::POST], "/_plugins/_replication/_group/{name}/_failback", DEFINE, BEGIN, failback),
-        Route::new(&[Method::POST], "/_plugins/_replication/_group/{name}/_rejoin", DEFINE, BEGIN, rejoin),
-        Route::new(&[Method::POST], "/_plugins/_replication/_switchover", PROMOTE, BEGIN, switchover),
-        Route::new(&[Method::POST], "/_plugins/_replication/_failback", PROMOTE, BEGIN, failback),
-        Route::new(&[Method::POST], "/_plugins/_replication/_rejoin", START, BEGIN, rejoin),
-        Route::new(&[Method::POST], "/_plugins/_replication/_allow_switchover", START, &[&["cluster_manager_timeout"]], allow),
-        Route::new(&[Method::GET], "/_plugins/_replication/_operations", STATUS, &[], list),
-        Route::new(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
-        Route::new(&[Method::DELETE], ONE, PROMOTE, &[&["cluster_manager_timeout", "force", "timeout"]], cancel),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_switchover", DEFINE, BEGIN, switchover),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_failback", DEFINE, BEGIN, failback),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_rejoin", DEFINE, BEGIN, rejoin),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_switchover", PROMOTE, BEGIN, switchover),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_failback", PROMOTE, BEGIN, failback),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_rejoin", START, BEGIN, rejoin),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_allow_switchover", START, &[&["cluster_manager_timeout"]], allow),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_operations", STATUS, &[], list),
+        Route::typed(&[Method::GET], ONE, STATUS, &[&["timeout", "wait_for_completion"]], get),
+        Route::typed(&[Method::DELETE], ONE, PROMOTE, &[&["cluster_manager_timeout", "force", "timeout"]], cancel),
     ]
 }
 
-async fn switchover(app: App, call: Call) -> Result<Response> {
+async fn switchover(app: App, call: Call) -> Result<Json<OperationJson>> {
     begin(&app, &call, Kind::Switchover).await
 }
 
-async fn failback(app: App, call: Call) -> Result<Response> {
+async fn failback(app: App, call: Call) -> Result<Json<OperationJson>> {
     begin(&app, &call, Kind::Failback).await
 }
 
-async fn rejoin(app: App, call: Call) -> Result<Response> {
+async fn rejoin(app: App, call: Call) -> Result<Json<OperationJson>> {
     begin(&app, &call, Kind::Rejoin).await
 }
 
-async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Response> {
+async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Json<OperationJson>> {
     let request = match read(call, kind) {
         Ok(request) => request,
         Err(error) => return unread(error),
@@ -73,7 +74,7 @@ async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Response> {
     if waits && !operation.id.is_empty() {
         operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
-    Response::ok(&render(app, &operation))
+    Json::ok(&render(app, &operation))
 }
 
 fn within(call: &Call, limit: Duration) -> Context {
@@ -84,22 +85,22 @@ fn waiting(call: &Call) -> Result<Context> {
     Ok(within(call, call.params.time("timeout")?.map_or(WAIT, |_| call.context.timeout)))
 }
 
-async fn list(app: App, call: Call) -> Result<Response> {
-    let all: Vec<Value> = operations::list(&app.services, &call.context).iter().map(|operation| render(&app, operation)).collect();
-    Response::ok(&json!({"operations": all}))
+async fn list(app: App, call: Call) -> Result<Json<OperationsJson>> {
+    let all = operations::list(&app.services, &call.context).iter().map(|operation| render(&app, operation)).collect();
+    Json::ok(&OperationsJson { operations: all })
 }
 
-async fn get(app: App, call: Call) -> Result<Response> {
+async fn get(app: App, call: Call) -> Result<Json<OperationJson>> {
     let waits = call.params.bool("wait_for_completion", false)?;
-    Response::ok(&render(&app, &*operations::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
+    Json::ok(&render(&app, &*operations::get(&app.services, &waiting(&call)?, call.value("id"), waits).await?))
 }
 
-async fn cancel(app: App, call: Call) -> Result<Response> {
+async fn cancel(app: App, call: Call) -> Result<Json<OperationJson>> {
     let force = call.params.bool("force", false)?;
-    Response::ok(&render(&app, &*operations::cancel(&app.services, &call.context, call.value("id"), force).await?))
+    Json::ok(&render(&app, &*operations::cancel(&app.services, &call.context, call.value("id"), force).await?))
 }
 
-async fn allow(app: App, call: Call) -> Result<Response> {
+async fn allow(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let (mut cluster_uuid, mut patterns) = (String::new(), Vec::new());
     for field in fields::of_object(&call.required_body()?, PARSER)? {
         match field.name.as_str() {
@@ -109,7 +110,7 @@ async fn allow(app: App, call: Call) -> Result<Response> {
         }
     }
     operations::allow(&app.services, &call.context, cluster_uuid, patterns).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
 fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
@@ -158,7 +159,42 @@ fn time(field: &Field<'_>) -> Result<Duration> {
     time.ok_or_else(|| Error::invalid_request(format!("{} must be positive", field.name)))
 }
 
-fn render(app: &App, operation: &Operation) -> Value {
+#[response]
+struct OperationsJson {
+    operations: Vec<OperationJson>,
+}
+
+/// A switchover, a failback or a rejoin. It has either `group` and `pattern`, or `indices`.
+#[response]
+struct OperationJson {
+    /// `null` in a dry run.
+    id: Nullable<String>,
+    r#type: &'static str,
+    state: &'static str,
+    cancellable: bool,
+    leader_alias: String,
+    peer: PeerJson,
+    steps: Vec<StepJson>,
+    warnings: Vec<String>,
+    group: Option<String>,
+    pattern: Option<String>,
+    indices: Option<Vec<PairJson>>,
+    started_at: Option<String>,
+    ended_at: Option<String>,
+    error: Option<ErrorJson>,
+    resynced: Option<Named<Vec<ResyncedJson>>>,
+    promotion: Option<PromotionJson>,
+}
+
+#[response]
+struct StepJson {
+    name: &'static str,
+    description: String,
+    state: &'static str,
+    detail: Option<String>,
+}
+
+fn render(app: &App, operation: &Operation) -> OperationJson {
     let state = match (&operation.outcome, operation.ended_millis) {
         (Some(Outcome::Done), _) => "done",
         _ if operation.id.is_empty() => "planned",
@@ -176,68 +212,83 @@ fn render(app: &App, operation: &Operation) -> Value {
             Ordering::Equal if state != "planned" => state,
             _ => "pending",
         };
-        let mut body = json!({"name": name, "description": description, "state": state});
-        if position == operation.position && !operation.detail.is_empty() {
-            body["detail"] = operation.detail.as_str().into();
-        }
-        body
+        let has_detail = position == operation.position && !operation.detail.is_empty();
+        StepJson { name, description, state, detail: has_detail.then(|| operation.detail.clone()) }
     };
-    let mut body = json!({
-        "id": Some(&operation.id).filter(|id| !id.is_empty()),
-        "type": operation.kind.as_str(),
-        "state": state,
-        "cancellable": state == "running" && operation.outcome.is_none() && !operation.is_committed(),
-        "leader_alias": operation.alias,
-        "peer": {"cluster_name": operation.peer.name, "cluster_uuid": operation.peer.uuid},
-        "steps": operation.steps.iter().enumerate().map(step).collect::<Vec<_>>(),
-        "warnings": operation.warnings,
-    });
-    match &operation.scope {
-        Scope::Group(definition) => {
-            body["group"] = definition.group.name.as_str().into();
-            body["pattern"] = definition.group.rule.pattern.as_str().into();
-        }
-        Scope::Indices(indices) => body["indices"] = indices.pairs.iter().map(pair_json).collect(),
-    }
-    if !operation.id.is_empty() {
-        body["started_at"] = iso_time(operation.started_millis).into();
-    }
-    if let Some(ended) = operation.ended_millis {
-        body["ended_at"] = iso_time(ended).into();
-    }
-    if let Some(Outcome::Failed(error)) = operation.outcome.as_ref().filter(|_| state == "failed") {
-        body["error"] = errors::item(error);
-    }
-    add_report(&mut body, operation);
-    body
-}
-
-fn add_report(body: &mut Value, operation: &Operation) {
-    let report = &operation.report;
-    if operation.has_done(Step::CatchUp) {
-        let mut resynced = Map::new();
-        for (index, shards) in &report.resynced {
-            let shards = shards.iter().map(|(shard, delta)| {
-                let mut shown = super::lifecycle::delta_outcome_json(*shard, delta);
-                (shown["dropped"], shown["brought_back"]) = (delta.dropped.into(), delta.brought_back.into());
-                shown
-            });
-            resynced.insert(index.clone(), shards.collect());
-        }
-        body["resynced"] = resynced.into();
-    }
-    if let Some(promoted) = report.promotion.clone().and_then(|promoted| serde_json::from_value::<Vec<Promoted>>(promoted).ok()) {
-        body["promotion"] = promoted_json(&promoted);
+    let (group, indices) = match &operation.scope {
+        Scope::Group(definition) => (Some(&definition.group), None),
+        Scope::Indices(indices) => (None, Some(indices.pairs.iter().map(PairJson::of).collect())),
+    };
+    let (report, is_started) = (&operation.report, !operation.id.is_empty());
+    let resynced = report.resynced.iter().map(|(index, shards)| (index.clone(), shards.iter().map(ResyncedJson::of).collect::<Vec<_>>()));
+    let promoted = report.promotion.clone().and_then(|promoted| serde_json::from_value::<Vec<Promoted>>(promoted).ok());
+    OperationJson {
+        id: is_started.then(|| operation.id.clone()),
+        r#type: operation.kind.as_str(),
+        state,
+        cancellable: state == "running" && operation.outcome.is_none() && !operation.is_committed(),
+        leader_alias: operation.alias.clone(),
+        peer: PeerJson::of(&operation.peer),
+        steps: operation.steps.iter().enumerate().map(step).collect(),
+        warnings: operation.warnings.clone(),
+        group: group.map(|group| group.name.clone()),
+        pattern: group.map(|group| group.rule.pattern.clone()),
+        indices,
+        started_at: is_started.then(|| iso_time(operation.started_millis)),
+        ended_at: operation.ended_millis.map(iso_time),
+        error: match &operation.outcome {
+            Some(Outcome::Failed(error)) if state == "failed" => Some(ErrorJson::of(error)),
+            _ => None,
+        },
+        resynced: operation.has_done(Step::CatchUp).then(|| resynced.collect()),
+        promotion: promoted.as_deref().map(PromotionJson::of),
     }
 }
 
-fn pair_json(pair: &Pair) -> Value {
-    let start = match pair.start {
-        Start::Following => "following",
-        Start::DeltaResync => "delta_resync",
-        Start::Bootstrap => "bootstrap",
-    };
-    json!({"index": pair.here, "leader_index": pair.there, "start": start})
+/// The other cluster.
+#[response]
+pub(super) struct PeerJson {
+    cluster_name: String,
+    cluster_uuid: String,
+}
+
+impl PeerJson {
+    pub(super) fn of(peer: &Peer) -> Self {
+        Self { cluster_name: peer.name.clone(), cluster_uuid: peer.uuid.clone() }
+    }
+}
+
+/// The delta resync of a shard. `dropped` and `brought_back` repeat those of `documents`.
+#[response]
+struct ResyncedJson {
+    #[serde(flatten)]
+    delta: ShardDeltaJson,
+    dropped: u64,
+    brought_back: u64,
+}
+
+impl ResyncedJson {
+    fn of((shard, outcome): &(u32, DeltaOutcome)) -> Self {
+        Self { delta: ShardDeltaJson::done(*shard, outcome), dropped: outcome.dropped, brought_back: outcome.brought_back }
+    }
+}
+
+#[response]
+struct PairJson {
+    index: String,
+    leader_index: String,
+    start: &'static str,
+}
+
+impl PairJson {
+    fn of(pair: &Pair) -> Self {
+        let start = match pair.start {
+            Start::Following => "following",
+            Start::DeltaResync => "delta_resync",
+            Start::Bootstrap => "bootstrap",
+        };
+        Self { index: pair.here.clone(), leader_index: pair.there.clone(), start }
+    }
 }
 
 /// Returns the name and the description of a step.

@@ -1,13 +1,12 @@
 //! `_push`: keeps an index of OpenSearch or Elasticsearch current.
 
 use super::changes::start_of;
-use super::lifecycle::{CHANGE, required_fields_for};
+use super::request::{CHANGE, required_fields_for};
 use crate::framework::fields::Field;
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Value, json};
 use tandem_common::{Action, Error, Result};
 use tandem_replication::bridge::changes::Start;
 use tandem_replication::bridge::push::{self, PushRequest, ShardPush};
@@ -20,11 +19,11 @@ const PATH: &str = "/_plugins/_replication/{index}/_push";
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::PUT], PATH, PUSH, CHANGE, put),
-        Route::new(&[Method::GET], PATH, STATUS, &[&["timeout"]], status),
-        Route::new(&[Method::DELETE], PATH, PUSH, CHANGE, stop),
-        Route::new(&[Method::POST], "/_plugins/_replication/{index}/_push/_pause", PUSH, CHANGE, pause),
-        Route::new(&[Method::POST], "/_plugins/_replication/{index}/_push/_resume", PUSH, CHANGE, resume),
+        Route::typed(&[Method::PUT], PATH, PUSH, CHANGE, put),
+        Route::typed(&[Method::GET], PATH, STATUS, &[&["timeout"]], status),
+        Route::typed(&[Method::DELETE], PATH, PUSH, CHANGE, stop),
+        Route::typed(&[Method::POST], "/_plugins/_replication/{index}/_push/_pause", PUSH, CHANGE, pause),
+        Route::typed(&[Method::POST], "/_plugins/_replication/{index}/_push/_resume", PUSH, CHANGE, resume),
     ]
 }
 
@@ -52,47 +51,69 @@ fn read(call: &Call) -> Result<PushRequest> {
     if request.alias.is_empty() { Err(Error::invalid_request("target_alias is missing")) } else { Ok(request) }
 }
 
-async fn put(app: App, call: Call) -> Result<Response> {
+async fn put(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let request = read(&call)?;
     push::put(&app.services, &call.context, call.value("index"), &request).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn status(app: App, call: Call) -> Result<Response> {
+async fn status(app: App, call: Call) -> Result<Json<PushJson>> {
     let (push, shards) = push::status(&app.services, &call.context, call.value("index")).await?;
     let status = match &push.paused {
         Some(_) => "PAUSED",
         None if shards.iter().any(|shard| shard.position.snapshot.is_some()) => "BOOTSTRAPPING",
         None => "SYNCING",
     };
-    let one = |(number, shard): (usize, &ShardPush)| json!({"shard": number, "checkpoint": shard.position.snapshot.unwrap_or(shard.position.next) - 1, "pending": shard.pending});
-    let mut body = json!({
-        "status": status,
-        "target_alias": push.alias,
-        "target_index": push.target,
-        "versions": if push.versions == PushVersions::Keep { "keep" } else { "sequence" },
-        "detects_other_writers": !push.offsets.is_empty(),
-        "stops_other_writers": push::stops_other_writers(&push),
-        "pending": shards.iter().map(|shard| shard.pending).sum::<u64>(),
-        "shards": shards.iter().enumerate().map(one).collect::<Vec<Value>>(),
-    });
-    if let Some(reason) = push.paused.as_ref().or_else(|| shards.iter().find_map(|shard| shard.failure.as_ref())) {
-        body["reason"] = reason.as_str().into();
-    }
-    Response::ok(&body)
+    let one = |(number, shard): (usize, &ShardPush)| ShardPushJson {
+        shard: number,
+        checkpoint: shard.position.snapshot.unwrap_or(shard.position.next) - 1,
+        pending: shard.pending,
+    };
+    Json::ok(&PushJson {
+        status,
+        target_alias: push.alias.clone(),
+        target_index: push.target.clone(),
+        versions: if push.versions == PushVersions::Keep { "keep" } else { "sequence" },
+        detects_other_writers: !push.offsets.is_empty(),
+        stops_other_writers: push::stops_other_writers(&push),
+        pending: shards.iter().map(|shard| shard.pending).sum(),
+        shards: shards.iter().enumerate().map(one).collect(),
+        reason: push.paused.clone().or_else(|| shards.iter().find_map(|shard| shard.failure.clone())),
+    })
 }
 
-async fn stop(app: App, call: Call) -> Result<Response> {
+async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     push::stop(&app.services, &call.context, call.value("index")).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn pause(app: App, call: Call) -> Result<Response> {
+async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     push::pause(&app.services, &call.context, call.value("index")).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-async fn resume(app: App, call: Call) -> Result<Response> {
+async fn resume(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     push::resume(&app.services, &call.context, call.value("index")).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
+}
+
+/// The status of a push.
+#[response]
+struct PushJson {
+    status: &'static str,
+    target_alias: String,
+    target_index: String,
+    versions: &'static str,
+    detects_other_writers: bool,
+    stops_other_writers: bool,
+    pending: u64,
+    shards: Vec<ShardPushJson>,
+    reason: Option<String>,
+}
+
+#[response]
+struct ShardPushJson {
+    shard: usize,
+    checkpoint: i64,
+    pending: u64,
 }

@@ -1,12 +1,12 @@
 //! `_readiness`: what would be missing if the leader were lost now.
 
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{Json, Named, Nullable, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use tandem_common::{Action, Result};
-use tandem_replication::readiness::{self, Findings, GroupReadiness, LAG_MAX, LeaderReadiness};
+use tandem_replication::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem};
 use tandem_security::access;
 
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
@@ -14,62 +14,152 @@ const STATUS: Action = Action("indices:admin/plugins/replication/index/status_ch
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::new(&[Method::GET], "/_plugins/_replication/_readiness", STATUS, &[&["max_lag"]], of_cluster),
-        Route::new(&[Method::GET], "/_plugins/_replication/_group/{name}/_readiness", STATUS, &[&["max_lag"]], of_group),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_readiness", STATUS, &[&["max_lag"]], of_cluster),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_readiness", STATUS, &[&["max_lag"]], of_group),
     ]
 }
 
-async fn of_cluster(app: App, call: Call) -> Result<Response> {
+async fn of_cluster(app: App, call: Call) -> Result<Json<ReadinessJson>> {
     let leaders = readiness::of_cluster(&app.services, &call.context, call.params.time("max_lag")?.unwrap_or(LAG_MAX)).await;
-    let leader = |leader: &LeaderReadiness| {
-        let mut body = findings_json(&leader.findings);
-        body["ready"] = leader.is_ready().into();
-        body["not_covered"] = json!(leader.not_covered);
-        body["groups"] = leader.groups.iter().map(|group| group_json(&app, &call, group)).collect();
-        body
+    let leader = |leader: &LeaderReadiness| LeaderReadinessJson {
+        findings: FindingsJson { ready: leader.is_ready(), ..FindingsJson::of(&leader.findings) },
+        not_covered: leader.not_covered.clone(),
+        groups: leader.groups.iter().map(|group| GroupReadinessJson::of(&app, &call, group)).collect(),
     };
-    Response::ok(&json!({
-        "ready": !leaders.is_empty() && leaders.iter().all(LeaderReadiness::is_ready),
-        "leaders": leaders.iter().map(leader).collect::<Vec<_>>(),
-        "retired": retired(&app, &call, None),
-    }))
-}
-
-async fn of_group(app: App, call: Call) -> Result<Response> {
-    let lag_max = call.params.time("max_lag")?.unwrap_or(LAG_MAX);
-    Response::ok(&group_json(&app, &call, &readiness::of_group(&app.services, &call.context, call.value("name"), lag_max).await?))
-}
-
-fn findings_json(findings: &Findings) -> Value {
-    json!({
-        "leader_alias": findings.leader_alias,
-        "cluster_name": findings.cluster_name,
-        "reachable": findings.is_reachable,
-        "ready": findings.problems.is_empty(),
-        "problems": findings.problems.iter().map(|problem| json!({"kind": problem.kind, "reason": problem.reason})).collect::<Vec<_>>(),
-        "lag": {"operations": findings.lag.operations, "seconds": findings.lag.seconds},
-        "not_followed": findings.not_followed,
-        "definitions": findings.definitions,
+    Json::ok(&ReadinessJson {
+        ready: !leaders.is_empty() && leaders.iter().all(LeaderReadiness::is_ready),
+        leaders: leaders.iter().map(leader).collect(),
+        retired: retired(&app, &call, None),
     })
 }
 
-fn group_json(app: &App, call: &Call, group: &GroupReadiness) -> Value {
-    let (mut body, takeover) = (findings_json(&group.findings), &group.takeover);
-    body["group"] = group.name.as_str().into();
-    if let Some(state) = &group.synchronous {
-        body["synchronous"] = state.as_str().into();
+async fn of_group(app: App, call: Call) -> Result<Json<GroupReadinessJson>> {
+    let lag_max = call.params.time("max_lag")?.unwrap_or(LAG_MAX);
+    let group = readiness::of_group(&app.services, &call.context, call.value("name"), lag_max).await?;
+    Json::ok(&GroupReadinessJson::of(&app, &call, &group))
+}
+
+/// What would be missing if any of the leaders of this cluster were lost now.
+#[response]
+struct ReadinessJson {
+    ready: bool,
+    leaders: Vec<LeaderReadinessJson>,
+    retired: Vec<RetiredNameJson>,
+}
+
+#[response]
+struct LeaderReadinessJson {
+    #[serde(flatten)]
+    findings: FindingsJson,
+    not_covered: Vec<String>,
+    groups: Vec<GroupReadinessJson>,
+}
+
+#[response]
+struct FindingsJson {
+    leader_alias: String,
+    cluster_name: String,
+    reachable: bool,
+    ready: bool,
+    problems: Vec<ProblemJson>,
+    lag: ReadinessLagJson,
+    not_followed: BTreeMap<String, String>,
+    /// The differences by kind; `null` if the definitions could not be compared.
+    definitions: Nullable<Named<DifferencesJson>>,
+}
+
+#[response]
+struct ProblemJson {
+    kind: &'static str,
+    reason: String,
+}
+
+#[response]
+struct ReadinessLagJson {
+    operations: i64,
+    seconds: f64,
+}
+
+impl FindingsJson {
+    fn of(findings: &Findings) -> Self {
+        let problem = |problem: &Problem| ProblemJson { kind: problem.kind, reason: problem.reason.clone() };
+        let of_kind = |(kind, differences): (String, Differences)| (kind, DifferencesJson::of(differences));
+        Self {
+            leader_alias: findings.leader_alias.clone(),
+            cluster_name: findings.cluster_name.clone(),
+            reachable: findings.is_reachable,
+            ready: findings.problems.is_empty(),
+            problems: findings.problems.iter().map(problem).collect(),
+            lag: ReadinessLagJson { operations: findings.lag.operations, seconds: findings.lag.seconds },
+            not_followed: findings.not_followed.clone(),
+            definitions: findings.definitions.clone().map(|kinds| kinds.into_iter().map(of_kind).collect()),
+        }
     }
-    body["takeover"] = json!({"automatic": takeover.is_automatic, "would_happen": takeover.would_happen, "reason": takeover.reason});
-    body["retired"] = retired(app, call, Some(&group.name));
-    body
+}
+
+#[response]
+struct DifferencesJson {
+    missing: Vec<String>,
+    different: Vec<String>,
+    extra: Vec<String>,
+    /// How many more are missing or different, whose names the caller may not see.
+    withheld: Option<usize>,
+}
+
+impl DifferencesJson {
+    fn of(Differences { missing, different, extra, withheld }: Differences) -> Self {
+        Self { missing, different, extra, withheld: (withheld > 0).then_some(withheld) }
+    }
+}
+
+/// What would be missing if the leader of a group were lost now.
+#[response]
+struct GroupReadinessJson {
+    #[serde(flatten)]
+    findings: FindingsJson,
+    group: String,
+    synchronous: Option<String>,
+    takeover: TakeoverJson,
+    retired: Vec<RetiredNameJson>,
+}
+
+#[response]
+struct TakeoverJson {
+    automatic: bool,
+    would_happen: bool,
+    reason: String,
+}
+
+impl GroupReadinessJson {
+    fn of(app: &App, call: &Call, group: &GroupReadiness) -> Self {
+        let takeover = &group.takeover;
+        Self {
+            findings: FindingsJson::of(&group.findings),
+            group: group.name.clone(),
+            synchronous: group.synchronous.clone(),
+            takeover: TakeoverJson {
+                automatic: takeover.is_automatic,
+                would_happen: takeover.would_happen,
+                reason: takeover.reason.clone(),
+            },
+            retired: retired(app, call, Some(&group.name)),
+        }
+    }
+}
+
+#[response]
+struct RetiredNameJson {
+    id: String,
+    index: String,
+    group: String,
 }
 
 /// Lists the retired indices that the caller may see, of one group or of all.
-fn retired(app: &App, call: &Call, group: Option<&str>) -> Value {
+fn retired(app: &App, call: &Call, group: Option<&str>) -> Vec<RetiredNameJson> {
     let state = app.services.cluster.state();
     let shown = state.retired_indices().filter(|(_, retired)| {
         group.is_none_or(|group| retired.group == group)
             && access::allows_index(&app.services.access, &call.context, &[STATUS.0], &retired.index)
     });
-    shown.map(|(id, retired)| json!({"id": id, "index": retired.index, "group": retired.group})).collect()
+    shown.map(|(id, retired)| RetiredNameJson { id: id.to_string(), index: retired.index.clone(), group: retired.group.clone() }).collect()
 }

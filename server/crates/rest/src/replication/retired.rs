@@ -1,11 +1,11 @@
 //! The API of retired indices: `/_plugins/_replication/_retired`.
 
-use super::lifecycle::CHANGE;
-use crate::framework::respond::Response;
+use super::request::CHANGE;
 use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, Nullable, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, IndexUuid, Result};
 use tandem_replication::retired::{self, RetiredIndex};
@@ -14,42 +14,62 @@ use tandem_replication::retired::{self, RetiredIndex};
 pub(super) fn routes() -> Vec<Route> {
     let (status, stop) = ("indices:admin/plugins/replication/index/status_check", "indices:admin/plugins/replication/index/stop");
     vec![
-        Route::new(&[Method::GET], "/_plugins/_replication/_retired", Action(status), &[], list),
-        Route::new(&[Method::POST], "/_plugins/_replication/_retired/{id}/_restore", Action(stop), CHANGE, restore),
-        Route::new(&[Method::DELETE], "/_plugins/_replication/_retired/{id}", Action(stop), CHANGE, purge),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_retired", Action(status), &[], list),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_retired/{id}/_restore", Action(stop), CHANGE, restore),
+        Route::typed(&[Method::DELETE], "/_plugins/_replication/_retired/{id}", Action(stop), CHANGE, purge),
     ]
 }
 
-async fn list(app: App, call: Call) -> Result<Response> {
-    Response::ok(&json!({"retired": render(&retired::list(&app.services, &call.context, None).await)}))
+async fn list(app: App, call: Call) -> Result<Json<RetiredListJson>> {
+    Json::ok(&RetiredListJson { retired: retired::list(&app.services, &call.context, None).await.iter().map(RetiredJson::of).collect() })
 }
 
-async fn restore(app: App, call: Call) -> Result<Response> {
-    let name = match call.json()?.unwrap_or_else(|| json!({})).as_object().map(|body| (body.get("index"), body.len())) {
+async fn restore(app: App, call: Call) -> Result<Json<RestoredIndexJson>> {
+    let name = match call.json()?.unwrap_or_else(|| Map::new().into()).as_object().map(|body| (body.get("index"), body.len())) {
         Some((None, 0)) => None,
         Some((Some(Value::String(name)), 1)) => Some(name.clone()),
         _ => return Err(Error::illegal_argument("the body may only have [index], the name to restore the index under")),
     };
     let name = retired::restore(&app.services, &call.context, &IndexUuid(call.value("id").to_owned()), name).await?;
-    Response::ok(&json!({"acknowledged": true, "index": name}))
+    Json::ok(&RestoredIndexJson { acknowledged: true, index: name })
 }
 
-async fn purge(app: App, call: Call) -> Result<Response> {
+async fn purge(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     retired::purge(&app.services, &call.context, &IndexUuid(call.value("id").to_owned())).await?;
-    Response::acknowledged(true)
+    Json::acknowledged()
 }
 
-/// Renders a list of retired indices.
-pub(super) fn render(indices: &[RetiredIndex]) -> Value {
-    let one = |RetiredIndex { id, retired, bytes }: &RetiredIndex| {
-        json!({
-            "id": id,
-            "index": retired.index,
-            "group": retired.group,
-            "reason": retired.reason.to_string(),
-            "retired_at": iso_time(retired.at_millis),
-            "size_in_bytes": bytes,
-        })
-    };
-    indices.iter().map(one).collect()
+#[response]
+struct RetiredListJson {
+    retired: Vec<RetiredJson>,
+}
+
+/// An index that a group has retired.
+#[response]
+pub(super) struct RetiredJson {
+    id: String,
+    index: String,
+    group: String,
+    reason: String,
+    retired_at: String,
+    size_in_bytes: Nullable<u64>,
+}
+
+impl RetiredJson {
+    pub(super) fn of(RetiredIndex { id, retired, bytes }: &RetiredIndex) -> Self {
+        Self {
+            id: id.to_string(),
+            index: retired.index.clone(),
+            group: retired.group.clone(),
+            reason: retired.reason.to_string(),
+            retired_at: iso_time(retired.at_millis),
+            size_in_bytes: *bytes,
+        }
+    }
+}
+
+#[response]
+struct RestoredIndexJson {
+    acknowledged: bool,
+    index: String,
 }

@@ -1,10 +1,9 @@
 //! Statistics of replication: `leader_stats`, `follower_stats`, `autofollow_stats`.
 
-use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::framework::typed::{Json, Named, response};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use tandem_common::{Action, Result};
@@ -16,9 +15,15 @@ use tandem_state::FollowRule;
 pub(super) fn routes() -> Vec<Route> {
     let get = &[Method::GET];
     vec![
-        Route::new(get, "/_plugins/_replication/leader_stats", Action("indices:admin/plugins/replication/index/stats"), &[], leader),
-        Route::new(get, "/_plugins/_replication/follower_stats", Action("indices:admin/plugins/replication/follower/stats"), &[], follower),
-        Route::new(
+        Route::typed(get, "/_plugins/_replication/leader_stats", Action("indices:admin/plugins/replication/index/stats"), &[], leader),
+        Route::typed(
+            get,
+            "/_plugins/_replication/follower_stats",
+            Action("indices:admin/plugins/replication/follower/stats"),
+            &[],
+            follower,
+        ),
+        Route::typed(
             get,
             "/_plugins/_replication/autofollow_stats",
             Action("indices:admin/plugins/replication/autofollow/stats"),
@@ -28,19 +33,19 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-async fn leader(app: App, call: Call) -> Result<Response> {
+async fn leader(app: App, call: Call) -> Result<Json<LeaderStatsJson>> {
     let indices = stats::leader_stats(&app.services, &call.context).await;
-    Ok(Response::ok(&leader_json(&indices))?.pretty_by_default())
+    Ok(Json::ok(&LeaderStatsJson::of(&indices))?.pretty_by_default())
 }
 
-async fn follower(app: App, call: Call) -> Result<Response> {
+async fn follower(app: App, call: Call) -> Result<Json<FollowerStatsJson>> {
     let stats = stats::follower_stats(&app.services, &call.context).await;
-    Ok(Response::ok(&follower_json(&stats))?.pretty_by_default())
+    Ok(Json::ok(&FollowerStatsJson::of(&stats))?.pretty_by_default())
 }
 
-async fn autofollow(app: App, call: Call) -> Result<Response> {
+async fn autofollow(app: App, call: Call) -> Result<Json<AutofollowStatsJson>> {
     let rules = stats::rule_stats(&app.services, &call.context).await;
-    Ok(Response::ok(&rules_json(&rules))?.pretty_by_default())
+    Ok(Json::ok(&AutofollowStatsJson::of(&rules))?.pretty_by_default())
 }
 
 fn sum<F: AddAssign + Copy + Default>(indices: &BTreeMap<String, F>) -> F {
@@ -50,134 +55,213 @@ fn sum<F: AddAssign + Copy + Default>(indices: &BTreeMap<String, F>) -> F {
     })
 }
 
-fn leader_counters(stats: &LeaderStats) -> Map<String, Value> {
-    // History is read only from the translog, so the Lucene counters are zero.
-    let counters = [
-        ("operations_read", stats.operations_read),
-        ("translog_size_bytes", stats.translog_bytes),
-        ("operations_read_lucene", 0),
-        ("operations_read_translog", stats.operations_read),
-        ("total_read_time_lucene_millis", 0),
-        ("total_read_time_translog_millis", stats.read_millis),
-        ("bytes_read", stats.bytes_read),
-    ];
-    counters.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
+/// What followers have read from this cluster.
+#[response]
+struct LeaderStatsJson {
+    num_replicated_indices: usize,
+    #[serde(flatten)]
+    total: LeaderCountersJson,
+    index_stats: Named<LeaderCountersJson>,
 }
 
-fn leader_json(indices: &BTreeMap<String, LeaderStats>) -> Value {
-    let mut body = Map::new();
-    body.insert("num_replicated_indices".into(), indices.len().into());
-    body.extend(leader_counters(&sum(indices)));
-    let each: Map<String, Value> = indices.iter().map(|(name, stats)| (name.clone(), leader_counters(stats).into())).collect();
-    body.insert("index_stats".into(), each.into());
-    body.into()
+impl LeaderStatsJson {
+    fn of(indices: &BTreeMap<String, LeaderStats>) -> Self {
+        let index_stats = indices.iter().map(|(name, stats)| (name.clone(), LeaderCountersJson::of(stats))).collect();
+        Self { num_replicated_indices: indices.len(), total: LeaderCountersJson::of(&sum(indices)), index_stats }
+    }
 }
 
-fn follower_counters(stats: &FollowerStats) -> Map<String, Value> {
-    let mut body = Map::new();
-    let mut add = |name: &str, value: Value| drop(body.insert(name.to_owned(), value));
-    add("operations_written", stats.operations_written.into());
-    add("operations_read", stats.operations_read.into());
-    add("failed_read_requests", stats.failed_reads.into());
-    add("throttled_read_requests", stats.throttled_reads.into());
-    add("failed_write_requests", stats.failed_writes.into());
-    add("throttled_write_requests", 0.into());
-    add("follower_checkpoint", stats.follower_checkpoint.into());
-    add("leader_checkpoint", stats.leader_checkpoint.into());
-    add("total_write_time_millis", stats.write_millis.into());
-    body
+/// History is read only from the translog, so the Lucene counters are zero.
+#[response]
+struct LeaderCountersJson {
+    operations_read: u64,
+    translog_size_bytes: u64,
+    operations_read_lucene: u64,
+    operations_read_translog: u64,
+    total_read_time_lucene_millis: u64,
+    total_read_time_translog_millis: u64,
+    bytes_read: u64,
 }
 
-fn follower_json(stats: &FollowerStatsResponse) -> Value {
-    let total = sum(&stats.indices);
-    let mut body = Map::new();
-    let (syncing, bootstrapping) = (stats.count(FollowerState::Syncing), stats.count(FollowerState::Bootstrapping));
-    let states = [
-        ("num_syncing_indices", syncing),
-        ("num_bootstrapping_indices", bootstrapping),
-        ("num_paused_indices", stats.count(FollowerState::Paused)),
-        ("num_failed_indices", stats.count(FollowerState::Failed)),
-        ("num_shard_tasks", usize::try_from(total.shards).unwrap_or(usize::MAX)),
-        ("num_index_tasks", syncing + bootstrapping),
-    ];
-    body.extend(states.into_iter().map(|(name, value)| (name.to_owned(), value.into())));
-    body.extend(follower_counters(&total));
-    let each: Map<String, Value> =
-        stats.indices.iter().map(|(name, counters)| (name.clone(), follower_counters(counters).into())).collect();
-    body.insert("index_stats".into(), each.into());
-    body.into()
-}
-
-fn rules_json(rules: &[(FollowRule, RuleStats)]) -> Value {
-    let failed = |stats: &RuleStats| stats.failed_indices().map(str::to_owned).collect::<Vec<_>>();
-    let all_failed: Vec<String> = rules.iter().flat_map(|(_, stats)| failed(stats)).collect();
-    let each: Vec<Value> = rules
-        .iter()
-        .map(|(rule, stats)| {
-            let failed = failed(stats);
-            json!({
-                "name": rule.name,
-                "pattern": rule.pattern,
-                "leader_alias": rule.leader_alias,
-                "num_success_start_replication": stats.started,
-                "num_failed_start_replication": failed.len(),
-                "num_failed_leader_calls": stats.failed_calls,
-                "failed_indices": failed,
-                "last_execution_time": stats.looked_millis,
-                "tandem": rule_details(rule, stats),
-            })
-        })
-        .collect();
-    json!({
-        "num_success_start_replication": rules.iter().map(|(_, stats)| stats.started).sum::<u64>(),
-        "num_failed_start_replication": all_failed.len(),
-        "num_failed_leader_calls": rules.iter().map(|(_, stats)| stats.failed_calls).sum::<u64>(),
-        "failed_indices": all_failed,
-        "autofollow_stats": each,
-    })
-}
-
-/// Renders the details that OpenSearch lacks: the outcome for each leader index, and the reasons for failures.
-fn rule_details(rule: &FollowRule, stats: &RuleStats) -> Value {
-    let attempt = |attempt: &Attempt| {
-        let mut body = json!({"follower_index": attempt.follower_index, "last_attempt_millis": attempt.at_millis});
-        if let Some(failure) = &attempt.failure {
-            body["reason"] = failure.to_string().into();
+impl LeaderCountersJson {
+    fn of(stats: &LeaderStats) -> Self {
+        Self {
+            operations_read: stats.operations_read,
+            translog_size_bytes: stats.translog_bytes,
+            operations_read_lucene: 0,
+            operations_read_translog: stats.operations_read,
+            total_read_time_lucene_millis: 0,
+            total_read_time_translog_millis: stats.read_millis,
+            bytes_read: stats.bytes_read,
         }
-        if attempt.retry_millis > 0 {
-            body["next_attempt_millis"] = attempt.retry_millis.into();
+    }
+}
+
+/// What the follower indices of this cluster have done.
+#[response]
+struct FollowerStatsJson {
+    num_syncing_indices: usize,
+    num_bootstrapping_indices: usize,
+    num_paused_indices: usize,
+    num_failed_indices: usize,
+    num_shard_tasks: u64,
+    num_index_tasks: usize,
+    #[serde(flatten)]
+    total: FollowerCountersJson,
+    index_stats: Named<FollowerCountersJson>,
+}
+
+impl FollowerStatsJson {
+    fn of(stats: &FollowerStatsResponse) -> Self {
+        let total = sum(&stats.indices);
+        let (syncing, bootstrapping) = (stats.count(FollowerState::Syncing), stats.count(FollowerState::Bootstrapping));
+        Self {
+            num_syncing_indices: syncing,
+            num_bootstrapping_indices: bootstrapping,
+            num_paused_indices: stats.count(FollowerState::Paused),
+            num_failed_indices: stats.count(FollowerState::Failed),
+            num_shard_tasks: total.shards,
+            num_index_tasks: syncing + bootstrapping,
+            total: FollowerCountersJson::of(&total),
+            index_stats: stats.indices.iter().map(|(name, counters)| (name.clone(), FollowerCountersJson::of(counters))).collect(),
         }
-        body
-    };
-    let indices: Map<String, Value> = stats.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect();
-    let mut body = json!({"indices": indices});
-    if rule.paused {
-        body["paused"] = true.into();
     }
-    if let Some(failure) = &stats.template_failure {
-        body["template_failure"] = failure.to_string().into();
+}
+
+#[response]
+struct FollowerCountersJson {
+    operations_written: u64,
+    operations_read: u64,
+    failed_read_requests: u64,
+    throttled_read_requests: u64,
+    failed_write_requests: u64,
+    throttled_write_requests: u64,
+    follower_checkpoint: i64,
+    leader_checkpoint: i64,
+    total_write_time_millis: u64,
+}
+
+impl FollowerCountersJson {
+    fn of(stats: &FollowerStats) -> Self {
+        Self {
+            operations_written: stats.operations_written,
+            operations_read: stats.operations_read,
+            failed_read_requests: stats.failed_reads,
+            throttled_read_requests: stats.throttled_reads,
+            failed_write_requests: stats.failed_writes,
+            throttled_write_requests: 0,
+            follower_checkpoint: stats.follower_checkpoint,
+            leader_checkpoint: stats.leader_checkpoint,
+            total_write_time_millis: stats.write_millis,
+        }
     }
-    if let Some(failure) = &stats.leader_failure {
-        body["leader_failure"] = failure.to_string().into();
+}
+
+/// What the auto-follow rules have done.
+#[response]
+struct AutofollowStatsJson {
+    #[serde(flatten)]
+    total: RuleCountersJson,
+    autofollow_stats: Vec<RuleStatsJson>,
+}
+
+#[response]
+struct RuleStatsJson {
+    name: String,
+    pattern: String,
+    leader_alias: String,
+    #[serde(flatten)]
+    counters: RuleCountersJson,
+    last_execution_time: i64,
+    tandem: OwnRuleStatsJson,
+}
+
+impl AutofollowStatsJson {
+    fn of(rules: &[(FollowRule, RuleStats)]) -> Self {
+        let one = |(rule, stats): &(FollowRule, RuleStats)| RuleStatsJson {
+            name: rule.name.clone(),
+            pattern: rule.pattern.clone(),
+            leader_alias: rule.leader_alias.clone(),
+            counters: RuleCountersJson::sum(&[stats]),
+            last_execution_time: stats.looked_millis,
+            tandem: OwnRuleStatsJson::of(rule, stats),
+        };
+        let all: Vec<&RuleStats> = rules.iter().map(|(_, stats)| stats).collect();
+        Self { total: RuleCountersJson::sum(&all), autofollow_stats: rules.iter().map(one).collect() }
     }
-    body
+}
+
+#[response]
+struct RuleCountersJson {
+    num_success_start_replication: u64,
+    num_failed_start_replication: usize,
+    num_failed_leader_calls: u64,
+    failed_indices: Vec<String>,
+}
+
+impl RuleCountersJson {
+    fn sum(rules: &[&RuleStats]) -> Self {
+        let failed_indices: Vec<String> = rules.iter().flat_map(|stats| stats.failed_indices()).map(str::to_owned).collect();
+        Self {
+            num_success_start_replication: rules.iter().map(|stats| stats.started).sum(),
+            num_failed_start_replication: failed_indices.len(),
+            num_failed_leader_calls: rules.iter().map(|stats| stats.failed_calls).sum(),
+            failed_indices,
+        }
+    }
+}
+
+/// The details that OpenSearch lacks: the outcome for each leader index, and the reasons for failures.
+#[response]
+struct OwnRuleStatsJson {
+    indices: Named<AttemptJson>,
+    paused: Option<bool>,
+    template_failure: Option<String>,
+    leader_failure: Option<String>,
+}
+
+#[response]
+struct AttemptJson {
+    follower_index: String,
+    last_attempt_millis: i64,
+    reason: Option<String>,
+    next_attempt_millis: Option<i64>,
+}
+
+impl OwnRuleStatsJson {
+    fn of(rule: &FollowRule, stats: &RuleStats) -> Self {
+        let attempt = |attempt: &Attempt| AttemptJson {
+            follower_index: attempt.follower_index.clone(),
+            last_attempt_millis: attempt.at_millis,
+            reason: attempt.failure.as_ref().map(ToString::to_string),
+            next_attempt_millis: (attempt.retry_millis > 0).then_some(attempt.retry_millis),
+        };
+        Self {
+            indices: stats.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect(),
+            paused: rule.paused.then_some(true),
+            template_failure: stats.template_failure.as_ref().map(ToString::to_string),
+            leader_failure: stats.leader_failure.as_ref().map(ToString::to_string),
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn the_number_of_keys_matches_opensearch() {
-        let leader = leader_json(&BTreeMap::from([("l".to_owned(), LeaderStats { operations_read: 5, ..LeaderStats::default() })]));
+        let read = LeaderStats { operations_read: 5, ..LeaderStats::default() };
+        let leader = json!(LeaderStatsJson::of(&BTreeMap::from([("l".to_owned(), read)])));
         assert_eq!((leader.as_object().unwrap().len(), leader["index_stats"]["l"].as_object().unwrap().len()), (9, 7));
         assert_eq!(leader["operations_read_translog"], 5);
         let indices = BTreeMap::from([("f".to_owned(), FollowerStats { shards: 2, ..FollowerStats::default() })]);
         let states = [("f", FollowerState::Syncing), ("g", FollowerState::Bootstrapping), ("h", FollowerState::Paused)];
         let states = states.map(|(name, state)| (name.to_owned(), state)).into();
-        let follower = follower_json(&FollowerStatsResponse { states, indices, ..FollowerStatsResponse::default() });
+        let follower = json!(FollowerStatsJson::of(&FollowerStatsResponse { states, indices, ..FollowerStatsResponse::default() }));
         assert_eq!((follower.as_object().unwrap().len(), follower["index_stats"]["f"].as_object().unwrap().len()), (16, 9));
         assert_eq!((&follower["num_shard_tasks"], &follower["num_index_tasks"]), (&json!(2), &json!(2)));
-        assert_eq!(rules_json(&[]).as_object().unwrap().len(), 5);
+        assert_eq!(json!(AutofollowStatsJson::of(&[])).as_object().unwrap().len(), 5);
     }
 }

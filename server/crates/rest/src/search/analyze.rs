@@ -40,7 +40,7 @@ async fn refresh(app: App, call: Call) -> Result<Response> {
     let refreshed = refresh_search_analyzers::execute(&app.services, &call.context, indices).await?;
     let details: Vec<Value> =
         refreshed.indices.iter().map(|(index, names)| json!({"index": index, "refreshed_analyzers": names})).collect();
-    Response::ok(&json!({"_shards": CopiesJson(&refreshed.shards), "successful_refresh_details": details}))
+    Response::ok(&json!({"_shards": CopiesJson::of(&refreshed.shards), "successful_refresh_details": details}))
 }
 
 async fn analyze(app: App, call: Call) -> Result<Response> {

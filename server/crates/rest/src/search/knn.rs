@@ -74,8 +74,8 @@ async fn stats(app: App, call: Call) -> Result<Response> {
     let is_wanted = |name: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name);
     let responses = node_stats::execute(&app.services, &call.context, call.value("node_id")).await?;
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    let mut body =
-        responses_json(&app, &responses, |_, stats| node_json(stats, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect());
+    let shown = |stats: &NodeStats| node_json(stats, &sees).into_iter().filter(|(name, _)| is_wanted(name)).collect::<Map<_, _>>();
+    let mut body = json!(responses_json(&app, &responses, |_, stats| shown(stats)));
     of_cluster.iter().filter(|(name, _)| is_wanted(name)).for_each(|(name, value)| body[*name] = value.clone());
     Response::ok(&body)
 }

@@ -75,7 +75,7 @@ async fn statistics(app: App, call: Call) -> Result<Response> {
         shown.push(Value::Object(body));
     }
     let mut body = Map::new();
-    body.insert("_shards".into(), json!(CopiesJson(&shards)));
+    body.insert("_shards".into(), json!(CopiesJson::of(&shards)));
     body.insert("data_stream_count".into(), streams.len().into());
     body.insert("backing_indices".into(), streams.iter().map(|stream| stream.backing_indices).sum::<usize>().into());
     add_size(&mut body, "total_store_size", streams.iter().map(|stream| stream.store_bytes).sum());

@@ -80,7 +80,7 @@ async fn clear(app: App, call: Call) -> Result<Response> {
 async fn upgrade(app: App, call: Call) -> Result<Response> {
     let (shards, indices) = stats::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, true, false).await?;
     let current = |index: IndexStats| (index.index, json!({"upgrade_version": VERSION, "oldest_lucene_segment_version": LUCENE_VERSION}));
-    Response::ok(&json!({"_shards": CopiesJson(&shards), "upgraded_indices": indices.into_iter().map(current).collect::<Map<_, _>>()}))
+    Response::ok(&json!({"_shards": CopiesJson::of(&shards), "upgraded_indices": indices.into_iter().map(current).collect::<Map<_, _>>()}))
 }
 
 async fn upgrade_status(app: App, call: Call) -> Result<Response> {

@@ -27,7 +27,7 @@ mod verify;
 
 pub use crate::verify::{Depth, verify_index as verify};
 pub use progress::{ShardProgress, drain, progress};
-pub(crate) use progress::{complete_promotion, drain_for_promotion, of_local_shard, summary_json};
+pub(crate) use progress::{complete_promotion, drain_for_promotion, of_local_shard, summary};
 pub(crate) use rules::{check_options, check_rule, drain_group, watch_indices};
 pub(crate) use start::{check_filtered_source, plan_resume, start, start_command};
 pub(crate) use task::follow;

@@ -8,10 +8,10 @@ use crate::bridge::follower::Memory;
 use crate::drain::{Drain, LOOK_INTERVAL};
 use crate::promote::{Promoted, PromotedShard};
 use crate::requests::GetRestProgress;
+use crate::sections::RestLeaderStatus;
 use crate::status::{BootstrapDetails, Lag, LeaderContact, ShardStatus, SyncingDetails};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
@@ -294,21 +294,18 @@ pub(crate) async fn complete_promotion(services: &CcrServices, entry: &Replicati
     }
 }
 
-/// Renders `tandem.rest_leader` of a status. Pure.
-pub(crate) fn summary_json(shards: &[ShardProgress]) -> Value {
-    let mut ignored: BTreeMap<&str, u64> = BTreeMap::new();
+/// Returns the totals over the shards. Pure.
+pub(crate) fn summary(shards: &[ShardProgress]) -> RestLeaderStatus {
+    let mut ignored_values: BTreeMap<String, u64> = BTreeMap::new();
     for (field, count) in shards.iter().flat_map(|shard| &shard.ignored) {
-        *ignored.entry(field).or_default() += count;
+        *ignored_values.entry(field.clone()).or_default() += count;
     }
-    let mut body = json!({
-        "leader_documents": shards.iter().map(|shard| shard.total_documents).sum::<u64>(),
-        "follower_documents": shards.iter().map(|shard| shard.copied_documents).sum::<u64>(),
-        "write_lag_millis": shards.iter().map(|shard| shard.write_lag_millis).max(),
-        "delete_lag_millis": shards.iter().map(|shard| shard.delete_lag_millis).max(),
-        "ignored_values": ignored,
-    });
-    if let Some(failure) = shards.iter().find_map(|shard| shard.failure.as_deref()) {
-        body["failure"] = failure.into();
+    RestLeaderStatus {
+        leader_documents: shards.iter().map(|shard| shard.total_documents).sum(),
+        follower_documents: shards.iter().map(|shard| shard.copied_documents).sum(),
+        write_lag_millis: shards.iter().map(|shard| shard.write_lag_millis).max(),
+        delete_lag_millis: shards.iter().map(|shard| shard.delete_lag_millis).max(),
+        ignored_values,
+        failure: shards.iter().find_map(|shard| shard.failure.clone()),
     }
-    body
 }

@@ -6,7 +6,6 @@
 use super::require_administrator;
 use crate::CcrServices;
 use crate::bridge::{Connection, Method, encode};
-use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -36,16 +35,13 @@ pub struct Search {
 }
 
 /// The outcome for one search.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Compared {
     /// The first difference, if there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub difference: Option<String>,
     /// For a ranking by score: the share of the old cluster's hits that are among ours.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub overlap: Option<f64>,
     /// The error of the old cluster, if both refuse the search.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub refused_by_both: Option<String>,
     /// The `took` of the old cluster.
     pub old_took_millis: Option<u64>,

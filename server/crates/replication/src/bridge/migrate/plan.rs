@@ -4,7 +4,6 @@ use super::{definitions, inventory};
 use crate::CcrServices;
 use crate::bridge::translate::{Note, Product, Verdict, verdict_of};
 use crate::bridge::{Connection, Method, follower};
-use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_action::Services;
@@ -42,7 +41,7 @@ impl Selection {
 }
 
 /// An index or a definition of the old cluster.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub struct Item {
     /// Such as `index` or `ingest_pipeline`.
     pub kind: &'static str,
@@ -51,15 +50,12 @@ pub struct Item {
     /// What becomes of it.
     pub verdict: Verdict,
     /// The documents of an index.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub documents: Option<u64>,
     /// The size of its primaries in the old cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub size_in_bytes: Option<u64>,
     /// Every difference.
     pub notes: Vec<Note>,
     /// The definition as this cluster takes it.
-    #[serde(skip)]
     pub(super) body: Value,
 }
 
@@ -79,7 +75,7 @@ impl Item {
 }
 
 /// What a migration would do.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug)]
 pub struct Plan {
     /// The product and the release of the old cluster.
     pub server: String,

@@ -4,7 +4,6 @@ use super::cutover::for_each;
 use super::migration_of;
 use crate::CcrServices;
 use crate::bridge::{follower, push};
-use serde::Serialize;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -28,27 +27,23 @@ pub struct Status {
 }
 
 /// The progress of one index.
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Debug, Default)]
 pub struct IndexStatus {
     /// Its name.
     pub index: String,
     /// `waiting`, `copying`, `following`, `pushing`, `paused` or `unconnected`.
     pub state: &'static str,
     /// Why it is paused, why its last attempt failed, or that its old writers are not stopped.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The documents that the first copy has taken.
     pub copied_documents: u64,
     /// The documents that it has to take.
     pub total_documents: u64,
     /// How far the writes of its slowest shard are behind, while it follows.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub write_lag_millis: Option<u64>,
     /// The same for deletes.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub delete_lag_millis: Option<u64>,
     /// At most this many operations are still to be pushed.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub pending_operations: Option<u64>,
 }
 

@@ -47,7 +47,7 @@ pub enum Verdict {
 }
 
 /// One difference between the old cluster and Tandem.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
     /// What becomes of the subject.
     pub verdict: Verdict,

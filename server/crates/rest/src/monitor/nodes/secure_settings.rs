@@ -1,21 +1,30 @@
 //! `_nodes/reload_secure_settings`. A node has no keystore, so it responds as if it had an empty one without a password.
 
-use super::responses_json;
-use crate::framework::respond::Response;
+use super::{NodesJson, responses_json};
+use crate::framework::typed::{Json, response};
 use crate::{App, Call};
-use serde_json::json;
 use tandem_action::monitor::node_stats;
 use tandem_common::{Result, json};
 
-pub(super) async fn reload(app: App, call: Call) -> Result<Response> {
+#[response]
+pub(super) struct ReloadedJson {
+    name: String,
+    reload_exception: Option<ReloadErrorJson>,
+}
+
+#[response]
+struct ReloadErrorJson {
+    r#type: &'static str,
+    reason: &'static str,
+}
+
+pub(super) async fn reload(app: App, call: Call) -> Result<Json<NodesJson<ReloadedJson>>> {
     let has_password = !call.body.is_empty() && has_password(&call.body)?;
     let responses = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
-    Response::ok(&responses_json(&app, &responses, |node, _| {
-        let mut body = json!({"name": node.name});
-        if has_password {
-            body["reload_exception"] = json!({"type": "security_exception", "reason": "Provided keystore password was incorrect"});
-        }
-        body
+    let wrong_password = || ReloadErrorJson { r#type: "security_exception", reason: "Provided keystore password was incorrect" };
+    Json::ok(&responses_json(&app, &responses, |node, _| ReloadedJson {
+        name: node.name.clone(),
+        reload_exception: has_password.then(wrong_password),
     }))
 }
 

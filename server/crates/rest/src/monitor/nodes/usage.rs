@@ -1,11 +1,10 @@
 //! `_nodes/usage`: how often each action was called on a node.
 
-use super::responses_json;
-use crate::framework::respond::Response;
+use super::{NodesJson, responses_json};
+use crate::framework::typed::{EmptyJson, Json, response};
 use crate::{App, Call};
-use serde_json::json;
 use std::collections::BTreeMap;
-use tandem_action::monitor::node_stats;
+use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_common::Result;
 
 /// OpenSearch's handler names that cannot be derived from the action name.
@@ -38,25 +37,33 @@ const HANDLERS: &[(&str, &str)] = &[
     ("cluster:admin/reindex/rethrottle", "rethrottle"),
 ];
 
-pub(super) async fn usage(app: App, call: Call) -> Result<Response> {
+/// How often each action was called on a node.
+#[response]
+pub(super) struct NodeUsageJson {
+    timestamp: i64,
+    since: i64,
+    rest_actions: Option<BTreeMap<String, u64>>,
+    aggregations: Option<EmptyJson>,
+}
+
+pub(super) async fn usage(app: App, call: Call) -> Result<Json<NodesJson<NodeUsageJson>>> {
     let responses = node_stats::execute(&app.services, &call.context, call.value("first")).await?;
     let wanted = |metric: &str| call.value("metric").split(',').any(|named| ["", "_all", metric].contains(&named));
-    Response::ok(&responses_json(&app, &responses, |_, stats| {
-        let since = stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0);
-        let mut body = json!({"timestamp": stats.timestamp, "since": since});
-        if wanted("rest_actions") {
-            let mut counts: BTreeMap<String, u64> = BTreeMap::new();
-            // Actions that end in `[c]` are persistent tasks.
-            for (action, usage) in stats.usage.iter().filter(|(action, _)| !action.ends_with("[c]")) {
-                *counts.entry(handler(action)).or_default() += usage.begun;
-            }
-            body["rest_actions"] = json!(counts);
-        }
-        if wanted("aggregations") {
-            body["aggregations"] = json!({});
-        }
-        body
+    Json::ok(&responses_json(&app, &responses, |_, stats| NodeUsageJson {
+        timestamp: stats.timestamp,
+        since: stats.timestamp - i64::try_from(stats.uptime_millis).unwrap_or(0),
+        rest_actions: wanted("rest_actions").then(|| counts(stats)),
+        aggregations: wanted("aggregations").then_some(EmptyJson {}),
     }))
+}
+
+fn counts(stats: &NodeStats) -> BTreeMap<String, u64> {
+    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+    // Actions that end in `[c]` are persistent tasks.
+    for (action, usage) in stats.usage.iter().filter(|(action, _)| !action.ends_with("[c]")) {
+        *counts.entry(handler(action)).or_default() += usage.begun;
+    }
+    counts
 }
 
 fn handler(action: &str) -> String {

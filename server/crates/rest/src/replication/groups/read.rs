@@ -3,7 +3,7 @@
 use super::super::autofollow::{read_field, texts};
 use super::super::failover::DRAIN;
 use super::super::lead::parse_failover;
-use super::super::lifecycle::required_fields_for;
+use super::super::request::required_fields_for;
 use crate::Call;
 use crate::framework::fields::{self, Field};
 use serde_json::Value;

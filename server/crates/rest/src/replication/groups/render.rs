@@ -1,52 +1,108 @@
-//! Renders the responses about groups.
+//! The responses about groups.
 
-use super::super::autofollow::rule_json;
-use super::super::failover::{promoted_json, verified_json};
-use super::super::lead::{render_failover, render_lead};
-use super::super::lifecycle::status_json;
-use crate::framework::errors;
-use serde_json::{Map, Value, json};
+use super::super::autofollow::RuleOptionsJson;
+use super::super::failover::{PromotionJson, VerifiedJson};
+use super::super::lead::{FailoverJson, LeadJson};
+use super::super::operations::PeerJson;
+use super::super::retired::RetiredJson;
+use super::super::sections::{DelayJson, GroupSynchronousJson, MomentLabelJson};
+use super::super::status::StatusJson;
+use crate::framework::typed::{ErrorJson, FailureJson, Named, Nullable, non_empty, response};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::Result;
 use tandem_common::units::iso_time;
-use tandem_replication::groups::{GroupStatus, PromotedGroup};
+use tandem_replication::api::ReplicationStatus;
+use tandem_replication::delay::{IndexCut, Plan, ShardCut};
+use tandem_replication::groups::{GroupStatus, Joined, PromotedGroup};
 use tandem_replication::verify::VerifiedShard;
-use tandem_state::groups::{Group, Moment};
+use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};
 
-/// Renders a group: its current state, and under `definition` the request body that would recreate it.
-pub(super) fn group(group: &Group, members: &[String]) -> Value {
-    let mut definition = rule_json(&group.rule);
-    if let Some(fields) = definition.as_object_mut() {
-        fields.retain(|key, value| key != "name" && key != "paused" && value.as_str() != Some(""));
-    }
-    let options = &group.options;
-    definition["apply_delay"] = exact_time(options.apply_delay).into();
-    definition["synchronous"] = options.synchronous.into();
-    definition["forward_writes"] = options.forward_writes.into();
-    if let Some(limit) = options.alone_after.limit.filter(|_| options.synchronous) {
-        definition["alone_after"] = exact_time(limit).into();
-    }
-    if options.standby {
-        definition["standby"] = true.into();
-    }
-    if let Some(failover) = &options.failover {
-        definition["failover"] = render_failover(failover);
-    }
-    let mut body = head(group);
-    body["paused"] = group.is_paused().into();
-    body["indices"] = members.into();
-    body["definition"] = definition;
-    body
+/// The response to the definition of a group, with what became of the indices that were there before.
+#[response]
+pub(super) struct JoinedJson {
+    acknowledged: bool,
+    resynced: Option<Vec<String>>,
+    retired: Option<Vec<String>>,
+    replaced: Option<Vec<String>>,
 }
 
-fn head(group: &Group) -> Value {
-    json!({
-        "name": group.name,
-        "role": if group.is_followed() { "follower" } else { "leader" },
-        "peer": {"cluster_name": group.peer.name, "cluster_uuid": group.peer.uuid},
-        "promotions": group.promotions,
-    })
+impl JoinedJson {
+    pub(super) fn of(Joined { resynced, retired, replaced }: Joined) -> Self {
+        Self { acknowledged: true, resynced: non_empty(resynced), retired: non_empty(retired), replaced: non_empty(replaced) }
+    }
+}
+
+#[response]
+pub(super) struct ResumedJson {
+    pub(super) acknowledged: bool,
+    pub(super) still_paused: Option<Vec<String>>,
+}
+
+#[response]
+pub(super) struct GroupsJson {
+    pub(super) groups: Vec<GroupJson>,
+}
+
+/// A group: its current state, and under `definition` the request body that would recreate it.
+#[response]
+pub(super) struct GroupJson {
+    #[serde(flatten)]
+    head: GroupHeadJson,
+    paused: bool,
+    indices: Vec<String>,
+    definition: GroupDefinitionJson,
+}
+
+#[response]
+struct GroupDefinitionJson {
+    leader_alias: Option<String>,
+    pattern: Option<String>,
+    follower_index_pattern: Option<String>,
+    // The rule of a group is never synchronous itself, so that key is written once.
+    #[serde(flatten)]
+    rule: RuleOptionsJson,
+    apply_delay: String,
+    synchronous: bool,
+    forward_writes: bool,
+    alone_after: Option<String>,
+    standby: Option<bool>,
+    failover: Option<FailoverJson>,
+}
+
+impl GroupJson {
+    pub(super) fn of(group: &Group, members: Vec<String>) -> Self {
+        let (rule, options) = (&group.rule, &group.options);
+        let given = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        let definition = GroupDefinitionJson {
+            leader_alias: given(&rule.leader_alias),
+            pattern: given(&rule.pattern),
+            follower_index_pattern: rule.follower_pattern.as_deref().and_then(given),
+            rule: RuleOptionsJson::of(rule),
+            apply_delay: exact_time(options.apply_delay),
+            synchronous: options.synchronous,
+            forward_writes: options.forward_writes,
+            alone_after: options.alone_after.limit.filter(|_| options.synchronous).map(exact_time),
+            standby: options.standby.then_some(true),
+            failover: options.failover.as_ref().map(FailoverJson::of),
+        };
+        Self { head: GroupHeadJson::of(group), paused: group.is_paused(), indices: members, definition }
+    }
+}
+
+#[response]
+struct GroupHeadJson {
+    name: String,
+    role: &'static str,
+    peer: PeerJson,
+    promotions: u64,
+}
+
+impl GroupHeadJson {
+    fn of(group: &Group) -> Self {
+        let role = if group.is_followed() { "follower" } else { "leader" };
+        Self { name: group.name.clone(), role, peer: PeerJson::of(&group.peer), promotions: group.promotions }
+    }
 }
 
 /// Formats a duration in the largest unit that represents it exactly.
@@ -60,119 +116,230 @@ fn exact_time(time: Duration) -> String {
     }
 }
 
-/// Renders `_status`.
-pub(super) fn status(status: &GroupStatus, verbose: bool) -> Value {
-    let group = &status.group;
-    let mut body = head(group);
-    body["status"] = status.status.as_str().into();
-    if group.is_paused() {
-        body["reason"] = group.reason.as_str().into();
-    }
-    let mut own = Map::new();
-    if group.is_followed() {
-        body["leader_alias"] = group.rule.leader_alias.as_str().into();
-        own.insert("group".into(), progress(status));
-    }
-    if !status.retired.is_empty() {
-        own.entry("group").or_insert_with(|| json!({}))["retired"] = super::super::retired::render(&status.retired);
-    }
-    if !group.missing.is_empty() {
-        own.entry("group").or_insert_with(|| json!({}))["missing"] = json!(group.missing);
-    }
-    own.extend(status.synchronous.clone().map(|part| ("synchronous".to_owned(), part)));
-    own.extend(status.delay.clone().map(|part| ("delay".to_owned(), part)));
-    own.extend(status.lead.as_ref().map(|lead| ("lead".to_owned(), render_lead(lead))));
-    body["tandem"] = own.into();
-    let of_index = |index| if group.is_followed() { status_json(index, verbose) } else { json!({"status": status.status.as_str()}) };
-    body["indices"] = status.indices.iter().map(|(name, index)| (name.clone(), of_index(index))).collect::<Map<_, _>>().into();
-    body
+/// The status of a group.
+#[response]
+pub(super) struct GroupStatusJson {
+    #[serde(flatten)]
+    head: GroupHeadJson,
+    status: &'static str,
+    reason: Option<String>,
+    leader_alias: Option<String>,
+    tandem: OwnGroupStatusJson,
+    indices: Named<StatusJson>,
 }
 
-/// Renders `tandem.group`.
-fn progress(status: &GroupStatus) -> Value {
-    let progress = &status.progress;
-    let common = status.group.moments.common().map(|common| {
+#[response]
+struct OwnGroupStatusJson {
+    group: Option<GroupDetailsJson>,
+    synchronous: Option<GroupSynchronousJson>,
+    delay: Option<DelayJson>,
+    lead: Option<LeadJson>,
+}
+
+/// Only a follower shows its progress.
+#[response]
+struct GroupDetailsJson {
+    #[serde(flatten)]
+    progress: Option<GroupProgressJson>,
+    retired: Option<Vec<RetiredJson>>,
+    missing: Option<Named<String>>,
+}
+
+impl GroupStatusJson {
+    pub(super) fn of(status: &GroupStatus, verbose: bool) -> Self {
+        let group = &status.group;
+        let details = GroupDetailsJson {
+            progress: group.is_followed().then(|| GroupProgressJson::of(status)),
+            retired: non_empty(status.retired.iter().map(RetiredJson::of)),
+            missing: non_empty(group.missing.clone()),
+        };
+        let has_details = details.progress.is_some() || details.retired.is_some() || details.missing.is_some();
+        let of_index = |index: &ReplicationStatus| match group.is_followed() {
+            true => StatusJson::of(index, verbose),
+            false => StatusJson::bare(status.status.as_str()),
+        };
+        Self {
+            head: GroupHeadJson::of(group),
+            status: status.status.as_str(),
+            reason: group.is_paused().then(|| group.reason.clone()),
+            leader_alias: group.is_followed().then(|| group.rule.leader_alias.clone()),
+            tandem: OwnGroupStatusJson {
+                group: has_details.then_some(details),
+                synchronous: status.synchronous.as_ref().map(GroupSynchronousJson::of),
+                delay: status.delay.as_ref().map(DelayJson::of),
+                lead: status.lead.as_ref().map(LeadJson::of),
+            },
+            indices: status.indices.iter().map(|(name, index)| (name.clone(), of_index(index))).collect(),
+        }
+    }
+}
+
+#[response]
+struct GroupProgressJson {
+    common: Nullable<CommonJson>,
+    waiting_for: Option<Vec<String>>,
+    not_followed: Option<Named<ErrorJson>>,
+    replacing: Option<Named<Vec<String>>>,
+    last_failure: Option<FailureJson>,
+}
+
+/// The common checkpoint of a group.
+#[response]
+struct CommonJson {
+    #[serde(flatten)]
+    moment: MomentLabelJson,
+    age_seconds: Nullable<f64>,
+}
+
+impl GroupProgressJson {
+    fn of(GroupStatus { group, progress, .. }: &GroupStatus) -> Self {
         let age_seconds = progress.age.map(|age| age.as_millis() as f64 / 1e3);
-        json!({"moment": common.id, "at": iso_time(common.at_millis), "age_seconds": age_seconds})
-    });
-    let mut body = json!({"common": common});
-    if !progress.waiting_for.is_empty() {
-        body["waiting_for"] = json!(progress.waiting_for);
-    }
-    if !progress.not_followed.is_empty() {
-        body["not_followed"] =
-            progress.not_followed.iter().map(|(name, why)| (name.clone(), errors::item(why))).collect::<Map<_, _>>().into();
-    }
-    for replacement in status.group.replacements.values() {
-        body["replacing"][&replacement.index] = replacement.sources.values().map(|source| source.index.clone()).collect();
-    }
-    if let Some((error, at_millis)) = &progress.failure {
-        body["last_failure"] = errors::item(error);
-        body["last_failure"]["at_millis"] = (*at_millis).into();
-    }
-    body
-}
-
-/// Renders `_moments`, oldest first.
-pub(super) fn moments(group: &Group, verbose: bool) -> Value {
-    let moments = &group.moments;
-    let local = |name: &String| group.rule.follower_of(name).unwrap_or_else(|| name.clone());
-    let one = |(position, moment): (usize, &Arc<Moment>)| {
-        let mut body = json!({
-            "moment": moment.id,
-            "at": iso_time(moment.at_millis),
-            "common": Some(moment.id) <= moments.common,
-            "released": Some(moment.id) <= moments.released,
-        });
-        let next = moments.kept.get(position + 1);
-        let deleted: Vec<String> = next.into_iter().flat_map(|next| moment.deleted_by(next)).map(|index| local(&index.name)).collect();
-        if !deleted.is_empty() {
-            body["before_deletion_of"] = deleted.into();
+        let sources =
+            |replacement: &Replacement| -> Vec<String> { replacement.sources.values().map(|source| source.index.clone()).collect() };
+        Self {
+            common: group.moments.common().map(|common| CommonJson { moment: MomentLabelJson::of(common), age_seconds }),
+            waiting_for: non_empty(progress.waiting_for.clone()),
+            not_followed: non_empty(progress.not_followed.iter().map(|(name, why)| (name.clone(), ErrorJson::of(why)))),
+            replacing: non_empty(group.replacements.values().map(|replacement| (replacement.index.clone(), sources(replacement)))),
+            last_failure: progress.failure.as_ref().map(|(error, at_millis)| FailureJson::of(error, Some(*at_millis))),
         }
-        if let Some(from_millis) = moment.gap_from_millis {
-            body["gap_from"] = iso_time(from_millis).into();
+    }
+}
+
+/// The moments of a group, oldest first.
+#[response]
+pub(super) struct MomentsJson {
+    name: String,
+    moments: Vec<MomentJson>,
+}
+
+#[response]
+struct MomentJson {
+    #[serde(flatten)]
+    label: MomentLabelJson,
+    common: bool,
+    released: bool,
+    before_deletion_of: Option<Vec<String>>,
+    gap_from: Option<String>,
+    /// With `verbose`: the checkpoint of each shard.
+    indices: Option<Named<Vec<i64>>>,
+}
+
+impl MomentsJson {
+    pub(super) fn of(group: &Group, verbose: bool) -> Self {
+        let moments = &group.moments;
+        let local = |index: &IndexPosition| group.rule.follower_of(&index.name).unwrap_or_else(|| index.name.clone());
+        let checkpoints = |index: &IndexPosition| -> Vec<i64> { index.checkpoints.iter().map(|checkpoint| checkpoint.0).collect() };
+        let one = |(position, moment): (usize, &Arc<Moment>)| {
+            let next = moments.kept.get(position + 1);
+            MomentJson {
+                label: MomentLabelJson::of(moment),
+                common: Some(moment.id) <= moments.common,
+                released: Some(moment.id) <= moments.released,
+                before_deletion_of: non_empty(next.into_iter().flat_map(|next| moment.deleted_by(next)).map(|index| local(index))),
+                gap_from: moment.gap_from_millis.map(iso_time),
+                indices: verbose.then(|| moment.indices.values().map(|index| (local(index), checkpoints(index))).collect()),
+            }
+        };
+        Self { name: group.name.clone(), moments: moments.kept.iter().enumerate().map(one).collect() }
+    }
+}
+
+/// The report of the promotion of a group.
+#[response]
+pub(super) struct GroupPromotionJson {
+    #[serde(flatten)]
+    promotion: PromotionJson,
+    group: String,
+    not_promoted: Option<Named<&'static str>>,
+    way_back: Option<WayBackJson>,
+    dry_run: Option<bool>,
+}
+
+impl GroupPromotionJson {
+    pub(super) fn of(name: &str, report: &PromotedGroup) -> Self {
+        Self {
+            promotion: PromotionJson::of(&report.indices),
+            group: name.to_owned(),
+            not_promoted: non_empty(report.not_promoted.clone()),
+            way_back: report.way_back.as_ref().map(WayBackJson::of),
+            dry_run: None,
         }
-        if verbose {
-            body["indices"] =
-                moment.indices.values().map(|index| (local(&index.name), json!(index.checkpoints))).collect::<Map<_, _>>().into();
+    }
+
+    pub(super) fn into_dry_run(self) -> Self {
+        Self { promotion: self.promotion.into_dry_run(), dry_run: Some(true), ..self }
+    }
+}
+
+/// What a promotion discards by going back to an earlier state.
+#[response]
+struct WayBackJson {
+    moment: Nullable<u64>,
+    at: Nullable<String>,
+    dropped_operations: u64,
+    indices: Named<IndexCutJson>,
+    not_opened: Vec<String>,
+    warnings: Vec<String>,
+}
+
+#[response]
+struct IndexCutJson {
+    dropped_operations: u64,
+    saved_in: Nullable<String>,
+    shards: Vec<ShardCutJson>,
+}
+
+#[response]
+struct ShardCutJson {
+    shard: usize,
+    seq_no: i64,
+    dropped_operations: u64,
+    node: Nullable<String>,
+}
+
+impl WayBackJson {
+    fn of(plan: &Plan) -> Self {
+        let dropped = |index: &IndexCut| -> u64 { index.shards.iter().map(|shard| shard.dropped_operations).sum() };
+        let shard = |(shard, cut): (usize, &ShardCut)| ShardCutJson {
+            shard,
+            seq_no: cut.seq_no,
+            dropped_operations: cut.dropped_operations,
+            node: cut.node.clone(),
+        };
+        let index = |cut: &IndexCut| IndexCutJson {
+            dropped_operations: dropped(cut),
+            saved_in: cut.saved_in.clone(),
+            shards: cut.shards.iter().enumerate().map(shard).collect(),
+        };
+        Self {
+            moment: plan.way_back.moment,
+            at: plan.at_millis.map(iso_time),
+            dropped_operations: plan.cuts.iter().map(dropped).sum(),
+            indices: plan.cuts.iter().map(|cut| (cut.name.clone(), index(cut))).collect(),
+            not_opened: plan.left.clone(),
+            warnings: plan.warnings.clone(),
         }
-        body
-    };
-    json!({"name": group.name, "moments": moments.kept.iter().enumerate().map(one).collect::<Vec<_>>()})
+    }
 }
 
-/// Renders the report of a promotion.
-pub(super) fn promoted(name: &str, report: &PromotedGroup) -> Value {
-    let mut body = promoted_json(&report.indices);
-    body["group"] = name.into();
-    if !report.not_promoted.is_empty() {
-        body["not_promoted"] = report.not_promoted.iter().map(|(index, why)| (index.clone(), json!(why))).collect::<Map<_, _>>().into();
-    }
-    if let Some(way_back) = &report.way_back {
-        body["way_back"] = way_back.clone();
-    }
-    body
+/// The comparison of a group with its leader. A member that could not be compared is not equal.
+#[response]
+pub(super) struct GroupVerifiedJson {
+    group: String,
+    equal: bool,
+    indices: Named<VerifiedJson>,
 }
 
-/// Turns a report into that of a dry run, in which nothing was promoted.
-pub(super) fn as_dry_run(mut body: Value) -> Value {
-    body["dry_run"] = true.into();
-    body["promoted"] = 0.into();
-    for index in body["indices"].as_object_mut().into_iter().flat_map(Map::values_mut) {
-        index["promoted"] = false.into();
+impl GroupVerifiedJson {
+    pub(super) fn of(name: &str, members: &[(String, Result<Vec<VerifiedShard>>)]) -> Self {
+        let one = |(index, outcome): &(String, Result<Vec<VerifiedShard>>)| match outcome {
+            Ok(shards) => (index.clone(), VerifiedJson::of(index, shards)),
+            Err(error) => (index.clone(), VerifiedJson::failed(index, error)),
+        };
+        let indices: Named<VerifiedJson> = members.iter().map(one).collect();
+        Self { group: name.to_owned(), equal: indices.values().all(|index| index.equal), indices }
     }
-    body
-}
-
-/// Renders `_verify`. A member that could not be compared is not equal.
-pub(super) fn verified(name: &str, members: &[(String, Result<Vec<VerifiedShard>>)]) -> Value {
-    let one = |(index, outcome): &(String, Result<Vec<VerifiedShard>>)| match outcome {
-        Ok(shards) => (index.clone(), verified_json(index, shards)),
-        Err(error) => (index.clone(), json!({"follower_index": index, "equal": false, "error": errors::item(error)})),
-    };
-    let indices: Map<String, Value> = members.iter().map(one).collect();
-    let equal = indices.values().all(|index| index["equal"] == true);
-    json!({"group": name, "equal": equal, "indices": indices})
 }
 
 #[cfg(test)]

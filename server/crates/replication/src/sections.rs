@@ -1,0 +1,74 @@
+//! What synchronous writes, a delay and a REST leader add to a status. Their modules fill these in.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::units::iso_time;
+use tandem_state::groups::Moment;
+use tandem_state::synchronous::PartState;
+
+/// Whether the leader's writes wait for a follower. The report of a promotion is stored and sent in this form.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SynchronousState {
+    /// The name of a [`PartState`].
+    pub state: String,
+    /// Since when, as a date.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since: Option<String>,
+    /// The same in epoch milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since_millis: Option<i64>,
+}
+
+impl SynchronousState {
+    /// Names a state.
+    pub fn new(state: PartState, since_millis: Option<i64>) -> Self {
+        Self { state: state.as_str().to_owned(), since: since_millis.map(iso_time), since_millis }
+    }
+}
+
+/// A synchronous follower index, as its own cluster sees it.
+#[derive(Clone, Debug)]
+pub struct SynchronousStatus {
+    /// Its state at the last contact with the leader.
+    pub noted: SynchronousState,
+    /// The shards whose primaries responded, each with the checkpoint that it has confirmed.
+    pub confirmed: Vec<(u32, i64)>,
+}
+
+/// What a group or one of its indices holds back.
+#[derive(Clone, Debug)]
+pub struct DelayStatus {
+    /// The delay; `None` for an index whose group was promoted without it.
+    pub apply_delay: Option<Duration>,
+    /// The last moment that was applied.
+    pub released: Option<Arc<Moment>>,
+    /// The oldest moment that can be opened.
+    pub earliest: Option<Arc<Moment>>,
+    /// The indices that a delta resync has taken past the oldest moment.
+    pub resynced: Vec<String>,
+    /// The operations that are stored and not applied.
+    pub held_operations: u64,
+    /// Their size.
+    pub held_bytes: u64,
+    /// The indices that the leader has deleted.
+    pub held_deletions: Vec<String>,
+}
+
+/// The totals over the shards of an index that is followed over a REST API.
+#[derive(Clone, Debug)]
+pub struct RestLeaderStatus {
+    /// The leader's documents, nested ones included.
+    pub leader_documents: u64,
+    /// The follower's.
+    pub follower_documents: u64,
+    /// For how long the slowest shard has known of a write that it lacks.
+    pub write_lag_millis: Option<u64>,
+    /// The same for an operation that may be a delete.
+    pub delete_lag_millis: Option<u64>,
+    /// How many documents have a value that was not indexed, by field.
+    pub ignored_values: BTreeMap<String, u64>,
+    /// The error that interrupts a shard.
+    pub failure: Option<String>,
+}
