@@ -1,4 +1,4 @@
-//! Checks of the source tree: the order of the crates, their headers, leftover debug code, and the purity of decision code.
+//! Checks of the source tree: the order of the crates, their headers, leftover debug code, untyped JSON, and the purity of decision code.
 
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
@@ -50,6 +50,9 @@ const PURE: [&str; 9] = [
     "rest/src/framework/params.rs",
     "rest/src/framework/render.rs",
 ];
+
+/// How often the product builds JSON with `json!` instead of a type. This number may only fall.
+const JSON_MACROS: usize = 846;
 
 pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
@@ -126,6 +129,23 @@ fn no_limit_depends_on_being_tested() {
     for (path, text) in sources(&crates()).into_iter().chain(sources(&server().join("src"))) {
         assert!(!text.contains("cfg!(test)") && !text.contains("cfg(not(test))"), "{} should take its limits as values", path.display());
     }
+}
+
+/// Returns the part of a file that is not tests. `path` starts below `server`, whose own place may be called anything.
+fn without_tests<'a>(path: &Path, text: &'a str) -> &'a str {
+    let is_of_tests = |name: &str| name == "tests" || name.ends_with("_tests");
+    if path.with_extension("").iter().filter_map(|name| name.to_str()).any(is_of_tests) {
+        return "";
+    }
+    text.split("mod tests {").next().unwrap_or_default()
+}
+
+#[test]
+fn the_number_of_json_macros_outside_tests_only_falls() {
+    let files = sources(&crates()).into_iter().chain(sources(&server().join("src")));
+    let count: usize = files.map(|(path, text)| without_tests(path.strip_prefix(server()).unwrap(), &text).matches("json!(").count()).sum();
+    assert!(count <= JSON_MACROS, "`json!` is used {count} times outside tests, more than {JSON_MACROS}: write a struct instead");
+    assert_eq!(count, JSON_MACROS, "`json!` is used less often than before: lower JSON_MACROS to {count}");
 }
 
 /// Cargo downloads the dev-dependencies only for a test, and their features would build the other crates again.
