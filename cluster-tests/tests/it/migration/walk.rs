@@ -103,7 +103,7 @@ fn a_request_that_meets_another_change_of_its_migration_decides_again() {
 fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
     let old = Old::start();
     let node = node_beside(&old, "");
-    old.node.must(200, "PUT", "/a", Some(&json!({"settings": {"auto_expand_replicas": "0-1"}})));
+    old.node.must(200, "PUT", "/a", Some(&json!({"settings": {"auto_expand_replicas": "0-1"}, "aliases": {"current": {}}})));
     write(&old.node, "a", 0..30, "first");
     let settings = || old.node.must(200, "GET", "/a/_settings", None);
     let before = settings();
@@ -117,6 +117,15 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
         old.node.must(503, "DELETE", &format!("{target}?timeout=50ms"), None);
         old.node.must(503, "POST", &format!("/{index}/_update/39?timeout=50ms"), Some(&json!({"doc": {"n": -1}})));
     }
+    let add = |index: &str| json!({"add": {"index": index, "alias": "current", "is_write_index": index == "later"}});
+    node.must(200, "POST", "/_aliases", Some(&json!({"actions": [add("a"), add("later")]})));
+    let (client, (noted, settings_at_alias_change)) = (old.node.client(), mpsc::channel());
+    old.intercept(move |request| {
+        if request.target == "/_aliases" {
+            noted.send(client.json("GET", "/a,later/_settings", None).unwrap().1).unwrap();
+        }
+        None
+    });
     let client = old.node.client();
     let stalled = std::thread::spawn(move || client.json("DELETE", "/a/_doc/39", None).unwrap().0);
     let is_waiting = || old.node.must(200, "GET", "/_tasks?actions=indices:data/write/delete", None).to_string().contains("write/delete");
@@ -124,10 +133,13 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
     migrate(&node, 0, &["rollback", "--yes"]);
     assert_eq!(stalled.join().unwrap(), 403);
     assert_eq!(settings(), before);
+    let then = settings_at_alias_change.try_iter().last().expect("the rollback has moved the alias");
     for index in ["a", "later"] {
+        assert_eq!(then[index]["settings"]["index"]["default_pipeline"], "tandem-fence", "[{index}] was opened before the alias moved");
         assert_eq!(sources(&old.node, index), sources(&node, index));
         old.node.must(200, "DELETE", &format!("/{index}/_doc/39"), None);
     }
+    assert_eq!(old.node.must(201, "PUT", "/current/_doc/40", Some(&json!({})))["_index"], "later");
 }
 
 #[test]
