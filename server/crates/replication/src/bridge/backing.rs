@@ -4,13 +4,13 @@
 //! the date, and only requests to the old cluster use the dated one.
 
 use super::translate::{Product, ServerVersion};
-use super::{Connection, Method, encode};
+use super::{Connection, encode};
 use tandem_common::Result;
 use tandem_state::ClusterState;
 use tandem_state::streams::{backing_index_name, split_backing_name};
 
 fn has_dates(version: ServerVersion) -> bool {
-    version.product == Product::Elasticsearch && (version.major, version.minor) >= (7, 11)
+    version.is_at_least(Product::Elasticsearch, (7, 11))
 }
 
 /// Returns the name of a dated backing index without its date. Pure.
@@ -40,7 +40,7 @@ pub(super) async fn name_there(connection: &Connection, name: &str) -> Result<St
         return Ok(name.to_owned());
     }
     let pattern = encode(&format!(".ds-{stream}-*{generation:06}"));
-    let found = connection.json(Method::GET, &format!("/{pattern}?expand_wildcards=all"), None).await?;
+    let found = connection.fetch(&format!("/{pattern}?expand_wildcards=all")).await?;
     let names = found.as_object().filter(|found| !found.contains_key(name));
     let dated = names.and_then(|names| names.keys().find(|there| undated(version, there).as_deref() == Some(name)));
     Ok(dated.map_or(name, String::as_str).to_owned())

@@ -13,8 +13,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tandem_action::reindex::remote::{Client, Remote, TlsFiles};
 use tandem_common::env::clock::{self, Instant};
@@ -42,7 +42,7 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b
 
 /// The connections that this node has used, by alias.
 #[derive(Default)]
-pub(crate) struct Connections(Mutex<BTreeMap<String, Connection>>);
+struct Connections(Mutex<BTreeMap<String, Connection>>);
 
 /// A connection in `rest` mode. Cheap to clone.
 #[derive(Clone)]
@@ -62,7 +62,7 @@ struct Open {
     clients: Vec<Client>,
     signer: Option<AwsSigner>,
     since: Instant,
-    version: Mutex<Option<ServerVersion>>,
+    version: OnceLock<ServerVersion>,
 }
 
 /// The body of a request.
@@ -124,7 +124,11 @@ impl Reply {
 
 /// Whether the node's configuration puts the connection `alias` in `rest` mode.
 pub fn is_rest(node: &Settings, alias: &str) -> bool {
-    REST_URLS.explicit_for(alias, node).is_some_and(|urls| !urls.is_empty())
+    !urls(node, alias).is_empty()
+}
+
+fn urls(node: &Settings, alias: &str) -> Vec<String> {
+    REST_URLS.explicit_for(alias, node).unwrap_or_default()
 }
 
 /// Returns the aliases of the connections in `rest` mode.
@@ -150,9 +154,14 @@ pub async fn connection_info(services: &CcrServices) -> Vec<ConnectionInfo> {
     let probed = connections.map(|connection| async move {
         let answer = clock::timeout(PROBE_LIMIT, connection.ask_version()).await;
         let version = answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", connection.alias()) }));
-        ConnectionInfo { alias: connection.alias().to_owned(), urls: connection.urls(), version }
+        ConnectionInfo { alias: connection.alias().to_owned(), urls: urls(&services.settings, connection.alias()), version }
     });
     tandem_common::join_all(probed.collect::<Vec<_>>()).await
+}
+
+/// Reads the `hits.total` of a search, unless it is only a lower bound. Elasticsearch 6 gives a bare number.
+pub(super) fn exact_total(total: &Value) -> Option<u64> {
+    total.as_u64().or_else(|| total["value"].as_u64().filter(|_| total["relation"] == "eq"))
 }
 
 /// Percent-encodes a path segment or the value of a parameter.
@@ -186,11 +195,6 @@ impl Connection {
         &self.0.alias
     }
 
-    /// The configured URLs.
-    pub fn urls(&self) -> Vec<String> {
-        REST_URLS.explicit_for(self.alias(), &self.0.settings).unwrap_or_default()
-    }
-
     /// How often the cluster is asked for changes.
     pub fn poll_interval(&self) -> Duration {
         duration(&REST_POLL_INTERVAL, self.alias(), &self.0.settings)
@@ -202,16 +206,20 @@ impl Connection {
     /// The server does not answer, or is neither OpenSearch nor Elasticsearch.
     pub async fn version(&self) -> Result<ServerVersion> {
         let open = self.open().await?;
-        let known = *open.version.lock();
-        if let Some(version) = known {
-            return Ok(version);
+        if let Some(version) = open.version.get() {
+            return Ok(*version);
         }
-        self.ask_version().await.inspect(|version| *open.version.lock() = Some(*version))
+        self.ask_version().await.inspect(|version| _ = open.version.set(*version))
     }
 
     async fn ask_version(&self) -> Result<ServerVersion> {
-        let version = ServerVersion::from_root(&self.json(Method::GET, "/", None).await?);
+        let version = ServerVersion::from_root(&self.fetch("/").await?);
         version.ok_or_else(|| Error::illegal_argument(format!("[{}] is neither OpenSearch nor Elasticsearch", self.alias())))
+    }
+
+    /// Returns the JSON of a successful `GET`. It fails as [`Self::json`] does.
+    pub async fn fetch(&self, target: &str) -> Result<Value> {
+        self.json(Method::GET, target, None).await
     }
 
     /// Sends JSON and returns the JSON of a successful response.
@@ -236,7 +244,7 @@ impl Connection {
             let outcome = open.exchange(current, method.clone(), target, body.clone()).await;
             if outcome.as_ref().map_or(true, |reply| matches!(reply.status, 401 | 403 | 502..=504)) {
                 _ = self.0.current.compare_exchange(current, current.wrapping_add(1), Ordering::Relaxed, Ordering::Relaxed);
-                self.0.open.lock().take_if(|open| open.age() >= REOPEN_AFTER_FAILURE);
+                self.0.open.lock().take_if(|open| open.since.elapsed() >= REOPEN_AFTER_FAILURE);
             }
             untried -= 1;
             if untried == 0 || !matches!(outcome, Err(Error::Connect { .. })) {
@@ -247,7 +255,7 @@ impl Connection {
 
     async fn open(&self) -> Result<Arc<Open>> {
         let known = self.0.open.lock().clone();
-        if let Some(open) = known.filter(|open| open.age() < REOPEN_AFTER) {
+        if let Some(open) = known.filter(|open| open.since.elapsed() < REOPEN_AFTER) {
             return Ok(open);
         }
         let shared = Arc::clone(&self.0);
@@ -272,7 +280,7 @@ impl Open {
             setting_keys: [REST_CERTIFICATE.key_for(alias), REST_KEY.key_for(alias)],
         };
         let mut clients = Vec::new();
-        for url in REST_URLS.explicit_for(alias, node).unwrap_or_default() {
+        for url in urls(node, alias) {
             let mut remote = Remote::new(http::server_url(&url)?);
             (remote.username, remote.password) = (text(&REST_USERNAME), password.clone());
             remote.headers.extend(token.iter().map(|token| ("authorization".to_owned(), format!("{scheme} {token}"))));
@@ -281,11 +289,7 @@ impl Open {
         }
         let client = text(&REST_AWS_CLIENT).unwrap_or_else(|| REST_AWS_CLIENT.default_value());
         let signer = text(&REST_AWS_REGION).map(|region| AwsSigner::new(node, &client, "es", &region)).transpose()?;
-        Ok(Self { clients, signer, since: clock::now(), version: Mutex::new(None) })
-    }
-
-    fn age(&self) -> Duration {
-        clock::now().saturating_duration_since(self.since)
+        Ok(Self { clients, signer, since: clock::now(), version: OnceLock::new() })
     }
 
     async fn exchange(&self, url: usize, method: Method, target: &str, body: Body) -> Result<Reply> {

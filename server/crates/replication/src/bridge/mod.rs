@@ -8,6 +8,5 @@ pub mod migrate;
 pub mod push;
 pub mod translate;
 
-pub(crate) use connection::Connections;
 pub use connection::{Body, Connection, ConnectionInfo, Reply, aliases, connection_info, encode, is_rest};
 pub use reqwest::Method;

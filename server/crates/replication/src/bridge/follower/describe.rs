@@ -3,7 +3,7 @@
 use super::leader::{Versions, versions_of};
 use super::sides::cannot_follow;
 use crate::bridge::translate::{self, Product, ServerVersion};
-use crate::bridge::{Connection, Method, encode};
+use crate::bridge::{Connection, encode};
 use crate::follower::metadata;
 use crate::{CcrServices, analysis, mapping_trial, roles};
 use serde_json::Value;
@@ -41,8 +41,8 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
     // The versions come first, so that they are not newer than what is taken under them.
     let parts = "cluster_uuid,metadata.indices.*.state,metadata.indices.*.*_version,metadata.indices.*.routing_num_shards,\
                  metadata.indices.*.primary_terms";
-    let state = connection.json(Method::GET, &format!("/_cluster/state/metadata/{}?filter_path={parts}", encode(name)), None).await?;
-    let shown = connection.json(Method::GET, &format!("/{}?flat_settings=true", encode(name)), None).await?;
+    let state = connection.fetch(&format!("/_cluster/state/metadata/{}?filter_path={parts}", encode(name))).await?;
+    let shown = connection.fetch(&format!("/{}?flat_settings=true", encode(name))).await?;
     let (name, shown) = match shown.as_object().into_iter().flatten().collect::<Vec<_>>()[..] {
         [one] => one,
         [] => return Err(Error::IndexNotFound { index: name.to_owned() }),
@@ -110,7 +110,7 @@ pub(super) async fn find_routing_shards(connection: &Connection, index: &mut Ind
     }
     let mut probes = Vec::new();
     for routing in (0..PROBES).map(|value| value.to_string()) {
-        let found = connection.json(Method::GET, &format!("/{}/_search_shards?routing={routing}", encode(&index.name)), None).await?;
+        let found = connection.fetch(&format!("/{}/_search_shards?routing={routing}", encode(&index.name))).await?;
         probes.push((found["shards"][0][0]["shard"].as_u64(), routing));
     }
     for splits in 1..=SPLITS_MAX {

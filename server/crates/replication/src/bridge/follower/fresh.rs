@@ -8,13 +8,8 @@ use tandem_common::env::clock::{self, Instant};
 use tokio::sync::Mutex;
 
 /// The last answer to one request, and when that request was begun.
+#[derive(Default)]
 pub(super) struct Fresh<T>(Mutex<Option<(Instant, Result<Arc<T>>)>>);
-
-impl<T> Default for Fresh<T> {
-    fn default() -> Self {
-        Self(Mutex::new(None))
-    }
-}
 
 impl<T> Fresh<T> {
     /// Returns the answer to a request that was begun after this call: another caller's, or else `request`.

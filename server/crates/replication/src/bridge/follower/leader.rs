@@ -4,6 +4,7 @@ use super::fresh::Fresh;
 use super::poller::{self, Stats};
 use super::sides::{Answer, Buckets, Hit, Leader, Poll, Primary, Range, Tally, cannot_follow, covers};
 use crate::CcrServices;
+use crate::bridge::connection::exact_total;
 use crate::bridge::follower::Memory;
 use crate::bridge::translate::Product;
 use crate::bridge::{Body, Connection, Method, encode};
@@ -104,11 +105,6 @@ impl Response {
         Answer { value: value.unwrap_or_default(), is_complete, took: Duration::from_millis(self.took) }
     }
 
-    fn total(&self) -> Option<u64> {
-        let total = &self.hits.total;
-        total.as_u64().or_else(|| total["value"].as_u64().filter(|_| total["relation"] == "eq"))
-    }
-
     /// `count` is the JSON pointer to the number of documents in a bucket.
     fn buckets(&self, count: &str) -> Option<Buckets> {
         let bucket = |bucket: &Value| {
@@ -160,8 +156,7 @@ impl LeaderShard {
     async fn search(&self, node: Option<&str>, ranges: &[Range], mut body: Value) -> Result<Response> {
         let only = node.map(|node| format!("|_only_nodes:{node}")).unwrap_or_default();
         let preference = encode(&format!("_shards:{}{only}", self.number));
-        let version = self.connection.version().await?;
-        let has_pipelines = version.product == Product::OpenSearch && (version.major, version.minor) >= (2, 9);
+        let has_pipelines = self.connection.version().await?.is_at_least(Product::OpenSearch, (2, 9));
         let pipeline = if has_pipelines { "&search_pipeline=_none" } else { "" };
         // With `filter_path` the leader would parse and rewrite each source.
         let target = format!(
@@ -187,7 +182,7 @@ impl Leader for LeaderShard {
         let (index, number) = (&self.index, self.number);
         let parts = format!("{VERSIONS},metadata.indices.*.primary_terms,routing_table");
         let target = format!("/_cluster/state/metadata,routing_table/{}?filter_path={parts}", encode(index));
-        let state = self.shared.state.get(self.connection.json(Method::GET, &target, None)).await?;
+        let state = self.shared.state.get(self.connection.fetch(&target)).await?;
         let (metadata, key) = (&state["metadata"]["indices"][index], number.to_string());
         let mut copies = state["routing_table"]["indices"][index]["shards"][&key].as_array().into_iter().flatten();
         let node = copies.find(|copy| poller::is_active_primary(copy)).and_then(|copy| copy["node"].as_str());
@@ -218,7 +213,7 @@ impl Leader for LeaderShard {
 
     async fn count(&self, node: Option<&str>, range: Range) -> Result<Answer<u64>> {
         let response = self.search(node, &[range], json!({"size": 0, "track_total_hits": true})).await?;
-        Ok(response.answer(response.total()))
+        Ok(response.answer(exact_total(&response.hits.total)))
     }
 
     async fn histogram(&self, node: Option<&str>, ranges: &[Range], interval: i64) -> Result<Answer<Buckets>> {
@@ -228,7 +223,10 @@ impl Leader for LeaderShard {
         if !self.has_doc_counts.load(Ordering::Relaxed) {
             let response = self.search(node, ranges, body.clone()).await?;
             let buckets = response.buckets("/doc_count");
-            if buckets.as_ref().is_none_or(|buckets| Some(buckets.values().map(|tally| tally.count).sum()) == response.total()) {
+            if buckets
+                .as_ref()
+                .is_none_or(|buckets| Some(buckets.values().map(|tally| tally.count).sum()) == exact_total(&response.hits.total))
+            {
                 return Ok(response.answer(buckets));
             }
             self.has_doc_counts.store(true, Ordering::Relaxed);

@@ -5,13 +5,12 @@
 use super::leader::{VERSIONS, Versions, versions_of};
 use super::sides::Poll;
 use crate::CcrServices;
-use crate::bridge::{Connection, Method, encode};
+use crate::bridge::{Connection, encode};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, IndexUuid, Result};
-use tandem_state::ReplicationState;
 use tokio::sync::{Mutex, Semaphore};
 
 const STATS: &str = "_stats/docs?level=shards&filter_path=indices.*.uuid,indices.*.shards.*.routing,indices.*.shards.*.seq_no,\
@@ -69,7 +68,7 @@ pub(super) fn no_primary(index: &str, number: u32) -> Error {
 /// Polls one index.
 pub(super) async fn poll_index(connection: &Connection, index: &str) -> Result<Stats> {
     let mut stats = Stats::default();
-    stats.add(&connection.json(Method::GET, &format!("/{}/{STATS}", encode(index)), None).await?);
+    stats.add(&connection.fetch(&format!("/{}/{STATS}", encode(index))).await?);
     Ok(stats)
 }
 
@@ -121,7 +120,7 @@ impl Poller {
 /// The leader indices of the running followers that have a primary on this node.
 fn followed(services: &CcrServices, alias: &str) -> BTreeSet<String> {
     let (state, here) = (services.cluster.state(), &services.cluster.local_node().id);
-    let running = state.replications.values().filter(|entry| entry.leader_alias == alias && entry.state == ReplicationState::Running);
+    let running = state.replications.values().filter(|entry| entry.leader_alias == alias && entry.is_running());
     let is_here = |uuid: &IndexUuid| {
         let mut copies = state.routing.get(uuid).into_iter().flat_map(|routing| routing.shards.iter().flatten());
         copies.any(|copy| copy.primary && copy.node.as_ref() == Some(here))
@@ -144,7 +143,7 @@ fn lists(names: &BTreeSet<String>) -> Vec<String> {
 async fn poll(connection: &Connection, lists: &[String]) -> Result<Stats> {
     let mut stats = Stats::default();
     for list in lists {
-        stats.add(&connection.json(Method::GET, &format!("/{list}/{STATS}&ignore_unavailable=true"), None).await?);
+        stats.add(&connection.fetch(&format!("/{list}/{STATS}&ignore_unavailable=true")).await?);
     }
     Ok(stats)
 }
@@ -154,7 +153,7 @@ async fn versions(connection: &Connection, lists: &[String]) -> BTreeMap<String,
     let mut versions = BTreeMap::new();
     for list in lists {
         let target = format!("/_cluster/state/metadata/{list}?ignore_unavailable=true&filter_path={VERSIONS},metadata.indices.*.state");
-        let state = connection.json(Method::GET, &target, None).await.unwrap_or_default();
+        let state = connection.fetch(&target).await.unwrap_or_default();
         let indices = state["metadata"]["indices"].as_object().into_iter().flatten();
         versions.extend(indices.map(|(name, metadata)| (name.clone(), versions_of(metadata))));
     }

@@ -1,7 +1,6 @@
 //! What auto-follow rules and groups need of a REST leader: the list of its indices, and a drain of all members.
 
 use super::progress::drain_for_promotion;
-use crate::bridge::translate::Product;
 use crate::bridge::{Connection, Method, backing, is_rest};
 use crate::drain::{Drain, LOOK_INTERVAL};
 use crate::promote::Promoted;
@@ -48,8 +47,7 @@ pub(crate) async fn watch_indices(
 /// Lists the open indices. A request for the `current` state gets the closed ones too, as if they were open, and the cluster's identity.
 async fn list(services: &CcrServices, connection: &Connection, request: &wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
     let version = super::describe::supported(connection).await?;
-    let has_hidden = version.product == Product::OpenSearch || (version.major, version.minor) >= (7, 7);
-    let which = match (request.current, has_hidden) {
+    let which = match (request.current, version.has_hidden_indices()) {
         (true, _) => "all",
         (false, true) => "open,hidden",
         (false, false) => "open",

@@ -15,7 +15,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::{Error, Result, blocking};
 use tandem_index::searcher::ShardSearcher;
-use tandem_state::ReplicationState;
 
 /// How long the follower may take to catch up.
 const DRAIN_LIMIT: Duration = Duration::from_secs(60);
@@ -53,15 +52,13 @@ pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u3
 
 /// Returns the number up to which the follower has everything.
 async fn drain(local: &LocalShard) -> Result<i64> {
-    if local.entry.state != ReplicationState::Running {
-        return Err(Error::illegal_argument(format!(
-            "index [{}] cannot be verified while it is paused: {}",
-            local.name, local.entry.reason
-        )));
+    let LocalShard { name, entry, .. } = local;
+    if !entry.is_running() {
+        return Err(Error::illegal_argument(format!("index [{name}] cannot be verified while it is paused: {}", entry.reason)));
     }
-    let position = local.services.memory::<Memory>().position(&(local.entry.follower_uuid.clone(), local.shard.shard_id().shard));
+    let position = local.services.memory::<Memory>().position(&(entry.follower_uuid.clone(), local.shard.shard_id().shard));
     if !position.drain(DRAIN_LIMIT).await {
-        return Err(Error::Timeout { reason: format!("index [{}] has not caught up with its leader", local.name) });
+        return Err(Error::Timeout { reason: format!("index [{name}] has not caught up with its leader") });
     }
     local.progress.failure().map_or_else(|| Ok(position.get().swept), |(error, _)| Err(error))
 }
@@ -95,12 +92,8 @@ async fn first_difference(
             for Hit { seq_no, id, routing, version, source } in batch.hits.into_iter().filter(|hit| hit.seq_no <= checkpoint) {
                 let ours = searcher.get(&id)?;
                 if ours.as_ref().is_none_or(|ours| (&ours.routing, ours.version, &ours.source) != (&routing, version, &source)) {
-                    return Ok(Some(Difference {
-                        from: seq_no,
-                        to: seq_no,
-                        leader_documents: 1,
-                        follower_documents: ours.is_some().into(),
-                    }));
+                    let follower_documents = ours.is_some().into();
+                    return Ok(Some(Difference { from: seq_no, to: seq_no, leader_documents: 1, follower_documents }));
                 }
             }
             Ok(None)

@@ -5,6 +5,7 @@
 
 use super::require_administrator;
 use crate::CcrServices;
+use crate::bridge::connection::exact_total;
 use crate::bridge::{Connection, Method, encode};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -97,10 +98,11 @@ fn judge(body: &Value, old: Result<Value>, new: Result<Value>) -> Compared {
     let sort = body["sort"].to_string();
     let is_sorted =
         theirs.iter().all(|hit| hit.get("sort").is_some()) && !["\"_score", "\"_doc\"", "\"_shard_doc"].iter().any(|by| sort.contains(by));
-    let is_whole = exact_total(&old).is_some_and(|total| total <= theirs.len() as u64);
+    let [old_total, new_total] = [&old, &new].map(|response| exact_total(&response["hits"]["total"]));
+    let is_whole = old_total.is_some_and(|total| total <= theirs.len() as u64);
     let is_ranked = !is_sorted && theirs.windows(2).any(|pair| pair[0]["_score"] != pair[1]["_score"]);
     let common = ids(theirs).intersection(&ids(ours)).count();
-    let difference = match exact_total(&old).zip(exact_total(&new)) {
+    let difference = match old_total.zip(new_total) {
         Some((old, new)) if old != new => Some(format!("hits.total: [{old}] there, [{new}] here")),
         _ if theirs.len() != ours.len() => Some(format!("hits: [{}] there, [{}] here", theirs.len(), ours.len())),
         _ if is_whole && common < ids(theirs).len() => Some(format!("hits: only [{common}] of [{}] are the same documents", theirs.len())),
@@ -132,12 +134,6 @@ fn id(hit: &Value) -> (&str, &str) {
 
 fn ids(hits: &[Value]) -> BTreeSet<(&str, &str)> {
     hits.iter().map(id).collect()
-}
-
-/// Elasticsearch 6 gives a bare number.
-fn exact_total(response: &Value) -> Option<u64> {
-    let total = &response["hits"]["total"];
-    total.as_u64().or_else(|| total["value"].as_u64().filter(|_| total["relation"] == "eq"))
 }
 
 /// Compares two sorted pages of the same length. A tie at an edge of the page may go on beyond it, so any of its documents may be shown.

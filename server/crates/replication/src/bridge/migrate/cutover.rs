@@ -75,12 +75,12 @@ async fn note(work: &Work<'_>, name: &str) -> Result<MigratedIndex> {
     let (state, old) = (work.services.cluster.state(), &backing::name_there(&work.connection, name).await?);
     let path = encode(old);
     let (_, former_settings) = target::Target::describe(&work.connection, old).await?.settings_while_pushed(true);
-    let there = work.connection.json(Method::GET, &format!("/{path}/_alias"), None).await?;
+    let there = work.connection.fetch(&format!("/{path}/_alias")).await?;
     let writes = |(alias, body): &(&String, &Value)| body["is_write_index"].as_bool().unwrap_or_else(|| state.alias(alias).len() == 1);
     let write_aliases = there[old]["aliases"].as_object().into_iter().flatten().filter(writes).map(|(alias, _)| alias.clone()).collect();
     let mut policy = None;
     if !work.migration.policies.is_empty() {
-        let explained = work.connection.json(Method::GET, &format!("/_plugins/_ism/explain/{path}"), None).await?;
+        let explained = work.connection.fetch(&format!("/_plugins/_ism/explain/{path}")).await?;
         policy = explained[old]["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
     }
     Ok(MigratedIndex { uuid: Some(state.index(name)?.uuid.clone()), former_settings, write_aliases, policy })
@@ -117,7 +117,7 @@ async fn block_there(work: &Work<'_>, name: String) -> Result<bool> {
 
 /// Returns the ids of the old cluster's tasks that write documents. A single write is a bulk too.
 async fn writes_in_flight(connection: &Connection) -> Result<BTreeSet<String>> {
-    let listed = connection.json(Method::GET, &format!("/_tasks?actions={}", encode("indices:data/write/bulk*")), None).await?;
+    let listed = connection.fetch(&format!("/_tasks?actions={}", encode("indices:data/write/bulk*"))).await?;
     if listed["node_failures"].as_array().is_some_and(|failures| !failures.is_empty()) {
         return Err(Error::Timeout { reason: format!("not every node of [{}] has listed its writes", connection.alias()) });
     }

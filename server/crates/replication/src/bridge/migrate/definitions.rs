@@ -3,9 +3,9 @@
 use super::inventory::selects;
 use super::plan::{Item, Plan, PolicyCheck};
 use crate::CcrServices;
+use crate::bridge::Connection;
 use crate::bridge::push::target::FENCE;
 use crate::bridge::translate::{self, Note, Product, ServerVersion, Verdict};
-use crate::bridge::{Connection, Method};
 use crate::definitions::{self, script_of};
 use serde_json::{Value, to_value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,7 +89,7 @@ pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> boo
         if !is_asked(kind) {
             continue;
         }
-        match connection.json(Method::GET, target, None).await {
+        match connection.fetch(target).await {
             Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
             Err(error) if matches!(error.status(), 401 | 403) => {
                 refused.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null));

@@ -2,8 +2,8 @@
 
 use super::plan::{Item, Selection};
 use crate::CcrServices;
-use crate::bridge::translate::{self, Note, Product, Verdict};
-use crate::bridge::{Connection, Method, backing, encode};
+use crate::bridge::translate::{self, Note, Verdict};
+use crate::bridge::{Connection, backing, encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
@@ -33,10 +33,8 @@ pub(super) fn selects_index(patterns: &[String], name: &str) -> bool {
 /// Returns the selected indices of the old cluster, by their names here.
 pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
     let version = connection.version().await?;
-    let has_hidden = version.product == Product::OpenSearch || (version.major, version.minor) >= (7, 7);
-    let wildcards = if has_hidden { "&expand_wildcards=all" } else { "" };
-    let rows =
-        connection.json(Method::GET, &format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}"), None).await?;
+    let wildcards = if version.has_hidden_indices() { "&expand_wildcards=all" } else { "" };
+    let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}")).await?;
     let state = services.cluster.state();
     let listed = |row: &Value| {
         let there = row["index"].as_str()?;
@@ -115,7 +113,7 @@ pub(super) async fn judge(
 
 /// Makes a request that following needs. A refusal, such as for a missing right, becomes a note.
 async fn ask(connection: &Connection, target: &str, subject: &str, notes: &mut Vec<Note>) -> Result<Value> {
-    match connection.json(Method::GET, target, None).await {
+    match connection.fetch(target).await {
         Err(error) if matches!(error.status(), 400..=404) => {
             notes.push(Note::refused(subject, &error));
             Ok(Value::Null)

@@ -3,7 +3,7 @@
 use super::{definitions, inventory};
 use crate::CcrServices;
 use crate::bridge::translate::{Note, Product, Verdict, verdict_of};
-use crate::bridge::{Connection, Method, follower};
+use crate::bridge::{Connection, follower};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_action::Services;
@@ -110,7 +110,7 @@ pub(super) async fn make(services: &CcrServices, connection: &Connection, select
 }
 
 async fn warnings(connection: &Connection) -> Vec<String> {
-    let rows = connection.json(Method::GET, "/_cat/plugins?format=json&h=component", None).await.unwrap_or_default();
+    let rows = connection.fetch("/_cat/plugins?format=json&h=component").await.unwrap_or_default();
     let plugins: BTreeSet<&str> = rows.as_array().into_iter().flatten().filter_map(|row| row["component"].as_str()).collect();
     let mut warnings = Vec::new();
     if !plugins.is_empty() {
@@ -118,7 +118,7 @@ async fn warnings(connection: &Connection) -> Vec<String> {
         warnings.push(format!("Plugins and their own data are not moved: {}.", names.join(", ")));
     }
     let has_plugin = plugins.iter().any(|name| SECURITY_PLUGINS.iter().any(|security| name.starts_with(security)));
-    if has_plugin || connection.json(Method::GET, "/_security/_authenticate", None).await.is_ok() {
+    if has_plugin || connection.fetch("/_security/_authenticate").await.is_ok() {
         warnings.push("Users and roles are not moved.".to_owned());
         warnings
             .push("What document- or field-level security hides from the connection's user is left behind without an error.".to_owned());

@@ -78,7 +78,7 @@ async fn push_new(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
     if !services.cluster.state().pushes.contains_key(&index.uuid) {
         let there = backing::name_there(&work.connection, name).await?;
         // An empty one may be from an attempt that was cut short.
-        match work.connection.json(Method::GET, &format!("/{}/_count", encode(&there)), None).await {
+        match work.connection.fetch(&format!("/{}/_count", encode(&there))).await {
             Err(Error::IndexNotFound { .. }) => create_backing_index(work, index).await?,
             Ok(counted) if counted["count"] == 0 => {}
             Ok(_) => {
@@ -204,7 +204,7 @@ async fn move_aliases(work: &Work<'_>) -> Result<()> {
     let state = work.services.cluster.state();
     let mut indices = Vec::new();
     for name in present(&state, &work.migration) {
-        match work.connection.json(Method::GET, &format!("/{}/_alias", encode(&name)), None).await {
+        match work.connection.fetch(&format!("/{}/_alias", encode(&name))).await {
             Ok(there) => indices.push((&state.indices[&name], there[&name]["aliases"].clone())),
             Err(Error::IndexNotFound { .. }) => {}
             Err(error) => return Err(error),

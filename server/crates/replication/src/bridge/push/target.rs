@@ -46,7 +46,7 @@ pub(in crate::bridge) struct Target {
 impl Target {
     pub(in crate::bridge) async fn describe(connection: &Connection, name: &str) -> Result<Self> {
         let has_types = connection.version().await?.has_types();
-        let answer = connection.json(Method::GET, &format!("/{}?flat_settings=true", encode(name)), None).await?;
+        let answer = connection.fetch(&format!("/{}?flat_settings=true", encode(name))).await?;
         let index = answer.get(name).ok_or_else(|| refused(format!("[{name}] is an alias or a data stream there, and not an index")))?;
         let own_type = || index["mappings"].as_object()?.keys().find(|name| *name != "_default_").cloned();
         let type_name = has_types.then(|| own_type().unwrap_or_else(|| "_doc".to_owned()));
@@ -157,7 +157,7 @@ pub(in crate::bridge) async fn refuse_stalled(connection: &Connection, push: &Pu
 
 /// Whether each document is known to be in the shard of the same number there and here.
 pub(super) async fn routes_alike(connection: &Connection, name: &str, index: &IndexMetadata) -> bool {
-    let state = connection.json(Method::GET, &format!("/_cluster/state/metadata/{}", encode(name)), None).await.unwrap_or_default();
+    let state = connection.fetch(&format!("/_cluster/state/metadata/{}", encode(name))).await.unwrap_or_default();
     let there = &state["metadata"]["indices"][name];
     let shards = there["settings"]["index"]["number_of_shards"].as_str().and_then(|shards| shards.parse().ok());
     shards == Some(index.number_of_shards()) && (shards == Some(1) || there["routing_num_shards"] == index.number_of_routing_shards())
@@ -168,7 +168,7 @@ pub(super) async fn routes_alike(connection: &Connection, name: &str, index: &In
 /// # Errors
 /// The index is not the one with this UUID. Even a delete would create a missing one.
 pub(super) async fn max_seq_nos(connection: &Connection, name: &str, uuid: &str) -> Result<BTreeMap<u32, i64>> {
-    let stats = connection.json(Method::GET, &format!("/{}/_stats/docs?level=shards", encode(name)), None).await?;
+    let stats = connection.fetch(&format!("/{}/_stats/docs?level=shards", encode(name))).await?;
     let index = &stats["indices"][name];
     match index["uuid"].as_str() {
         None => return Err(Error::UnavailableShards { reason: format!("no shard of the target [{name}] is active") }),

@@ -1,11 +1,10 @@
 //! The product and the release of an old cluster.
 
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::fmt;
 
 /// A server whose REST API Tandem can follow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Product {
     /// OpenSearch, or a server that answers as it does.
     OpenSearch,
@@ -14,7 +13,7 @@ pub enum Product {
 }
 
 /// What a server says of itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ServerVersion {
     /// The product.
     pub product: Product,
@@ -38,6 +37,16 @@ impl ServerVersion {
     /// Whether mappings and documents have a type, as before Elasticsearch 7.
     pub fn has_types(self) -> bool {
         self.product == Product::Elasticsearch && self.major < 7
+    }
+
+    /// Whether it is this product, in this release or a later one.
+    pub fn is_at_least(self, product: Product, release: (u32, u32)) -> bool {
+        self.product == product && (self.major, self.minor) >= release
+    }
+
+    /// Whether it knows hidden indices.
+    pub fn has_hidden_indices(self) -> bool {
+        self.product == Product::OpenSearch || self.is_at_least(Product::Elasticsearch, (7, 7))
     }
 }
 

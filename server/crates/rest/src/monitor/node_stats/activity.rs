@@ -1,7 +1,8 @@
 //! The statistics of what a node does: its traffic, the memory of its requests, its scripts and its caches.
 
 use crate::framework::typed::{EmptyJson, response};
-use tandem_action::memory::{MemoryUse, OVERHEAD};
+use tandem_action::memory::OVERHEAD;
+use tandem_common::budget::MemoryUse;
 use tandem_action::monitor::node_stats::NodeStats;
 use tandem_action::read::replica_selection::ResponseStats;
 use tandem_common::units::format_bytes;
