@@ -55,10 +55,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         return Err(Error::IndexClosed { index: name.clone(), uuid });
     }
     let refused = |error: Error| cannot_follow(format!("index [{name}] cannot be followed: {error}"));
-    let mut translated = translate::index(version, &shown["settings"], &shown["mappings"]);
-    if accepts_filtered_source {
-        translated.accept_filtered_source();
-    }
+    let translated = translate::index(version, &shown["settings"], &shown["mappings"], accepts_filtered_source);
     let translated = translated.accepted().map_err(refused)?;
     let mut settings = Settings::from_json(&Value::Object(translated.settings)).map_err(refused)?;
     if let Some(slots) = metadata["routing_num_shards"].as_u64() {

@@ -100,11 +100,8 @@ pub(super) async fn judge(
     }
     let (version, accepts_filtered_source) = (connection.version().await?, selection.accepts_filtered_source);
     let translated = blocking::run(move || {
-        let mut translated = translate::index(version, &described["settings"], &described["mappings"]);
-        translated.check_analysis();
-        if accepts_filtered_source {
-            translated.accept_filtered_source();
-        }
+        let mut translated = translate::index(version, &described["settings"], &described["mappings"], accepts_filtered_source);
+        translate::check_analysis(&mut translated);
         Ok(translated)
     });
     notes.extend(translated.await?.notes);

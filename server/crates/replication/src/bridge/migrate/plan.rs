@@ -2,7 +2,7 @@
 
 use super::{definitions, inventory};
 use crate::CcrServices;
-use crate::bridge::translate::{Note, Product, Verdict, verdict_of};
+use crate::bridge::translate::{Note, Product, Verdict, refusals, verdict_of};
 use crate::bridge::{Connection, follower};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -68,8 +68,7 @@ impl Item {
 
     /// Names the item with every reason for its refusal.
     pub(super) fn refusal(&self) -> Option<String> {
-        let refused = self.notes.iter().filter(|note| note.verdict == Verdict::Refused);
-        let reasons: Vec<String> = refused.map(|note| format!("{}: {}", note.subject, note.reason)).collect();
+        let reasons = refusals(&self.notes);
         (!reasons.is_empty()).then(|| format!("{} [{}]: {}", self.kind, self.name, reasons.join(", ")))
     }
 }

@@ -1,12 +1,10 @@
 //! What keeps an index from being followed, although Tandem could create one like it.
 
-use super::{Note, Translated, Verdict};
+use super::{Translated, Verdict};
 use serde_json::Value;
 
 /// The id of Elasticsearch 6.0.0, the first release with sequence numbers. Those of OpenSearch are all higher.
 const FIRST_WITH_SEQUENCE_NUMBERS: u64 = 6_000_000;
-/// The reason for refusing a filtered `_source`.
-const FILTERED: &str = "it is filtered, so a copy would lack the fields that are left out; [accept_filtered_source] allows that";
 
 /// Checks the settings as the old cluster has them.
 pub(super) fn check_settings(index: &mut Translated) {
@@ -25,22 +23,20 @@ pub(super) fn check_settings(index: &mut Translated) {
 }
 
 /// Checks that searches return whole documents.
-pub(super) fn check_source(index: &mut Translated) {
+pub(super) fn check_source(index: &mut Translated, accepts_filtered: bool) {
     let source = index.mappings["_source"].clone();
     let has_entries = |list: &Value| list.as_array().is_some_and(|list| !list.is_empty());
+    let (subject, is_filtered) = ("mapping option [_source]", has_entries(&source["includes"]) || has_entries(&source["excludes"]));
     if source["enabled"] == false || source["mode"] == "disabled" {
-        index.note(Verdict::Refused, "mapping option [_source]", "it is disabled, so searches do not return the documents");
-    } else if has_entries(&source["includes"]) || has_entries(&source["excludes"]) {
-        index.notes.push(Note { is_filtered_source: true, ..Note::new(Verdict::Refused, "mapping option [_source]", FILTERED) });
+        index.note(Verdict::Refused, subject, "it is disabled, so searches do not return the documents");
+    } else if is_filtered && accepts_filtered {
+        let reason = "it is filtered, so searches do not find the copied documents by the fields that are left out";
+        index.note(Verdict::Translated, subject, reason);
+    } else if is_filtered {
+        let reason = "it is filtered, so a copy would lack the fields that are left out; [accept_filtered_source] allows that";
+        index.note(Verdict::Refused, subject, reason);
     }
     if index.mappings.get_mut("_source").and_then(Value::as_object_mut).and_then(|source| source.shift_remove("mode")).is_some() {
         index.note(Verdict::WithoutEffect, "mapping option [_source.mode]", "the source is stored as the old cluster returns it");
-    }
-}
-
-pub(super) fn accept_filtered_source(index: &mut Translated) {
-    for note in index.notes.iter_mut().filter(|note| note.is_filtered_source) {
-        note.verdict = Verdict::Translated;
-        "it is filtered, so searches do not find the copied documents by the fields that are left out".clone_into(&mut note.reason);
     }
 }

@@ -15,6 +15,7 @@ mod typed;
 mod validation;
 mod version;
 
+pub use validation::check_analysis;
 pub use version::{Product, ServerVersion};
 
 use serde::Serialize;
@@ -55,15 +56,12 @@ pub struct Note {
     pub subject: String,
     /// Why, or into what.
     pub reason: String,
-    /// Whether it is about a filtered `_source`, which a user can accept.
-    #[serde(skip)]
-    is_filtered_source: bool,
 }
 
 impl Note {
     /// Creates a note.
     pub fn new(verdict: Verdict, subject: impl Into<String>, reason: impl Into<String>) -> Self {
-        Self { verdict, subject: subject.into(), reason: reason.into(), is_filtered_source: false }
+        Self { verdict, subject: subject.into(), reason: reason.into() }
     }
 
     /// Creates the note for something that the validation has refused, with the innermost cause.
@@ -81,6 +79,11 @@ pub fn verdict_of(notes: &[Note]) -> Verdict {
     [Verdict::Refused, Verdict::Translated, Verdict::WithoutEffect].into_iter().find(has).unwrap_or(Verdict::Same)
 }
 
+/// Names each part that is refused, with the reason.
+pub fn refusals(notes: &[Note]) -> Vec<String> {
+    notes.iter().filter(|note| note.verdict == Verdict::Refused).map(|note| format!("{}: {}", note.subject, note.reason)).collect()
+}
+
 /// Settings and mappings as `PUT /{index}` takes them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Translated {
@@ -93,29 +96,13 @@ pub struct Translated {
 }
 
 impl Translated {
-    /// Returns the verdict on the whole.
-    pub fn verdict(&self) -> Verdict {
-        verdict_of(&self.notes)
-    }
-
     /// Returns itself unless a part is refused.
     ///
     /// # Errors
     /// `illegal_argument_exception`, which names every refusal.
     pub fn accepted(self) -> Result<Self> {
-        let refused = self.notes.iter().filter(|note| note.verdict == Verdict::Refused);
-        let reasons: Vec<String> = refused.map(|note| format!("{}: {}", note.subject, note.reason)).collect();
+        let reasons = refusals(&self.notes);
         if reasons.is_empty() { Ok(self) } else { Err(Error::illegal_argument(reasons.join("; "))) }
-    }
-
-    /// Withdraws the refusal of a filtered `_source`.
-    pub fn accept_filtered_source(&mut self) {
-        followable::accept_filtered_source(self);
-    }
-
-    /// Builds the analyzers, and notes each component and each field that cannot have one. It reads files, so it blocks.
-    pub fn check_analysis(&mut self) {
-        validation::check_analysis(self);
     }
 
     fn note(&mut self, verdict: Verdict, subject: impl Into<String>, reason: impl Into<String>) {
@@ -128,11 +115,11 @@ impl Translated {
 }
 
 /// Translates an index that is to be followed. The arguments are its `settings` and `mappings` as the old cluster shows them. Pure.
-pub fn index(version: ServerVersion, settings: &Value, mappings: &Value) -> Translated {
+pub fn index(version: ServerVersion, settings: &Value, mappings: &Value, accepts_filtered_source: bool) -> Translated {
     let mut translated = read(settings, mappings);
     followable::check_settings(&mut translated);
     CATALOGUE.iter().for_each(|translate| translate(version, &mut translated));
-    followable::check_source(&mut translated);
+    followable::check_source(&mut translated, accepts_filtered_source);
     validation::check_mappings(&mut translated, Settings::new());
     translated
 }

@@ -42,7 +42,8 @@ fn check_pieces(index: &mut Translated, check: impl Fn(&Value) -> Result<()>) {
     }
 }
 
-pub(super) fn check_analysis(index: &mut Translated) {
+/// Builds the analyzers, and notes each component and each field that cannot have one. It reads files, so it blocks.
+pub fn check_analysis(index: &mut Translated) {
     let settings = index.flat_settings();
     let analyzers = AnalyzerRegistry::new(&settings).or_else(|whole| {
         let before = index.notes.len();
