@@ -1,5 +1,6 @@
 //! The moves from OpenSearch or Elasticsearch to this cluster.
 
+use crate::IndexMetadata;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -92,6 +93,13 @@ pub struct Migration {
     pub detail: Option<String>,
     /// Why the last cut-over or rollback failed.
     pub failure: Option<String>,
+}
+
+impl Migration {
+    /// Whether `index` is one of its indices, and not another of the same name.
+    pub fn has(&self, index: &IndexMetadata) -> bool {
+        self.indices.get(&index.name).is_some_and(|noted| noted.uuid.as_ref() == Some(&index.uuid))
+    }
 }
 
 /// One index of a migration.

@@ -1,7 +1,7 @@
 //! The steps of a cut-over. All that needs the old cluster comes before the promotion, which cannot be called off.
 
 use super::phases::{Attempt, Work, failed};
-use super::{Selection, following, inventory};
+use super::{following, inventory};
 use crate::bridge::follower::{self, Depth};
 use crate::bridge::push::{self, target};
 use crate::bridge::{Connection, Method, backing, encode};
@@ -12,7 +12,6 @@ use std::time::Duration;
 use tandem_action::admin::block;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{Error, Result, join_in_batches, poll_until};
-use tandem_state::ReplicationState;
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
 use tandem_state::migration::{MigratedIndex, Phase};
@@ -44,7 +43,7 @@ pub(super) fn was_blocked(index: &MigratedIndex) -> bool {
 
 fn require_running(work: &Work<'_>, name: &str) -> Result<()> {
     match work.services.cluster.state().replications.get(name) {
-        Some(entry) if entry.state == ReplicationState::Running => Ok(()),
+        Some(entry) if entry.is_running() => Ok(()),
         Some(entry) => Err(failed(format!("[{name}] does not follow: {}", entry.reason))),
         None => Err(failed(format!("[{name}] does not follow"))),
     }
@@ -111,7 +110,7 @@ async fn block_there(work: &Work<'_>, name: String) -> Result<bool> {
     if answer.is_ok_and(|answer| answer["acknowledged"] == true && answer["shards_acknowledged"] == true) {
         return Ok(true);
     }
-    target::put_settings(&work.connection, &name, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::from("true"))])).await?;
+    target::put_write_block(&work.connection, &name, "true".into()).await?;
     Ok(false)
 }
 
@@ -133,10 +132,10 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
     if let Some(detail) = waits.into_iter().flatten().next() {
         return Ok(Attempt::Waiting(detail));
     }
-    let selection = Selection::of(&work.migration);
+    let accepts_filtered_source = work.migration.accepts_filtered_source;
     for (name, listed) in &inventory::list(work.services, &work.connection, &work.migration.patterns).await? {
         let is_unknown = !work.migration.indices.contains_key(name);
-        if is_unknown && inventory::judge(work.services, &work.connection, &selection, name, listed).await?.refusal().is_none() {
+        if is_unknown && inventory::judge(work.services, &work.connection, accepts_filtered_source, listed).await?.refusal().is_none() {
             return Err(failed(format!("[{name}] was created during the cut-over; try again")));
         }
     }
@@ -193,9 +192,7 @@ async fn unblock_one(work: &Work<'_>, name: String) -> Result<()> {
     let name = backing::name_there(&work.connection, &name).await?;
     // A user who was not allowed to add the block is not allowed to lift it either.
     match target::Target::describe(&work.connection, &name).await {
-        Ok(there) if there.is_blocked() => {
-            target::put_settings(&work.connection, &name, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::Null)])).await
-        }
+        Ok(there) if there.is_blocked() => target::put_write_block(&work.connection, &name, Value::Null).await,
         Ok(_) | Err(Error::IndexNotFound { .. }) => Ok(()),
         Err(error) => Err(error),
     }
@@ -204,7 +201,7 @@ async fn unblock_one(work: &Work<'_>, name: String) -> Result<()> {
 /// Opens the indices for writes, with their write aliases and their policies.
 #[tandem_common::boxed]
 pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
-    let (services, context, migration) = (work.services, &work.context, &work.migration);
+    let (services, context, migration) = (work.services, &work.context, &*work.migration);
     let mut following = work.names();
     following.retain(|name| inventory::is_followed(&services.cluster.state(), work.connection.alias(), name));
     for_each(following, |name| async move { api::open(services, context, &name).await }).await?;
@@ -221,12 +218,8 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
         write_indices.extend(noted.write_aliases.iter().filter(is_turned_off).map(|alias| (alias.clone(), name.clone())));
         blocked.extend(was_blocked(noted).then(|| name.clone()));
         if let Some(policy) = noted.policy.clone().filter(|policy| migration.policies.contains_key(policy)) {
-            commands.push(LifecycleCommand::Attach {
-                indices: vec![index.uuid.clone()],
-                policy,
-                user: migration.user.clone(),
-                is_inherited: false,
-            });
+            let (indices, user) = (vec![index.uuid.clone()], migration.user.clone());
+            commands.push(LifecycleCommand::Attach { indices, policy, user, is_inherited: false });
         }
     }
     write_aliases::hand_over(&services.cluster, context, &write_indices).await?;

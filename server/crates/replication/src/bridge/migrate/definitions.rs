@@ -115,11 +115,8 @@ pub(super) fn judge_found(
         |name: &str, body: &Value| name == FENCE || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true;
     let is_selected = |kind: &str, name: &str, body: &Value| is_wanted(kind, name) && !is_built_in(name, body);
     let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(kind, name, body));
-    let parts: BTreeSet<String> = composed
-        .filter_map(|(.., body)| body["composed_of"].as_array())
-        .flatten()
-        .filter_map(|name| Some(name.as_str()?.to_owned()))
-        .collect();
+    let components = composed.filter_map(|(.., body)| body["composed_of"].as_array()).flatten();
+    let parts: BTreeSet<String> = components.filter_map(Value::as_str).map(str::to_owned).collect();
     let mut scripts = StoredScripts::clone(&services.cluster.state().scripts);
     for (kind, name, mut body) in found {
         budget::tick();
@@ -148,12 +145,8 @@ fn translate_definition(version: ServerVersion, kind: &str, body: &mut Value, ea
         _ => return notes,
     };
     for (parent, key) in ONLY_THERE {
-        if body
-            .pointer_mut(parent)
-            .and_then(Value::as_object_mut)
-            .and_then(|parent| parent.shift_remove(key))
-            .is_some_and(|was| was != false)
-        {
+        let removed = body.pointer_mut(parent).and_then(Value::as_object_mut).and_then(|parent| parent.shift_remove(key));
+        if removed.is_some_and(|was| was != false) {
             notes.push(Note::new(Verdict::WithoutEffect, format!("option [{key}]"), "there is no such option"));
         }
     }

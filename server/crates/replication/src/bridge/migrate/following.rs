@@ -1,10 +1,9 @@
 //! Keeps a follower for every selected index of the old cluster, also for those that appear later.
 
+use super::inventory;
 use super::phases::{Attempt, Work};
-use super::{Selection, inventory};
 use crate::api::{self, StartRequest};
 use tandem_common::Result;
-use tandem_state::migration::MigratedIndex;
 
 #[tandem_common::boxed]
 pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
@@ -18,10 +17,10 @@ pub(super) async fn follow_all(work: &mut Work<'_>) -> Result<Vec<String>> {
     let listed = inventory::list(services, connection, &migration.patterns).await?;
     // The follower of a deleted index stays, paused, for its owner to delete or to promote.
     migration.indices.retain(|name, _| listed.contains_key(name));
-    let (selection, mut left_behind) = (Selection::of(migration), Vec::new());
+    let (accepts_filtered_source, mut left_behind) = (migration.accepts_filtered_source, Vec::new());
     for (name, listed) in &listed {
         if !inventory::is_followed(&services.cluster.state(), connection.alias(), name) {
-            if let Some(refusal) = inventory::judge(services, connection, &selection, name, listed).await?.refusal() {
+            if let Some(refusal) = inventory::judge(services, connection, accepts_filtered_source, listed).await?.refusal() {
                 // One that was accepted before is never skipped.
                 if !migration.skips_refused || migration.indices.contains_key(name) {
                     left_behind.push(refusal);
@@ -29,21 +28,15 @@ pub(super) async fn follow_all(work: &mut Work<'_>) -> Result<Vec<String>> {
                 continue;
             }
             let (leader_alias, leader_index) = (Some(connection.alias().to_owned()), Some(name.clone()));
-            let request = StartRequest {
-                follower_index: name.clone(),
-                leader_alias,
-                leader_index,
-                accepts_filtered_source: selection.accepts_filtered_source,
-                ..StartRequest::default()
-            };
+            let follower_index = name.clone();
+            let request = StartRequest { follower_index, leader_alias, leader_index, accepts_filtered_source, ..StartRequest::default() };
             if let Err(error) = api::start(services, context, request).await {
                 left_behind.push(format!("index [{name}]: {error}"));
                 continue;
             }
         }
         let uuid = services.cluster.state().replications.get(name).map(|entry| entry.follower_uuid.clone());
-        let index: &mut MigratedIndex = migration.indices.entry(name.clone()).or_default();
-        index.uuid = uuid;
+        migration.indices.entry(name.clone()).or_default().uuid = uuid;
     }
     Ok(left_behind)
 }

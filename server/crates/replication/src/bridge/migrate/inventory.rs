@@ -1,6 +1,6 @@
 //! Lists the indices of an old cluster, and judges each.
 
-use super::plan::{Item, Selection};
+use super::plan::Item;
 use crate::CcrServices;
 use crate::bridge::translate::{self, Note, Verdict};
 use crate::bridge::{Connection, backing, encode};
@@ -14,6 +14,8 @@ use tandem_state::{ClusterState, index_names};
 
 /// An index as `_cat/indices` shows it.
 pub(super) struct Listed {
+    /// Its name here.
+    name: String,
     name_there: String,
     is_open: bool,
     bytes: Option<u64>,
@@ -40,7 +42,7 @@ pub(super) async fn list(services: &CcrServices, connection: &Connection, patter
         let there = row["index"].as_str()?;
         let name = Some(backing::name_here(&state, connection.alias(), version, there)).filter(|name| selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
-        Some((name, Listed { name_there: there.to_owned(), is_open: row["status"] != "close", bytes }))
+        Some((name.clone(), Listed { name, name_there: there.to_owned(), is_open: row["status"] != "close", bytes }))
     };
     Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
 }
@@ -51,28 +53,17 @@ pub(super) fn is_followed(state: &ClusterState, alias: &str, name: &str) -> bool
 }
 
 /// Whether the index of this name is what a rollback has left, and nobody has opened it for writes since.
-pub(super) fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> bool {
-    let copy = state
-        .migrations
-        .get(alias)
-        .filter(|migration| migration.phase == Phase::RolledBack)
-        .and_then(|migration| migration.indices.get(name));
-    copy.zip(state.indices.get(name))
-        .is_some_and(|(copy, index)| copy.uuid.as_ref() == Some(&index.uuid) && BLOCKS_WRITE.get(&index.settings))
+fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> bool {
+    let migration = state.migrations.get(alias).filter(|migration| migration.phase == Phase::RolledBack);
+    migration.zip(state.indices.get(name)).is_some_and(|(migration, index)| migration.has(index) && BLOCKS_WRITE.get(&index.settings))
 }
 
 /// Finds every reason why an index would not be the same here.
 ///
 /// # Errors
 /// The old cluster does not answer. What it refuses is a note.
-pub(super) async fn judge(
-    services: &CcrServices,
-    connection: &Connection,
-    selection: &Selection,
-    name: &str,
-    listed: &Listed,
-) -> Result<Item> {
-    let (path, mut notes) = (encode(&listed.name_there), Vec::new());
+pub(super) async fn judge(services: &CcrServices, connection: &Connection, accepts_filtered_source: bool, listed: &Listed) -> Result<Item> {
+    let (name, path, mut notes) = (listed.name.as_str(), encode(&listed.name_there), Vec::new());
     if listed.name_there != name {
         notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), "the name of a backing index has no date"));
     }
@@ -92,13 +83,10 @@ pub(super) async fn judge(
     let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });
     notes.extend(named.err().map(|error| Note::refused("its name in this cluster", &error)));
     if described["data_stream"].as_str().is_some_and(|stream| split_backing_name(name).is_none_or(|(named, _)| named != stream)) {
-        notes.push(Note::new(
-            Verdict::Refused,
-            "name",
-            "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream",
-        ));
+        let reason = "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream";
+        notes.push(Note::new(Verdict::Refused, "name", reason));
     }
-    let (version, accepts_filtered_source) = (connection.version().await?, selection.accepts_filtered_source);
+    let version = connection.version().await?;
     let translated = blocking::run(move || {
         let mut translated = translate::index(version, &described["settings"], &described["mappings"], accepts_filtered_source);
         translate::check_analysis(&mut translated);

@@ -21,7 +21,6 @@ pub use plan::{Item, Plan, PolicyCheck, Selection};
 pub(crate) use rollback::HANDLERS;
 pub use status::{IndexStatus, Status, status};
 
-use super::Connection;
 use crate::CcrServices;
 use crate::workflow::{self, retry_on_conflict};
 use std::collections::BTreeMap;
@@ -57,11 +56,8 @@ fn require_administrator(services: &CcrServices, context: &Context) -> Result<()
 }
 
 fn migration_of(state: &ClusterState, alias: &str) -> Result<Arc<Migration>> {
-    state
-        .migrations
-        .get(alias)
-        .cloned()
-        .ok_or_else(|| Error::ResourceNotFound { reason: format!("no migration from [{alias}] was started") })
+    let not_started = || Error::ResourceNotFound { reason: format!("no migration from [{alias}] was started") };
+    state.migrations.get(alias).cloned().ok_or_else(not_started)
 }
 
 /// Returns the migration that a request is about to change.
@@ -99,7 +95,7 @@ pub fn start_driver(services: &CcrServices) {
 #[tandem_common::boxed]
 pub async fn plan(services: &CcrServices, context: &Context, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
     require_administrator(services, context)?;
-    plan::make(services, &Connection::get(services, alias)?, selection, check).await
+    plan::make(services, alias, selection, check).await
 }
 
 /// Copies the definitions and begins to follow the indices. After a rollback, the copies here are replaced with new ones.
@@ -115,7 +111,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     if let Some(before) = before.filter(|before| !matches!(before.phase, Phase::Following | Phase::RolledBack | Phase::Finished)) {
         return Err(not_now("start", alias, before.phase));
     }
-    let mut plan = plan::make(services, &Connection::get(services, alias)?, selection, check).await?;
+    let mut plan = plan::make(services, alias, selection, check).await?;
     plan.require_accepted(selection)?;
     if plan.accepted_indices().next().is_none() {
         return Err(Error::illegal_argument(format!("[{alias}] has no index to move for [{}]", selection.indices.join(","))));
@@ -168,7 +164,7 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
         return Ok(());
     }
     let selection = Selection::of(&migration);
-    let mut plan = plan::make(services, &Connection::get(services, alias)?, &selection, check).await?;
+    let mut plan = plan::make(services, alias, &selection, check).await?;
     plan.require_accepted(&selection)?;
     definitions::copy(services, context, &mut plan).await;
     plan.require_accepted(&selection)?;
@@ -261,8 +257,6 @@ pub async fn forget(services: &CcrServices, context: &Context, alias: &str) -> R
 
 /// Waits until a migration is in a phase that lasts, or the context's time is up.
 pub async fn wait_until_settled(services: &CcrServices, context: &Context, alias: &str) {
-    services
-        .cluster
-        .wait_for(context, |state| state.migrations.get(alias).is_none_or(|found| found.phase.is_settled()).then_some(()))
-        .await;
+    let is_settled = |state: &ClusterState| state.migrations.get(alias).is_none_or(|found| found.phase.is_settled());
+    services.cluster.wait_for(context, |state| is_settled(state).then_some(())).await;
 }

@@ -23,7 +23,7 @@ pub(super) struct Work<'a> {
     pub(super) context: Context,
     pub(super) connection: Connection,
     /// What the attempt changes here is stored, whatever its outcome.
-    pub(super) migration: Migration,
+    pub(super) migration: &'a mut Migration,
 }
 
 impl Work<'_> {
@@ -97,8 +97,8 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Err(error) => return Ok(Attempt::Impossible(format!("on the cluster manager: {error}"))),
     };
     let context = Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT);
-    let mut work = Work { services, context, connection, migration: migration.clone() };
-    let attempted = match migration.phase {
+    let mut work = Work { services, context, connection, migration };
+    match work.migration.phase {
         Phase::Following => following::keep_up(&mut work).await,
         Phase::CatchingUp => cutover::catch_up(&mut work).await,
         Phase::StoppingWrites => cutover::stop_writes(&work).await,
@@ -112,9 +112,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Phase::Restoring => rollback::restore(&work).await,
         Phase::Finishing => rollback::finish(&mut work).await,
         Phase::RolledBack | Phase::Finished => Ok(Attempt::Settled),
-    };
-    *migration = work.migration;
-    attempted
+    }
 }
 
 /// Returns the phase that undoes a phase, if it can be given up.

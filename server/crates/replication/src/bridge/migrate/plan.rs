@@ -95,14 +95,15 @@ impl Plan {
     }
 }
 
-pub(super) async fn make(services: &CcrServices, connection: &Connection, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+    let connection = &Connection::get(services, alias)?;
     if selection.accepts_filtered_source {
         follower::check_filtered_source(services, connection.alias())?;
     }
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
-    for (name, listed) in &inventory::list(services, connection, &selection.indices).await? {
-        items.push(inventory::judge(services, connection, selection, name, listed).await?);
+    for listed in inventory::list(services, connection, &selection.indices).await?.values() {
+        items.push(inventory::judge(services, connection, selection.accepts_filtered_source, listed).await?);
     }
     items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);
     Ok(Plan { server, items, warnings: warnings(connection).await })

@@ -51,9 +51,7 @@ fn is_blocked(index: &IndexMetadata) -> bool {
 
 /// Returns the indices of a migration that still exist here.
 fn present(state: &ClusterState, migration: &Migration) -> Vec<String> {
-    let is_there =
-        |name: &String, noted: &MigratedIndex| state.indices.get(name).is_some_and(|index| noted.uuid.as_ref() == Some(&index.uuid));
-    migration.indices.iter().filter(|(name, noted)| is_there(name, noted)).map(|(name, _)| name.clone()).collect()
+    migration.indices.keys().filter(|name| state.indices.get(*name).is_some_and(|index| migration.has(index))).cloned().collect()
 }
 
 /// Pushes the selected indices that were created here after the cut-over.
@@ -62,10 +60,9 @@ pub(super) async fn push_new_indices(work: &mut Work<'_>) -> Result<()> {
     let state = work.services.cluster.state();
     let mut first = Ok(());
     for (name, index) in &state.indices {
-        let migration = &work.migration;
+        let migration = &*work.migration;
         let is_new = index.creation_date >= migration.started_millis && !state.replications.contains_key(name);
-        let is_known = migration.indices.get(name).is_some_and(|noted| noted.uuid.as_ref() == Some(&index.uuid));
-        if migration.pushes && is_new && !is_known && inventory::selects_index(&migration.patterns, name) {
+        if migration.pushes && is_new && !migration.has(index) && inventory::selects_index(&migration.patterns, name) {
             let pushed = push_new(work, index).await;
             first = first.and(pushed);
         }
@@ -92,9 +89,8 @@ async fn push_new(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
         push::put(services, &work.context, name, &request).await?;
     }
     let former_settings = services.cluster.state().pushes.get(&index.uuid).map(|push| push.former_settings.clone()).unwrap_or_default();
-    work.migration
-        .indices
-        .insert(name.clone(), MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() });
+    let noted = MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() };
+    work.migration.indices.insert(name.clone(), noted);
     Ok(())
 }
 
@@ -138,7 +134,7 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
     push_new_indices(work).await?;
     let work = &*work;
     let (services, context, state) = (work.services, &work.context, &*work.services.cluster.state());
-    let names = present(state, &work.migration);
+    let names = present(state, work.migration);
     let open: Vec<String> = names.iter().filter(|name| !is_blocked(&state.indices[*name])).cloned().collect();
     if !open.is_empty() {
         if let Some(detail) = behind(work, &names, PENDING_MAX).await? {
@@ -152,7 +148,7 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
         block::add(services, context, IndexNames { names: open, ..IndexNames::default() }, "write").await?;
     }
     let blocked = &*services.cluster.state();
-    let indices: Vec<_> = present(blocked, &work.migration).iter().map(|name| &blocked.indices[name]).collect();
+    let indices: Vec<_> = present(blocked, work.migration).iter().map(|name| &blocked.indices[name]).collect();
     finish_writes(services, context, blocked, &indices).await?;
     Ok(behind(work, &names, 0).await?.map_or(Attempt::Done(Phase::Restoring), Attempt::Waiting))
 }
@@ -161,7 +157,7 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
 #[tandem_common::boxed]
 pub(super) async fn reopen(work: &Work<'_>) -> Result<Attempt> {
     let state = work.services.cluster.state();
-    let mut names = present(&state, &work.migration);
+    let mut names = present(&state, work.migration);
     names.retain(|name| is_blocked(&state.indices[name]) && !was_blocked(&work.migration.indices[name]));
     if !names.is_empty() {
         let indices = IndexNames { names, ..IndexNames::default() };
@@ -203,7 +199,7 @@ pub(super) async fn restore(work: &Work<'_>) -> Result<Attempt> {
 async fn move_aliases(work: &Work<'_>) -> Result<()> {
     let state = work.services.cluster.state();
     let mut indices = Vec::new();
-    for name in present(&state, &work.migration) {
+    for name in present(&state, work.migration) {
         match work.connection.fetch(&format!("/{}/_alias", encode(&name))).await {
             Ok(there) => indices.push((&state.indices[&name], there[&name]["aliases"].clone())),
             Err(Error::IndexNotFound { .. }) => {}

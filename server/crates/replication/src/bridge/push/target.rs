@@ -152,7 +152,12 @@ pub(in crate::bridge) async fn refuse_stalled(connection: &Connection, push: &Pu
     if !stops_other_writers(push) {
         return Ok(());
     }
-    put_settings(connection, &push.target, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::from("true"))])).await
+    put_write_block(connection, &push.target, "true".into()).await
+}
+
+/// Sets the write block of an index; null lifts it.
+pub(in crate::bridge) async fn put_write_block(connection: &Connection, name: &str, value: Value) -> Result<()> {
+    put_settings(connection, name, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), value)])).await
 }
 
 /// Whether each document is known to be in the shard of the same number there and here.
