@@ -222,11 +222,8 @@ impl Leader for LeaderShard {
         let mut body = json!({"size": 0, "track_total_hits": true, "aggs": {"h": {"histogram": histogram, "aggs": sum}}});
         if !self.has_doc_counts.load(Ordering::Relaxed) {
             let response = self.search(node, ranges, body.clone()).await?;
-            let buckets = response.buckets("/doc_count");
-            if buckets
-                .as_ref()
-                .is_none_or(|buckets| Some(buckets.values().map(|tally| tally.count).sum()) == exact_total(&response.hits.total))
-            {
+            let (buckets, total) = (response.buckets("/doc_count"), exact_total(&response.hits.total));
+            if buckets.as_ref().is_none_or(|buckets| Some(buckets.values().map(|tally| tally.count).sum()) == total) {
                 return Ok(response.answer(buckets));
             }
             self.has_doc_counts.store(true, Ordering::Relaxed);
