@@ -311,10 +311,10 @@ mod tests {
     fn a_doubt_about_the_last_contact_is_settled_by_a_leader_that_answers() {
         for (leader_answered, leader_checkpoint, state) in [(true, 7, "complete"), (true, 9, "joining"), (false, 7, "joining")] {
             let shards = vec![PromotedShard { leader_checkpoint, follower_checkpoint: 7, ..PromotedShard::default() }];
-            let synchronous = Some(serde_json::json!({"state": "complete"}));
+            let synchronous = Some(SynchronousState::new(PartState::Complete, None));
             let mut promoted = Promoted { leader_answered, shards, synchronous, ..Promoted::default() };
             promoted.doubt_last_contact("why");
-            assert_eq!(promoted.synchronous.unwrap()["state"], state);
+            assert_eq!(promoted.synchronous.unwrap().state, state);
             assert_eq!(promoted.warning.is_none(), leader_answered);
         }
     }

@@ -3,7 +3,6 @@
 use super::ASK_LIMIT;
 use crate::operations::{GetDigests, GetStandbyDigests, GetTemplateDigests, call};
 use crate::{CcrServices, lineage, standby};
-use serde::Serialize;
 use std::collections::BTreeMap;
 use tandem_common::Result;
 use tandem_state::definitions::{Difference, Digests, Guard, Kind, Mismatch, plural};
@@ -84,7 +83,8 @@ mod tests {
         let here = digests(json!({"scripts": {"same": "1", "changed": "2", "extra": "1"}}));
         let mut found = by_kind(digests(json!({"scripts": there, "users": there})).differences(&here));
         withhold_security(&mut found);
-        assert_eq!(json!(found["scripts"]), json!({"missing": ["missing"], "different": ["changed"], "extra": ["extra"]}));
+        let [missing, different, extra] = ["missing", "changed", "extra"].map(|name| vec![name.to_owned()]);
+        assert_eq!(found["scripts"], Differences { missing, different, extra, withheld: 0 });
         assert_eq!(found["users"], Differences { withheld: 3, ..Differences::default() });
     }
 }

@@ -91,7 +91,7 @@ pub(crate) async fn send(app: App, call: Call, action: DocumentAction) -> Result
         // Return the error as a `Response`, because only that carries headers. A conflict that was decided without a synchronous follower
         // needs its warning header.
         Err(error) if error.status() < 500 && !call.context.warnings.is_empty() => {
-            return Response::json(error.status(), &crate::framework::errors::body(&error, call.params.bool("error_trace", false)?));
+            return Response::json(error.status(), &errors::body(&error, call.params.bool("error_trace", false)?));
         }
         outcome => outcome?,
     };

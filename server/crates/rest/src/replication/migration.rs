@@ -14,7 +14,7 @@ use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
-use tandem_node::request::policies;
+use tandem_node::lifecycle::policies;
 use tandem_replication::bridge;
 use tandem_replication::bridge::migrate::compare::{self, Compared, Search};
 use tandem_replication::bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, Plan, Selection, Status};

@@ -2,9 +2,9 @@
 
 use crate::framework::typed::{EmptyJson, response};
 use tandem_action::memory::OVERHEAD;
-use tandem_common::budget::MemoryUse;
 use tandem_action::monitor::node_stats::NodeStats;
 use tandem_action::read::replica_selection::ResponseStats;
+use tandem_common::budget::MemoryUse;
 use tandem_common::units::format_bytes;
 use tandem_shard::ShardStats;
 
