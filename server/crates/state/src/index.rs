@@ -1,6 +1,6 @@
 //! Index metadata: name, settings, mapping, aliases and shard histories. It holds no documents.
 
-use super::snapshots::{RESTORED, SnapshotSource};
+use super::snapshots::{RESTORED_HISTORY_PREFIX, SnapshotSource};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -177,7 +177,8 @@ impl IndexMetadata {
 
     /// Whether the index was restored from a snapshot, and has neither forked again nor begun to follow since.
     pub fn is_restored(&self) -> bool {
-        !matches!(self.origin, IndexOrigin::Leader { .. }) && self.shards.iter().any(|shard| shard.history.as_str().starts_with(RESTORED))
+        !matches!(self.origin, IndexOrigin::Leader { .. })
+            && self.shards.iter().any(|shard| shard.history.as_str().starts_with(RESTORED_HISTORY_PREFIX))
     }
 
     /// Returns the id of a shard of this index.

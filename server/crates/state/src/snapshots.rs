@@ -9,7 +9,7 @@ use tandem_common::settings::parse_bool;
 use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings, feature_level};
 
 /// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
-pub(crate) const RESTORED: &str = "restored-";
+pub(crate) const RESTORED_HISTORY_PREFIX: &str = "restored-";
 
 /// The repositories and the operations in progress on them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

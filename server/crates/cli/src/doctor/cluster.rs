@@ -168,11 +168,10 @@ fn certificates(facts: &Facts, report: &mut Report<'_>) {
         report.add(if *until < problem.as_str() { Problem } else { Warning }, "certificate", message);
         report.advise("Replace its PEM files. A node reads them again by itself, or at once with:").command("certs renew");
     }
-    // The warnings of the node repeat what its certificates have told, except that of the dual mode, which is the last.
-    let warnings = texts(&facts.health["tls"]["warnings"]);
-    let untold = if facts.certificates.is_null() { warnings.len() } else { usize::from(facts.health["tls"]["dual_mode"] == true) };
-    let told = warnings.len().saturating_sub(untold);
-    for warning in warnings.into_iter().skip(told) {
+    // The node's warnings of expiry repeat what its certificates have told.
+    let tls = &facts.health["tls"];
+    let told = if facts.certificates.is_null() { Vec::new() } else { texts(&tls["expiry_warnings"]) };
+    for warning in texts(&tls["warnings"]).into_iter().filter(|warning| !told.contains(warning)) {
         report.add(Warning, "certificate", warning.to_owned());
     }
 }

@@ -123,19 +123,21 @@ pub(crate) struct TlsHealthJson {
     expires_at: String,
     expires_in_days: i64,
     warnings: Vec<String>,
+    /// Those of the warnings that are about the expiry of a certificate.
+    expiry_warnings: Vec<String>,
 }
 
 /// Returns `tls` of the health response of a secured node. It covers only this node, so that a hanging node cannot delay the response.
 pub(crate) fn health(app: &App) -> Option<TlsHealthJson> {
     let tls = app.services.cluster.tls()?;
     let expires = PORTS.into_iter().filter_map(|port| tls.expires_millis(port)).min().unwrap_or_default();
-    let mut warnings = tls.expiry_warnings();
-    // `tandem doctor` expects this one last.
+    let expiry_warnings = tls.expiry_warnings();
+    let mut warnings = expiry_warnings.clone();
     if tls.is_dual_mode() {
         warnings.push(format!("the transport port also takes connections without TLS, from anybody, until [{DUAL_MODE}] is false"));
     }
     let expires_in_days = (expires - clock::wall_millis()).div_euclid(24 * 3_600_000);
-    Some(TlsHealthJson { dual_mode: tls.is_dual_mode(), expires_at: iso_time(expires), expires_in_days, warnings })
+    Some(TlsHealthJson { dual_mode: tls.is_dual_mode(), expires_at: iso_time(expires), expires_in_days, warnings, expiry_warnings })
 }
 
 /// Returns the Prometheus metrics of the certificates of all nodes; nothing on an open node.

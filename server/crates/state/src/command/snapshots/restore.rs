@@ -6,7 +6,7 @@ use crate::allocation::{Scope, allocate};
 use crate::command::replicas;
 use crate::command::shards::random_term_in_next_block;
 use crate::facts::Facts;
-use crate::snapshots::{RESTORED, Restore};
+use crate::snapshots::{RESTORED_HISTORY_PREFIX, Restore};
 use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl StartRestore {
             state.kept_open.remove(&index.uuid);
         }
         for shard in &mut index.shards {
-            shard.history = HistoryId(format!("{RESTORED}{}", facts.history_id()));
+            shard.history = HistoryId(format!("{RESTORED_HISTORY_PREFIX}{}", facts.history_id()));
             shard.primary_term = random_term_in_next_block(shard.primary_term, facts.number());
         }
         replicas::expand(&mut index, state.data_nodes());
