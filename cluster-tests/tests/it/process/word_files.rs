@@ -55,9 +55,15 @@ fn a_file_that_cannot_be_used_is_refused_with_the_cause() {
     let (node, home) = node_with(&[("latin1.txt", b"\xe4"), ("utf16.txt", b"a\0\n\0"), ("../outside.txt", b"a")]);
     let outside = home.path().join("outside.txt");
     make_hung_file(&home.path().join("config/hung.txt"));
+    for filter in [
+        json!({"type": "stop", "stopwords_path": "hung.txt"}),
+        json!({"type": "hyphenation_decompounder", "word_list": ["a"], "hyphenation_patterns_path": "hung.txt"}),
+    ] {
+        let refusal = node.must(503, "PUT", "/shop", Some(&json!({"settings": {"analysis.filter.common": filter}}))).to_string();
+        assert!(refusal.contains("its mount may hang"), "{refusal}");
+    }
     for (path, cause) in [
         ("missing.txt", "config/missing.txt"),
-        ("hung.txt", "its mount may hang"),
         ("analysis", "file not readable"),
         ("latin1.txt", "must be UTF-8"),
         ("utf16.txt", "must be UTF-8"),

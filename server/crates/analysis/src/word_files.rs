@@ -3,6 +3,7 @@
 //! A standby has copies of its leader's files. They are looked up by the text of the setting, and never touch the file system.
 //! The folder may be on a mount that hangs, so every access goes through [`bounded_fs`].
 
+use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use tandem_common::env::fs;
@@ -23,6 +24,35 @@ pub struct FileCopy {
     pub text: Arc<str>,
     /// This node's file is read if it was written after this time, in epoch milliseconds.
     pub outdated_after_millis: i64,
+}
+
+/// Why a file cannot be used. A hang may pass, so it must not be reported as a fault of the settings.
+#[derive(Debug)]
+pub(crate) enum Unusable {
+    Hangs(String),
+    Invalid(String),
+}
+
+impl Unusable {
+    /// Returns the error for a client. `invalid` makes that of a file that does not hang.
+    pub(crate) fn into_error(self, invalid: impl FnOnce(String) -> Error) -> Error {
+        match self {
+            Unusable::Hangs(reason) => Error::FileHangs { reason },
+            Unusable::Invalid(why) => invalid(why),
+        }
+    }
+}
+
+impl From<String> for Unusable {
+    fn from(why: String) -> Self {
+        Unusable::Invalid(why)
+    }
+}
+
+impl From<io::Error> for Unusable {
+    fn from(error: io::Error) -> Self {
+        if bounded_fs::is_hang(&error) { Unusable::Hangs(error.to_string()) } else { Unusable::Invalid(error.to_string()) }
+    }
 }
 
 /// Sets where this process finds the copies of files. Call it once, before any index is opened.
@@ -48,7 +78,7 @@ pub fn has_word_file(path: &str) -> bool {
 /// Returns the contents that an index gets for the path in an analysis setting.
 ///
 /// # Errors
-/// A file that is outside of the configuration folder, cannot be read, is not UTF-8, or has more than `bytes_max` bytes.
+/// A file that is outside of the configuration folder, cannot be read, hangs, is not UTF-8, or has more than `bytes_max` bytes.
 pub fn read_word_file(path: &str, bytes_max: u64) -> Result<Arc<str>> {
     read(path, path, bytes_max)
 }
@@ -61,7 +91,7 @@ pub fn word_file_checksum(path: &str) -> Option<u32> {
 /// Returns the trimmed, non-empty lines of the file that the setting `key` names.
 ///
 /// # Errors
-/// A file that is outside of the configuration folder, cannot be read, or is not UTF-8.
+/// A file that is outside of the configuration folder, cannot be read, hangs, or is not UTF-8.
 pub(crate) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
     let text = read(key, path, u64::MAX)?;
     let lines = text.trim_start_matches('\u{feff}').split(['\n', '\r']).map(str::trim_ascii);
@@ -69,13 +99,13 @@ pub(crate) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
 }
 
 /// Returns the bytes of a file that declares its own encoding, or why there are none. Such files have no copies.
-pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, String> {
-    bounded_fs::read(&required_file(path)?).map_err(|error| error.to_string())
+pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, Unusable> {
+    Ok(bounded_fs::read(&required_file(path)?)?)
 }
 
 /// Returns the names in a folder below the configuration folder, or why there are none.
-pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, String> {
-    bounded_fs::inspect(&required_file(path)?, fs::list).map_err(|error| error.to_string())
+pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, Unusable> {
+    Ok(bounded_fs::inspect(&required_file(path)?, fs::list)?)
 }
 
 fn required_file(path: &str) -> Result<PathBuf, String> {
@@ -94,7 +124,7 @@ fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
     if bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > bytes_max) {
         return Err(unreadable(format!("[{path}] has more than [{bytes_max}] bytes")));
     }
-    let bytes = bounded_fs::read(&file).map_err(|error| unreadable(error.to_string()))?;
+    let bytes = bounded_fs::read(&file).map_err(|error| Unusable::from(error).into_error(unreadable))?;
     // UTF-16 without a byte order mark may be valid UTF-8, with a zero beside each letter.
     std::str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0')).map(Arc::from).ok_or_else(|| {
         Error::illegal_argument(format!("Unsupported character encoding detected while reading {key}: files must be UTF-8 encoded"))

@@ -515,6 +515,12 @@ pub enum Error {
         /// Why it was rejected.
         reason: String,
     },
+    /// A file of the node does not answer, and may again later. Nothing is known of its contents.
+    #[error("{reason}")]
+    FileHangs {
+        /// The full message.
+        reason: String,
+    },
     /// The cluster manager is not known.
     #[error("{reason}")]
     ClusterManagerNotDiscovered {
@@ -665,6 +671,9 @@ fn block_reason(index: Option<&str>, blocks: &[BlockReason]) -> String {
     }
 }
 
+/// The type of [`Error::FileHangs`].
+const FILE_HANGS: &str = "file_unavailable_exception";
+
 impl Error {
     /// Creates an [`Error::Named`] without a cause.
     pub fn named(name: &str, status: u16, reason: impl Into<String>) -> Self {
@@ -789,6 +798,7 @@ impl Error {
             Error::ShardNotReady { .. } => "illegal_index_shard_state_exception",
             Error::NoShardAvailable { .. } => "no_shard_available_action_exception",
             Error::UnavailableShards { .. } | Error::NothingWritten { .. } => "unavailable_shards_exception",
+            Error::FileHangs { .. } => FILE_HANGS,
             Error::ClusterManagerNotDiscovered { .. } => "cluster_manager_not_discovered_exception",
             Error::Rejected { .. } => "rejected_execution_exception",
             Error::CircuitBreaking { .. } => "circuit_breaking_exception",
@@ -870,6 +880,7 @@ impl Error {
             | Error::UnavailableShards { .. }
             | Error::NothingWritten { .. }
             | Error::ClusterManagerNotDiscovered { .. }
+            | Error::FileHangs { .. }
             | Error::TooManyBuckets { .. } => 503,
             Error::Timeout { .. } => 504,
             Error::ConnectTransport { .. }
@@ -904,6 +915,7 @@ impl Error {
                 | Error::Rejected { .. }
                 | Error::CircuitBreaking { .. }
                 | Error::DiskFull { .. }
+                | Error::FileHangs { .. }
                 | Error::Timeout { .. }
                 | Error::ConnectTransport { .. }
         )
@@ -1036,11 +1048,12 @@ impl<'de> Deserialize<'de> for Error {
 
 #[inline(never)]
 fn to_value(error: &Error) -> serde_json::Result<serde_json::Value> {
-    // Earlier releases have no such variant. They send and expect it in this form.
-    if matches!(error, Error::NothingWritten { .. }) {
-        return to_value(&Error::UnavailableShards { reason: error.to_string() });
+    // Earlier releases lack these variants, and get a form that they can read.
+    match error {
+        Error::NothingWritten { .. } => to_value(&Error::UnavailableShards { reason: error.to_string() }),
+        Error::FileHangs { reason } => to_value(&Error::named(FILE_HANGS, error.status(), reason)),
+        _ => Error::serialize(error, serde_json::value::Serializer),
     }
-    Error::serialize(error, serde_json::value::Serializer)
 }
 
 #[inline(never)]
@@ -1052,7 +1065,10 @@ fn from_value(value: &serde_json::Value) -> serde_json::Result<Error> {
     {
         return Ok(Error::NothingWritten { reason: reason.to_owned() });
     }
-    Ok(error)
+    match error {
+        Error::Named { name, reason, .. } if name == FILE_HANGS => Ok(Error::FileHangs { reason }),
+        other => Ok(other),
+    }
 }
 
 impl From<std::io::Error> for Error {
@@ -1068,6 +1084,14 @@ impl From<std::io::Error> for Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hung_file_is_retryable_and_travels_in_a_form_that_the_release_before_reads() {
+        let hangs = Error::FileHangs { reason: "x".into() };
+        let sent = to_value(&hangs).unwrap();
+        assert_eq!(sent, to_value(&Error::named("file_unavailable_exception", 503, "x")).unwrap());
+        assert!(from_value(&sent).is_ok_and(|received| received == hangs && received.is_retryable()));
+    }
 
     #[test]
     fn only_out_of_space_errors_become_disk_full() {

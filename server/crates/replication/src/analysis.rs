@@ -13,7 +13,7 @@ use tandem_state::IndexMetadata;
 /// Checks the settings that a follower of `leader` would have. Word lists are files of each node, so all data nodes are asked for them.
 ///
 /// # Errors
-/// An analyzer is invalid here; `resource_not_found_exception` if a node lacks a file. The error names it.
+/// An analyzer is invalid here; `resource_not_found_exception` if a node lacks a file; a retryable error if one hangs. The error names it.
 #[tandem_common::boxed]
 pub(crate) async fn check_follower(services: &CcrServices, context: &Context, leader: &IndexMetadata, overrides: &Settings) -> Result<()> {
     let mut settings = leader.replicated_settings();
@@ -28,9 +28,7 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
             Err(Error::ResourceNotFound { reason }) => {
                 return Err(Error::ResourceNotFound { reason: format!("node [{}]: {reason}", node.name) });
             }
-            // A node that does not answer is about to leave.
-            Err(error) if !error.is_retryable() => return Err(Error::illegal_argument(format!("node [{}]: {error}", node.name))),
-            _ => {}
+            built => dictionaries::verdict(&node.name, built)?,
         }
     }
     Ok(())
@@ -39,7 +37,12 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
 /// Builds the analyzers on this node.
 pub(crate) async fn check_here(settings: Settings) -> Result<()> {
     // The error of an analyzer names only the setting, as in OpenSearch.
-    blocking::run(move || AnalyzerRegistry::new(&settings).map(drop).map_err(|error| missing_file(&settings).unwrap_or(error))).await
+    // After a hang, looking at each further file could take so long that the caller gives up and passes over this node.
+    blocking::run(move || match AnalyzerRegistry::new(&settings) {
+        Err(error) if !error.is_retryable() => Err(missing_file(&settings).unwrap_or(error)),
+        built => built.map(drop),
+    })
+    .await
 }
 
 /// Returns the error for the first setting that names a file which this node lacks.

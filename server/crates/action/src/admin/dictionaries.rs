@@ -11,7 +11,7 @@ use tandem_mapping::plugin_analyzers;
 /// Makes the data nodes load the dictionaries that these settings and the JSON of this mapping need.
 ///
 /// # Errors
-/// A node lacks one. The error names both.
+/// A node lacks one, or its file hangs. The error names both.
 #[tandem_common::boxed]
 pub async fn check(services: &Services, context: &Context, settings: &Settings, mapping: &Value) -> Result<()> {
     let (state, probes) = (services.cluster.state(), dictionary_probes(settings, &plugin_analyzers(mapping)));
@@ -19,11 +19,33 @@ pub async fn check(services: &Services, context: &Context, settings: &Settings, 
         return Ok(());
     }
     let asked = state.nodes.values().filter(|node| node.is_data()).map(async |node| {
-        match ask(services, context, &node.id, BuildAnalyzers(probes.clone()), context.remaining()).await {
-            // A node that does not answer is about to leave.
-            Err(error) if !error.is_retryable() => Err(Error::illegal_argument(format!("node [{}]: {error}", node.name))),
-            _ => Ok(()),
-        }
+        let built = ask(services, context, &node.id, BuildAnalyzers(probes.clone()), context.remaining()).await;
+        verdict(&node.name, built)
     });
     tandem_common::join_all(asked).await.into_iter().collect()
+}
+
+/// Judges the response of a node that was asked to build analyzers.
+///
+/// # Errors
+/// The node cannot build them. The error names it, and is retryable if a file hangs.
+pub fn verdict(node: &str, built: Result<()>) -> Result<()> {
+    match built {
+        Err(Error::FileHangs { reason }) => Err(Error::FileHangs { reason: format!("node [{node}]: {reason}") }),
+        Err(error) if !error.is_retryable() => Err(Error::illegal_argument(format!("node [{node}]: {error}"))),
+        // A node that does not answer is about to leave.
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_hangs_is_neither_passed_over_nor_a_fault_of_the_request() {
+        let reason = String::new;
+        let errors = [Error::FileHangs { reason: reason() }, Error::Io { reason: reason() }, Error::Timeout { reason: reason() }];
+        assert_eq!(errors.map(|error| verdict("a", Err(error)).map_err(|error| error.status())), [Err(503), Err(400), Ok(())]);
+    }
 }

@@ -47,11 +47,10 @@ pub async fn put_component(services: &Services, context: &Context, name: &str, b
     let mut changed = Templates::clone(&services.cluster.state().templates);
     changed.components.insert(name.to_owned(), Arc::new(template.clone()));
     for (user, composed) in changed.composable.iter().filter(|(_, composed)| composed.components().iter().any(|part| part == name)) {
-        compose_checked(user, &changed.layers_of(composed)).map_err(|error| Error::IllegalArgument {
-            reason: format!(
-                "updating component template [{name}] results in invalid composable template [{user}] after templates are merged"
-            ),
-            cause: Some(Box::new(error)),
+        compose_checked(user, &changed.layers_of(composed)).map_err(|error| {
+            let reason =
+                format!("updating component template [{name}] results in invalid composable template [{user}] after templates are merged");
+            refusal(reason, error)
         })?;
     }
     put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Component(template) }).await
@@ -84,10 +83,8 @@ fn new_composable(templates: &Templates, name: &str, body: &[u8], create: bool) 
         error @ (Error::Settings { .. } | Error::Several { .. }) => error,
         other => invalid(name, &[other.to_string()]),
     })?;
-    compose_checked(name, &templates.layers_of(&template)).map_err(|error| Error::IllegalArgument {
-        reason: format!("composable template [{name}] template after composition is invalid"),
-        cause: Some(Box::new(error)),
-    })?;
+    compose_checked(name, &templates.layers_of(&template))
+        .map_err(|error| refusal(format!("composable template [{name}] template after composition is invalid"), error))?;
     Ok(command)
 }
 
@@ -287,10 +284,15 @@ pub(crate) fn mapping_of(layers: &Layers, own: &Value) -> Result<Mapping> {
 fn compose_checked(name: &str, layers: &Layers) -> Result<()> {
     let analyzers = AnalyzerRegistry::new(&layers.settings)?;
     let check = |mapping: Mapping| analyzers.check_mapping(&mapping).and_then(|()| analyzers.check_updateable(&mapping));
-    mapping_of(layers, &Value::Null).and_then(check).map_err(|error| Error::IllegalArgument {
-        reason: format!("invalid composite mappings for [{name}]"),
-        cause: Some(Box::new(error)),
-    })
+    mapping_of(layers, &Value::Null).and_then(check).map_err(|error| refusal(format!("invalid composite mappings for [{name}]"), error))
+}
+
+/// Blames a template for an error, unless that is a file which hangs.
+fn refusal(reason: String, cause: Error) -> Error {
+    match cause {
+        Error::FileHangs { .. } => cause,
+        _ => Error::IllegalArgument { reason, cause: Some(Box::new(cause)) },
+    }
 }
 
 fn invalid(name: &str, reasons: &[String]) -> Error {

@@ -81,10 +81,12 @@ impl HyphenationDecompounder {
         let Some(path) = section.text("hyphenation_patterns_path") else {
             return Err(Error::illegal_argument("hyphenation_patterns_path is a required setting."));
         };
-        let hyphenator = read_bytes(path).and_then(|file| Hyphenator::parse(&file)).map_err(|why| Error::IllegalArgument {
+        let invalid = |why: String| Error::IllegalArgument {
             reason: "Exception while reading hyphenation_patterns_path.".to_owned(),
             cause: Some(Box::new(Error::illegal_argument(why))),
-        })?;
+        };
+        let file = read_bytes(path).map_err(|unusable| unusable.into_error(invalid))?;
+        let hyphenator = Hyphenator::parse(&file).map_err(invalid)?;
         let (no_sub_matches, no_overlapping_matches) =
             (section.flag("no_sub_matches", false)?, section.flag("no_overlapping_matches", false)?);
         Ok(HyphenationDecompounder { common, hyphenator, no_sub_matches, no_overlapping_matches })

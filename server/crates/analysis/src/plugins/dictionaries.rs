@@ -1,6 +1,6 @@
 //! Finds the dictionaries of the plugins on this node, and loads each once.
 
-use crate::word_files::config_file;
+use crate::word_files::{Unusable, config_file};
 use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
 use tandem_common::outside::bounded_fs;
@@ -49,7 +49,9 @@ impl Source {
             folders.extend(self.debian.map(|(_, folder)| PathBuf::from(folder)));
         }
         for folder in folders {
-            if bounded_fs::exists(&folder.join(self.file))? {
+            if bounded_fs::exists(&folder.join(self.file))
+                .map_err(|error| Unusable::from(error).into_error(|reason| Error::Io { reason }))?
+            {
                 return Ok(folder);
             }
         }
@@ -75,15 +77,16 @@ impl<T> Loaded<T> {
     }
 
     /// Returns the dictionary. `load` reads it from its folder, or says why it cannot.
-    pub(super) fn get(&self, source: &Source, load: impl FnOnce(&Path) -> Result<T, String>) -> Result<&'static T> {
+    pub(super) fn get(&self, source: &Source, load: impl FnOnce(&Path) -> Result<T, Unusable>) -> Result<&'static T> {
         let mut kept = self.0.lock();
         if let Some(dictionary) = *kept {
             return Ok(dictionary);
         }
         let folder = source.folder()?;
-        let dictionary = budget::unstoppable(|| load(&folder)).map_err(|why| {
+        let invalid = |why: String| {
             Error::illegal_argument(format!("the dictionary [{}] in [{}] cannot be read: {why}", source.name, folder.display()))
-        })?;
+        };
+        let dictionary = budget::unstoppable(|| load(&folder)).map_err(|unusable| unusable.into_error(invalid))?;
         log::info!(dictionary = source.name, folder = %folder.display(), "loaded a dictionary");
         let dictionary: &'static T = Box::leak(Box::new(dictionary));
         *kept = Some(dictionary);

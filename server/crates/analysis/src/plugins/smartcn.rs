@@ -29,8 +29,8 @@ impl std::fmt::Debug for Chinese {
 impl Chinese {
     pub(super) fn new() -> Result<Self> {
         let dictionary = DICTIONARY.get(&JIEBA, |folder| {
-            let words = bounded_fs::read(&folder.join("dict.txt")).map_err(|error| error.to_string())?;
-            Jieba::with_dict(&mut words.as_slice()).map_err(|error| error.to_string())
+            let words = bounded_fs::read(&folder.join("dict.txt"))?;
+            Jieba::with_dict(&mut words.as_slice()).map_err(|error| error.to_string().into())
         })?;
         Ok(Chinese(dictionary))
     }

@@ -3,6 +3,9 @@
 //! Each file has at most one call at a time, on a thread of its own. Callers wait while that call makes progress, so a large file on a slow
 //! disk is read to its end. Once it has been silent for [`SILENCE_MAX`] they fail, and so does every later caller, at once, until the call
 //! returns. A hung file thus costs one thread, and one short wait.
+//!
+//! Silence is counted in a caller's own short waits, and from the start of the thread, so that a busy or frozen process does not look
+//! like a hang.
 
 use crate::env::clock::{self, Instant};
 use crate::env::{fs, simulation};
@@ -17,8 +20,10 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// A call that has made no progress for this long counts as hung.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
-/// After this silence, a waiting network thread hands its tasks to another thread.
-const HAND_OVER_AFTER: Duration = Duration::from_millis(20);
+/// The same for a call whose thread has not run yet.
+const START_WAIT_MAX: Duration = Duration::from_secs(30);
+/// One wait of a caller. After the first, a network thread hands its tasks to another thread.
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 /// How many files may have a call at a time.
 const CALLS_MAX: usize = 256;
 /// Reading this many bytes counts as progress.
@@ -80,7 +85,9 @@ fn run<T: Send + 'static>(path: &Path, work: impl FnOnce(&Path, &dyn Fn()) -> io
     let turn = Turn::take(path)?;
     let (call, (done, outcome)) = (Arc::clone(&turn.call), mpsc::channel());
     blocking::thread("file", move || {
-        drop(done.send(work(&turn.path, &|| *turn.call.progressed.lock() = Some(clock::now()))));
+        let note_progress = || *turn.call.status.lock() = Status::Progressed(clock::now());
+        note_progress();
+        drop(done.send(work(&turn.path, &note_progress)));
         drop(turn);
     })?;
     if !call.ends() {
@@ -90,33 +97,57 @@ fn run<T: Send + 'static>(path: &Path, work: impl FnOnce(&Path, &dyn Fn()) -> io
     outcome.try_recv().map_err(|_| io::Error::other("the operation failed unexpectedly"))?
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Status {
+    Starting,
+    Progressed(Instant),
+    Hung,
+    Ended,
+}
+
+impl Status {
+    /// For how long callers wait for another status; `None` if they do not.
+    fn silence_max(self) -> Option<Duration> {
+        match self {
+            Status::Starting => Some(START_WAIT_MAX),
+            Status::Progressed(_) => Some(SILENCE_MAX),
+            Status::Hung | Status::Ended => None,
+        }
+    }
+}
+
 struct Call {
-    /// When it last made progress; `None` once it has ended.
-    progressed: Mutex<Option<Instant>>,
+    status: Mutex<Status>,
     ended: Condvar,
 }
 
 impl Call {
     /// Waits for its end. Returns false if it hangs.
     fn ends(&self) -> bool {
-        if self.ends_unless_silent_for(HAND_OVER_AFTER) {
-            return true;
+        let mut status = self.status.lock();
+        if status.silence_max().is_some() {
+            self.ended.wait_for(&mut status, LOOK_INTERVAL);
         }
-        let wait = || self.ends_unless_silent_for(SILENCE_MAX);
+        if status.silence_max().is_none() {
+            return *status == Status::Ended;
+        }
+        drop(status);
         let can_hand_over = Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread);
-        if can_hand_over { tokio::task::block_in_place(wait) } else { wait() }
+        if can_hand_over { tokio::task::block_in_place(|| self.ends_unless_silent()) } else { self.ends_unless_silent() }
     }
 
-    fn ends_unless_silent_for(&self, limit: Duration) -> bool {
-        let mut progressed = self.progressed.lock();
-        while let Some(last) = *progressed {
-            let left = limit.saturating_sub(clock::now().saturating_duration_since(last));
-            if left.is_zero() {
+    fn ends_unless_silent(&self) -> bool {
+        let (mut status, mut silence) = (self.status.lock(), Duration::ZERO);
+        while let Some(limit) = status.silence_max() {
+            if silence >= limit {
+                *status = Status::Hung;
                 return false;
             }
-            self.ended.wait_for(&mut progressed, left);
+            let before = *status;
+            self.ended.wait_for(&mut status, LOOK_INTERVAL);
+            silence = if *status == before { silence + LOOK_INTERVAL } else { Duration::ZERO };
         }
-        true
+        *status == Status::Ended
     }
 }
 
@@ -139,7 +170,7 @@ impl Turn {
         if calls.len() >= CALLS_MAX {
             return Err(hang(path));
         }
-        let call = Arc::new(Call { progressed: Mutex::new(Some(clock::now())), ended: Condvar::new() });
+        let call = Arc::new(Call { status: Mutex::new(Status::Starting), ended: Condvar::new() });
         calls.insert(path.to_owned(), Arc::clone(&call));
         Ok(Self { path: path.to_owned(), call })
     }
@@ -148,7 +179,7 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         CALLS.lock().remove(&self.path);
-        *self.call.progressed.lock() = None;
+        *self.call.status.lock() = Status::Ended;
         self.call.ended.notify_all();
     }
 }
@@ -167,6 +198,19 @@ mod tests {
         assert!(is_hang(&exists(&hung).unwrap_err()));
         assert_eq!(read(&sound).unwrap(), bytes);
         drop(release);
-        assert!(crate::wait_until(HAND_OVER_AFTER, Duration::from_secs(60), || exists(&hung).is_ok()).await);
+        assert!(crate::wait_until(LOOK_INTERVAL, Duration::from_secs(60), || exists(&hung).is_ok()).await);
+    }
+
+    #[test]
+    fn a_call_whose_thread_starts_late_does_not_hang() {
+        let [late, silent] = ["late", "silent"].map(|name| Turn::take(Path::new(name)).unwrap());
+        *silent.call.status.lock() = Status::Progressed(clock::now());
+        let call = Arc::clone(&late.call);
+        std::thread::scope(|scope| {
+            let caller = scope.spawn(|| call.ends());
+            assert!(!silent.call.ends());
+            drop(late);
+            assert!(caller.join().unwrap());
+        });
     }
 }

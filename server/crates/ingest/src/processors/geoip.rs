@@ -175,13 +175,13 @@ fn database(name: &str) -> Result<Arc<Database>> {
 fn refreshed(name: &str, known: Option<(Arc<Database>, Version)>) -> Result<(Arc<Database>, Version)> {
     let missing =
         || fail(format!("database file [{name}] doesn't exist; put it into the folder [ingest-geoip] of each node's configuration"));
-    let unreadable = |why: String| fail(format!("database file [{name}] cannot be read: {why}"));
+    let hangs = |error: std::io::Error| Error::FileHangs { reason: format!("database file [{name}] cannot be read: {error}") };
     let Some(file) = config_file(&format!("ingest-geoip/{name}")).filter(|_| name.ends_with(".mmdb") && !name.contains('/')) else {
         return missing();
     };
     let version = match bounded_fs::inspect(&file, |file| Ok((fs::file_len(file)?, fs::modified_millis(file)?))) {
         Ok(version) => version,
-        Err(error) if bounded_fs::is_hang(&error) => return known.map_or_else(|| unreadable(error.to_string()), Ok),
+        Err(error) if bounded_fs::is_hang(&error) => return known.ok_or_else(|| hangs(error)),
         Err(_) => return missing(),
     };
     if let Some(same) = known.as_ref().filter(|(_, read)| *read == version) {
@@ -191,10 +191,10 @@ fn refreshed(name: &str, known: Option<(Arc<Database>, Version)>) -> Result<(Arc
     let why = match budget::unstoppable(|| bounded_fs::read(&file).map(Reader::from_source)) {
         Ok(Ok(database)) => return Ok((Arc::new(database), version)),
         Ok(Err(damage)) => damage.to_string(),
-        Err(error) if bounded_fs::is_hang(&error) => return known.map_or_else(|| unreadable(error.to_string()), Ok),
+        Err(error) if bounded_fs::is_hang(&error) => return known.ok_or_else(|| hangs(error)),
         Err(error) => error.to_string(),
     };
-    let Some((previous, _)) = known else { return unreadable(why) };
+    let Some((previous, _)) = known else { return fail(format!("database file [{name}] cannot be read: {why}")) };
     log::warn!(name, error = %why, "keeping the previous version of a geoip database");
     Ok((previous, version))
 }

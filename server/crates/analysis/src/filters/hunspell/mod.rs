@@ -9,7 +9,7 @@ mod stems;
 use crate::chain::{Expander, ExpanderFactory, Queue, utf16_length};
 use crate::section::Section;
 use crate::token::Word;
-use crate::word_files::{list_folder, read_bytes};
+use crate::word_files::{Unusable, list_folder, read_bytes};
 use dictionary::Dictionary;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -48,29 +48,30 @@ fn shared(locale: &str) -> Result<Arc<Dictionary>> {
     if let Some(dictionary) = loaded.get(locale) {
         return Ok(Arc::clone(dictionary));
     }
-    let dictionary = load(locale).map(Arc::new).map_err(|why| {
+    let invalid = |why: String| {
         log::warn!(locale, why, "a hunspell dictionary cannot be loaded");
         Error::IllegalState { reason: format!("Failed to load hunspell dictionary for locale: {locale}") }
-    })?;
+    };
+    let dictionary = Arc::new(load(locale).map_err(|unusable| unusable.into_error(invalid))?);
     loaded.insert(locale.to_owned(), Arc::clone(&dictionary));
     Ok(dictionary)
 }
 
-fn load(locale: &str) -> Result<Dictionary, String> {
+fn load(locale: &str) -> Result<Dictionary, Unusable> {
     // Other spellings of one folder would each keep a copy of its dictionary.
     if locale.contains('/') {
-        return Err("a locale is the name of a folder".to_owned());
+        return Err("a locale is the name of a folder".to_owned().into());
     }
     let folder = format!("hunspell/{locale}");
     let mut names = list_folder(&folder)?;
     names.sort();
-    let files = |endings: &[&str]| -> Result<Vec<Vec<u8>>, String> {
+    let files = |endings: &[&str]| -> Result<Vec<Vec<u8>>, Unusable> {
         let wanted = names.iter().filter(|name| endings.iter().any(|ending| name.ends_with(ending)));
         wanted.map(|name| read_bytes(&format!("{folder}/{name}"))).collect()
     };
-    let [affixes]: [Vec<u8>; 1] = files(&[".aff"])?.try_into().map_err(|_| "there must be exactly one .aff file")?;
+    let [affixes]: [Vec<u8>; 1] = files(&[".aff"])?.try_into().map_err(|_| "there must be exactly one .aff file".to_owned())?;
     let ignore_case = files(&["settings.yml", "settings.json"])?.iter().any(|settings| ignores_case(&String::from_utf8_lossy(settings)));
-    Dictionary::parse(&affixes, &files(&[".dic"])?, ignore_case)
+    Ok(Dictionary::parse(&affixes, &files(&[".dic"])?, ignore_case)?)
 }
 
 /// Reads the only setting of a dictionary, which looks alike in YAML and JSON.

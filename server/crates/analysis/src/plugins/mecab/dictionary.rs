@@ -1,5 +1,6 @@
 //! Reads a dictionary as `mecab-dict-index` compiles it, which is the form that Debian and PyPI distribute.
 
+use crate::word_files::Unusable;
 use std::path::Path;
 use tandem_common::outside::bounded_fs;
 
@@ -124,21 +125,21 @@ impl std::fmt::Debug for Dictionary {
 
 impl Dictionary {
     /// Reads the files. They are not mapped, because `mecab-dict-index` rewrites them in place.
-    pub(in crate::plugins) fn load(folder: &Path) -> Result<Self, String> {
-        let read = |name: &str| bounded_fs::read(&folder.join(name)).map_err(|error| error.to_string());
+    pub(in crate::plugins) fn load(folder: &Path) -> Result<Self, Unusable> {
+        let read = |name: &str| bounded_fs::read(&folder.join(name));
         let (known, unknown) = (Lexicon::new(read("sys.dic")?, Origin::Known)?, Lexicon::new(read("unk.dic")?, Origin::Unknown)?);
         let (connections, characters) = (read("matrix.bin")?, read("char.bin")?);
         let [right_ids, left_ids] = [0, 2].map(|at| usize::from(u16_at(&connections, at).unwrap_or(0)));
         let class_count = u32_at(&characters, 0).unwrap_or(0) as usize;
         if connections.len() != 4 + 2 * right_ids * left_ids || characters.len() != 4 + NAME_BYTES * class_count + 4 * 0xFFFF {
-            return Err("[matrix.bin] or [char.bin] is damaged".to_owned());
+            return Err("[matrix.bin] or [char.bin] is damaged".to_owned().into());
         }
         let mut classes = Vec::new();
         for name in (0..class_count).map(|class| text_at(&characters, 4 + NAME_BYTES * class)) {
             let mut entries = Vec::new();
             unknown.prefixes(name, |length, entry| entries.extend((length == name.len()).then_some(entry)));
             if entries.is_empty() {
-                return Err(format!("[unk.dic] has no entry for the class [{name}]"));
+                return Err(format!("[unk.dic] has no entry for the class [{name}]").into());
             }
             classes.push((name.to_owned(), entries));
         }

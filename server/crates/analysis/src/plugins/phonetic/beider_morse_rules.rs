@@ -1,5 +1,6 @@
 //! Reads the rule files of Beider-Morse, in the format of Apache Commons Codec.
 
+use crate::word_files::Unusable;
 use regex::Regex;
 use std::collections::HashMap;
 use std::path::Path;
@@ -37,8 +38,8 @@ pub(super) struct NameRules {
 }
 
 /// Returns the words of each line, without comments and quotes.
-fn rows(folder: &Path, name: &str) -> Result<Vec<Vec<String>>, String> {
-    let bytes = bounded_fs::read(&folder.join(format!("{name}.txt"))).map_err(|error| error.to_string())?;
+fn rows(folder: &Path, name: &str) -> Result<Vec<Vec<String>>, Unusable> {
+    let bytes = bounded_fs::read(&folder.join(format!("{name}.txt")))?;
     let (mut rows, mut is_comment) = (Vec::new(), false);
     for line in String::from_utf8_lossy(&bytes).lines().map(str::trim) {
         if is_comment || line.starts_with("/*") {
@@ -90,7 +91,7 @@ impl Reader<'_> {
     }
 
     /// The rules of an included file replace those before it that have the same first letter.
-    fn file(&mut self, name: &str, includes_left: usize) -> Result<Rules, String> {
+    fn file(&mut self, name: &str, includes_left: usize) -> Result<Rules, Unusable> {
         let mut rules = Rules::new();
         for row in rows(self.folder, name)? {
             match row.as_slice() {
@@ -101,7 +102,7 @@ impl Reader<'_> {
                     let rule = Rule { letters: letters.clone(), left, right, phonemes: self.phonemes(phonemes) };
                     rules.entry(letters.chars().next().unwrap_or_default()).or_default().push(rule);
                 }
-                _ => return Err(format!("[{name}.txt] has the line [{}]", row.join(" "))),
+                _ => return Err(format!("[{name}.txt] has the line [{}]", row.join(" ")).into()),
             }
         }
         Ok(rules)
@@ -110,12 +111,12 @@ impl Reader<'_> {
 
 impl NameRules {
     /// Reads the files whose names begin with `kind`: `gen`, `ash` or `sep`.
-    pub(super) fn load(folder: &Path, kind: &str) -> Result<Self, String> {
+    pub(super) fn load(folder: &Path, kind: &str) -> Result<Self, Unusable> {
         let names: Vec<String> = rows(folder, &format!("{kind}_languages"))?.concat();
         let rules = NameRules { names: names.clone(), listed: names.len(), ..NameRules::default() };
         let mut reader = Reader { folder, rules, compiled: HashMap::new() };
         for row in rows(folder, &format!("{kind}_lang"))? {
-            let [pattern, languages, accepts] = row.as_slice() else { return Err(format!("[{kind}_lang.txt] is malformed")) };
+            let [pattern, languages, accepts] = row.as_slice() else { return Err(format!("[{kind}_lang.txt] is malformed").into()) };
             let (pattern, languages) = (reader.regex(pattern.clone())?, reader.languages(languages));
             reader.rules.hints.push((pattern, if accepts == "true" { languages } else { !languages }));
         }
