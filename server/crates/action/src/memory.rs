@@ -12,7 +12,7 @@ use tandem_common::settings::catalogue::{
     IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT,
 };
 use tandem_common::settings::{Setting, Settings};
-use tandem_common::{Action, Error, Result, units};
+use tandem_common::{Action, Error, Result, blocking, cache, log, units};
 use tandem_query::AggregationLimits;
 
 /// A body counts twice: once raw and once parsed.
@@ -71,6 +71,30 @@ impl RequestMemory {
     }
 }
 
+/// Starts to keep the node's cache within its part of the limit of the heap, which is a dynamic setting.
+pub fn start(services: &Services) {
+    let (services, mut states) = (services.clone(), services.cluster.watch());
+    services.tasks.clone().spawn("cache-size", async move {
+        let mut applied = None;
+        loop {
+            let limit = services.heap_limit();
+            if applied != Some(limit) {
+                let fit = move || {
+                    cache::fit_into_heap(limit);
+                    Ok(())
+                };
+                match blocking::run(fit).await {
+                    Ok(()) => applied = Some(limit),
+                    Err(error) => log::warn!(%error, "the cache keeps its size"),
+                }
+            }
+            if states.changed().await.is_err() {
+                return;
+            }
+        }
+    });
+}
+
 impl Services {
     /// Returns an empty permit for a request of `action`. The caller grows it as the body size becomes known.
     pub fn enter(&self, action: Action) -> Permit {
@@ -79,8 +103,7 @@ impl Services {
 
     /// Returns a new budget for a request of a client.
     pub fn budget(&self) -> Budget {
-        let memory = &self.memory;
-        let total = self.changed_limit(TOTAL_BREAKER_LIMIT).unwrap_or(memory.budget_limits.total);
+        let (memory, total) = (&self.memory, self.heap_limit());
         Budget::new(Limits { total, resident: resident_limit(total, memory.total), ..memory.budget_limits })
     }
 
@@ -105,6 +128,10 @@ impl Services {
         let memory = &self.memory;
         let limit = self.changed_limit(IN_FLIGHT_LIMIT).unwrap_or(memory.in_flight_limit);
         (memory.in_flight.stats(limit), memory.writes.stats(memory.writes_limit))
+    }
+
+    fn heap_limit(&self) -> u64 {
+        self.changed_limit(TOTAL_BREAKER_LIMIT).unwrap_or(self.memory.budget_limits.total)
     }
 
     fn aggregations_limit(&self) -> u64 {

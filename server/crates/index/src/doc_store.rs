@@ -9,9 +9,7 @@ use crate::stored_document::StoredDocument;
 use crate::vint::take_number;
 use std::io;
 use std::ops::Range;
-use std::sync::Arc;
-use tandem_common::budget;
-use tandem_common::cache::Cache;
+use tandem_common::cache::Blocks;
 use tantivy::directory::{FileSlice, OwnedBytes};
 use tantivy::{DocId, HasLen as _};
 
@@ -25,17 +23,12 @@ const ZSTD: u8 = 4;
 const LZ4_RATIO_MAX: usize = 255;
 const ZSTD_RATIO_MAX: usize = 32 << 10;
 
-/// The cache key of a block: its offset in the file.
-#[derive(PartialEq, Eq, Hash)]
-struct BlockAt(usize);
-
 /// The stored fields of one segment.
 pub(crate) struct DocStore {
     blocks: FileSlice,
     layers: Vec<OwnedBytes>,
     compression: u8,
-    /// The decompressed blocks.
-    cached: Cache,
+    cached: Blocks,
 }
 
 struct Checkpoint {
@@ -59,13 +52,13 @@ impl DocStore {
     pub(crate) fn open(file: FileSlice) -> io::Result<DocStore> {
         let (index, compression) = read_footer(&file)?;
         let layers = split_layers(&file.read_bytes_slice(index.clone())?).ok_or_else(|| malformed("the skip index"))?;
-        Ok(DocStore { blocks: file.slice_to(index.start), layers, compression, cached: Cache::default() })
+        Ok(DocStore { blocks: file.slice_to(index.start), layers, compression, cached: Blocks::default() })
     }
 
     /// Loads a document. Blocks if its pages are not in memory.
     pub(crate) fn get(&self, doc: DocId) -> io::Result<StoredDocument> {
         let Checkpoint { first_doc, bytes } = self.seek(doc).ok_or_else(|| malformed("the skip index"))?;
-        let block = self.block(bytes)?;
+        let block = self.cached.get(bytes.start, || self.decompress(bytes))?;
         document_at(&block, (doc - first_doc) as usize).and_then(StoredDocument::decode).ok_or_else(|| malformed("a block"))
     }
 
@@ -73,20 +66,6 @@ impl DocStore {
         let root = Checkpoint { first_doc: 0, bytes: 0..0 };
         let found = self.layers.iter().try_fold(root, |above, layer| find_checkpoint(layer.get(above.bytes.start..)?, doc))?;
         (found.first_doc <= doc && found.bytes.end <= self.blocks.len()).then_some(found)
-    }
-
-    /// Returns a block, whose memory is charged to no request. Even a huge one is cached, because each small document in it would
-    /// otherwise decompress it again.
-    fn block(&self, bytes: Range<usize>) -> io::Result<Arc<Vec<u8>>> {
-        let key = BlockAt(bytes.start);
-        if let Some(cached) = self.cached.find(&key) {
-            return Ok(cached);
-        }
-        budget::unstoppable(|| {
-            let block = Arc::new(self.decompress(bytes)?);
-            self.cached.keep_regardless(key, &block, block.len());
-            Ok(block)
-        })
     }
 
     fn decompress(&self, bytes: Range<usize>) -> io::Result<Vec<u8>> {

@@ -74,10 +74,6 @@ impl FieldData {
     }
 }
 
-/// The cache key of the size of a field's term dictionary.
-#[derive(PartialEq, Eq, Hash)]
-struct DictionaryBytes(Field);
-
 impl ShardSearcher {
     /// Returns the fielddata of a field in one of its segments. Blocking.
     ///
@@ -117,7 +113,10 @@ impl ShardSearcher {
     pub(crate) fn dictionary_bytes(&self, field: Field) -> Result<u64> {
         let mut sum = 0;
         for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {
-            sum += *view.derived.get(DictionaryBytes(field), size_of_val, || terms_bytes(segment, field))?;
+            let known = view.dictionary_bytes.lock().get(&field).copied();
+            let bytes = known.map_or_else(|| terms_bytes(segment, field), Ok)?;
+            view.dictionary_bytes.lock().insert(field, bytes);
+            sum += bytes;
         }
         Ok(sum)
     }

@@ -163,6 +163,7 @@ impl Node {
             if let Err(error) = services.indices.remove_deleted_indices(&services.cluster.state()).await {
                 log::warn!(%error, "the data of deleted indices was not removed");
             }
+            tandem_action::memory::start(&services);
             tandem_indices::reconcile::start(&services.indices, &services.tasks);
             tandem_indices::scrub::start(&services.indices, &services.tasks, &services.settings);
             tandem_replication::follower::start(&services, &services.tasks);

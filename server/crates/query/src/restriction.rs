@@ -22,8 +22,6 @@ struct RestrictedKey {
     aliases: Arc<[String]>,
     /// As JSON. A rule may name a derived field, whose definition changes without a refresh.
     derived_fields: String,
-    /// The time, if a rule mentions it.
-    second: Option<i64>,
 }
 
 /// The restrictions of a user's roles on one index, with the documents and scripts that their queries refer to. Sent with each shard
@@ -89,13 +87,10 @@ impl Restriction {
     /// A rule is invalid, or does not fit the mapping.
     pub fn apply(&self, shard: &ShardSearcher, settings: &Settings) -> Result<ShardSearcher> {
         let now_millis = clock::wall_millis();
-        let key = RestrictedKey {
-            rules: self.key(),
-            aliases: Arc::clone(&shard.aliases),
-            derived_fields: json!(shard.derived).to_string(),
-            second: self.rules.dls.iter().any(|query| query.mentions_now).then_some(now_millis / 1_000),
-        };
-        shard.restrict(key, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
+        let key =
+            RestrictedKey { rules: self.key(), aliases: Arc::clone(&shard.aliases), derived_fields: json!(shard.derived).to_string() };
+        let second = self.rules.dls.iter().any(|query| query.mentions_now).then_some(now_millis / 1_000);
+        shard.restrict(key, second, &|| self.shown(shard, settings, now_millis)).map_err(Self::failed)
     }
 
     /// Computes the visible documents and fields. The rules' queries see every field, so that a rule can depend on a hidden field.

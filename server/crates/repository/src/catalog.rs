@@ -7,7 +7,7 @@ use futures::stream::{self, StreamExt};
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::env::clock;
+use tandem_common::env::{clock, simulation};
 use tandem_common::ids::random_text_id;
 use tandem_common::{Error, Result, log};
 
@@ -118,8 +118,11 @@ impl Repository {
         if manifest.header.uuid != uuid {
             return Err(Error::Corrupt { reason: format!("the manifest of [{uuid}] describes [{}]", manifest.header.uuid) });
         }
-        let parts = 1 + manifest.indices.len() + manifest.failures.len();
-        self.manifests.keep(uuid.to_owned(), &manifest, parts * MANIFEST_PART_BYTES);
+        // A hit skips I/O. A seeded run must not depend on what else is in the cache of the process, or on its size.
+        if !simulation::is_active() {
+            let parts = 1 + manifest.indices.len() + manifest.failures.len();
+            self.manifests.keep(uuid.to_owned(), &manifest, parts * MANIFEST_PART_BYTES);
+        }
         Ok(Some(manifest))
     }
 

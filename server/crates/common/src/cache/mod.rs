@@ -1,12 +1,12 @@
 //! The cache of a node: one limit in bytes for everything that can be computed or read again.
 //!
 //! - *What it is*: a [`Cache`] is the share of one owner, such as a segment, in the entries of the process. Any entry may be evicted in
-//!   favour of any other, by the policy of `quick_cache`. Dropping the [`Cache`] removes its entries.
-//! - *Types to know*: [`Cache`], [`Reserved`].
+//!   favour of any other, by the policy of `quick_cache`. Only [`Blocks`] have a share of their own. Dropping either removes its entries.
+//! - *Types to know*: [`Cache`], [`Blocks`], [`Reserved`].
 //! - **Invariants**: a key is a value of a type of its own, which holds all that the result depends on besides the owner. No lock is held
 //!   and nothing is stored while a result is computed, so a budget may unwind that. Callers that miss at once each compute it. Hashes have
 //!   a fixed seed. A hit allocates nothing, and takes a read lock on one shard.
-//! - *How it fails*: an entry above four fifths of the limit is not kept.
+//! - *How it fails*: an entry above four fifths of the room that blocks leave is not kept.
 
 mod store;
 #[cfg(test)]
@@ -21,13 +21,25 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock, OnceLock};
 use store::{Entry, Owner, Store};
 
-/// The cache takes at most `1 / MEMORY_PART` of the memory.
+/// The cache takes at most `1 / MEMORY_PART` of the memory, and `1 / HEAP_PART` of the limit of the heap.
 const MEMORY_PART: u64 = 8;
+const HEAP_PART: u64 = 5;
+/// Even under a lower limit of the heap, it has room for compiled scripts.
+const BYTES_MIN: u64 = 1 << 20;
 /// The overhead of an entry, and of each field or element of its key.
 const ENTRY_BYTES: usize = 256;
 const KEY_PART_BYTES: usize = 16;
 
 static STORE: LazyLock<Store> = LazyLock::new(|| Store::new(memory::total() / MEMORY_PART));
+
+/// Fits the cache to the limit of the node's heap, and evicts what exceeds its part. Blocks.
+pub fn fit_into_heap(heap_limit: u64) {
+    STORE.resize(bytes_max(memory::total(), heap_limit));
+}
+
+fn bytes_max(memory: u64, heap_limit: u64) -> u64 {
+    (memory / MEMORY_PART).min(heap_limit / HEAP_PART).max(BYTES_MIN)
+}
 
 /// What can be a key. Keys of different types are never equal.
 pub trait Key: Any + Eq + Hash + Send + Sync {}
@@ -65,31 +77,40 @@ impl Cache {
         Ok(value)
     }
 
+    /// Like [`Self::get`], for a result that goes out of date. A key has one entry, that of the version that was asked for last.
+    ///
+    /// # Errors
+    /// `make` fails.
+    pub fn get_version<K: Key, T: Key + Copy, V: Any + Send + Sync, E>(
+        &self,
+        key: K,
+        version: T,
+        bytes: impl FnOnce(&V) -> usize,
+        make: impl FnOnce() -> Result<V, E>,
+    ) -> Result<Arc<V>, E> {
+        if let Some(known) = self.find::<K, (T, Arc<V>)>(&key).filter(|known| known.0 == version) {
+            return Ok(Arc::clone(&known.1));
+        }
+        let value = Arc::new(make()?);
+        self.keep(key, &Arc::new((version, Arc::clone(&value))), bytes(&value));
+        Ok(value)
+    }
+
     /// Returns the cached result for a key.
     pub fn find<K: Key, V: Any + Send + Sync>(&self, key: &K) -> Option<Arc<V>> {
-        let entry = self.store.get(self.owner.get()?, hash_of(key))?;
-        // Keys with the same hash take each other's place.
-        entry.pair::<K, V>().filter(|(known, _)| known == key).map(|(_, value)| Arc::clone(value))
+        self.store.get(self.owner.get()?, hash_of(key))?.value_of(key)
     }
 
     /// Caches a result of this size in place of the key's earlier one. The size of the key is added.
     pub fn keep<K: Key, V: Any + Send + Sync>(&self, key: K, value: &Arc<V>, bytes: usize) {
-        let bytes = entry_bytes(&key, bytes);
-        self.insert(key, value, bytes);
-    }
-
-    /// Like [`Self::keep`], for a result that must be kept whatever its size. One that is too large exceeds the limit, until it
-    /// gives way to the next large entry.
-    pub fn keep_regardless<K: Key, V: Any + Send + Sync>(&self, key: K, value: &Arc<V>, bytes: usize) {
-        let bytes = self.store.at_most_largest(entry_bytes(&key, bytes));
-        self.insert(key, value, bytes);
-    }
-
-    fn insert<K: Key, V: Any + Send + Sync>(&self, key: K, value: &Arc<V>, bytes: u64) {
-        let owner = self.owner.get_or_init(|| self.store.new_owner());
-        let entry = Entry::new(owner, hash_of(&key), bytes, (key, Arc::clone(value)));
+        let entry = self.entry(key, value, bytes);
         // The memory of what is evicted must not be credited to the request.
         budget::unstoppable(|| self.store.insert(entry));
+    }
+
+    fn entry<K: Key, V: Any + Send + Sync>(&self, key: K, value: &Arc<V>, bytes: usize) -> Arc<Entry> {
+        let owner = self.owner.get_or_init(|| self.store.new_owner());
+        Entry::new(owner, hash_of(&key), entry_bytes(&key, bytes), (key, Arc::clone(value)))
     }
 
     /// Visits the entries of these types, without counting that as a use.
@@ -105,15 +126,24 @@ impl Cache {
     /// Removes the entry of a key.
     pub fn remove<K: Key>(&self, key: &K) {
         if let Some(owner) = self.owner.get() {
-            self.store.remove(owner, hash_of(key));
+            budget::unstoppable(|| self.store.remove(owner, hash_of(key)));
         }
     }
 
     /// Removes all entries.
     pub fn clear(&self) {
+        self.clear_with(Store::remove);
+    }
+
+    fn clear_with(&self, remove: fn(&Store, &Owner, u64)) {
         if let Some(owner) = self.owner.get() {
-            owner.hashes().into_iter().for_each(|hash| self.store.remove(owner, hash));
+            budget::unstoppable(|| owner.hashes().into_iter().for_each(|hash| remove(self.store, owner, hash)));
         }
+    }
+
+    /// Returns the number of its entries.
+    pub fn entries(&self) -> usize {
+        self.owner.get().map_or(0, |owner| owner.entries())
     }
 
     /// Returns the size of its entries.
@@ -130,6 +160,36 @@ impl Cache {
 impl Drop for Cache {
     fn drop(&mut self) {
         self.clear();
+    }
+}
+
+/// The decompressed blocks of one file, by their offset. Blocks give way only to other blocks, and evict nothing else.
+#[derive(Default)]
+pub struct Blocks(Cache);
+
+impl Blocks {
+    /// Returns a block, whose memory is charged to no request. On a miss, `read` provides it. One that is too large for the share of blocks
+    /// stays until the next miss, because each small document in it would otherwise decompress it again.
+    ///
+    /// # Errors
+    /// `read` fails.
+    pub fn get<E>(&self, offset: usize, read: impl FnOnce() -> Result<Vec<u8>, E>) -> Result<Arc<Vec<u8>>, E> {
+        let Blocks(cache) = self;
+        let entry = cache.owner.get().and_then(|owner| cache.store.get_block(owner, hash_of(&offset)));
+        if let Some(known) = entry.and_then(|entry| entry.value_of(&offset)) {
+            return Ok(known);
+        }
+        budget::unstoppable(|| {
+            let block = Arc::new(read()?);
+            cache.store.insert_block(cache.entry(offset, &block, block.len()));
+            Ok(block)
+        })
+    }
+}
+
+impl Drop for Blocks {
+    fn drop(&mut self) {
+        self.0.clear_with(Store::remove_block);
     }
 }
 

@@ -1,11 +1,12 @@
 use super::*;
 use std::time::Duration;
 
+/// The room of all entries but blocks, which get a third of it on top.
 const LIMIT: usize = 1 << 20;
 
 /// Returns caches that share a store with nobody else.
 fn caches<const N: usize>() -> [Cache; N] {
-    let store: &'static Store = Box::leak(Box::new(Store::new(LIMIT as u64)));
+    let store: &'static Store = Box::leak(Box::new(Store::new(LIMIT as u64 / 3 * 4)));
     std::array::from_fn(|_| Cache { store, owner: OnceLock::new() })
 }
 
@@ -50,13 +51,56 @@ fn small_entries_large_entries_and_reservations_share_the_limit() {
 }
 
 #[test]
-fn an_entry_above_the_limit_is_kept_only_on_demand_and_until_the_next_large_one() {
+fn a_large_entry_gives_way_to_small_ones_unless_it_is_used() {
+    let [small, large] = caches();
+    for (key, bytes) in [(0, LIMIT / 3), (1, LIMIT / 3), (2, 2 * LIMIT)] {
+        keep(&large, key, bytes);
+    }
+    for key in 0..2_048 {
+        keep(&small, key, 1_024);
+        assert!(has(&large, 0));
+    }
+    assert!(!has(&large, 1) && !has(&large, 2) && small.bytes() > LIMIT as u64 / 2);
+}
+
+#[test]
+fn blocks_keep_to_their_share_and_an_oversized_one_stays_until_the_next_miss() {
+    let [others, file] = caches();
+    let file = Blocks(file);
+    let is_cached = |offset| file.get(offset, || Err(())).is_ok();
+    let read = |offset, bytes| file.get(offset, || Ok::<_, ()>(vec![0; bytes])).unwrap();
+    keep(&others, 0, LIMIT / 2);
+    read(0, 2 * LIMIT);
+    assert!(is_cached(0));
+    (1..2_048).for_each(|offset| drop(read(offset, 1_024)));
+    assert!(!is_cached(0) && is_cached(2_047) && has(&others, 0) && file.0.bytes() <= LIMIT as u64 / 3);
+
+    let held = [read(2_048, 10), read(0, 2 * LIMIT)];
+    drop(file);
+    assert_eq!(held.each_ref().map(Arc::strong_count), [1, 1]);
+}
+
+#[test]
+fn the_limit_follows_that_of_the_heap_also_below_what_is_reserved() {
+    assert_eq!([u64::MAX, 5 << 20, 1 << 30, 1].map(|heap| bytes_max(8 << 30, heap)), [1 << 30, 1 << 20, (1 << 30) / 5, BYTES_MIN]);
     let [cache] = caches();
-    keep(&cache, 0, 2 * LIMIT);
-    cache.keep_regardless(1_u32, &Arc::new(1_u32), 2 * LIMIT);
-    assert_eq!([has(&cache, 0), has(&cache, 1)], [false, true]);
-    keep(&cache, 2, LIMIT / 2);
-    assert_eq!([has(&cache, 1), has(&cache, 2)], [false, true]);
+    let reserved = Reserved::within(cache.store, LIMIT as u64 / 2);
+    flood(&cache);
+    cache.store.resize(LIMIT as u64 / 4);
+    assert!(reserved.is_some() && cache.bytes() <= LIMIT as u64 / 4);
+    drop(reserved);
+    cache.store.resize(4 * LIMIT as u64);
+    flood(&cache);
+    assert!(cache.bytes() > LIMIT as u64);
+}
+
+#[test]
+fn a_version_replaces_the_one_before() {
+    let [cache] = caches();
+    let get = |version: u64, value: u8| cache.get_version("key", version, size_of_val, || Ok::<_, ()>(value)).unwrap();
+    let first = get(1, 10);
+    assert_eq!([*get(1, 11), *get(2, 20), *get(2, 21)], [10, 20, 20]);
+    assert_eq!((cache.entries(), Arc::strong_count(&first)), (1, 1));
 }
 
 #[test]

@@ -84,6 +84,8 @@ pub struct SegmentView {
     pub derived: Cache,
     /// The fielddata of text fields, by field.
     pub(crate) field_data: Arc<Cache>,
+    /// The size of the terms of a field. It is not in the cache, because statistics ask for it often and on network threads.
+    pub(crate) dictionary_bytes: Mutex<HashMap<Field, u64>>,
     /// The files of the segment.
     pub files: SegmentFiles,
     /// By tantivy's name.

@@ -28,12 +28,9 @@ use tantivy::{DocAddress, DocId, SegmentReader};
 const BYTES_PER_SEGMENT: usize = 64 << 10;
 const BYTES_PER_FIELD: usize = 1 << 10;
 
-/// The cache key of a view under field rules. What a segment caches depends on the mapping, so it is shared only among the same rules.
+/// The cache key of a view: its field rules. The view also depends on the mapping, and gives way to that of another version.
 #[derive(PartialEq, Eq, Hash)]
-struct NarrowedView {
-    mapping_version: u64,
-    rules: String,
-}
+struct NarrowedView(String);
 
 /// The additional state of a restricted searcher.
 pub(super) struct Restricted {
@@ -54,10 +51,11 @@ pub struct Shown {
 
 impl ShardSearcher {
     /// Returns the searcher that shows only what `shown` computes. It is cached under `key`, at most for as long as this searcher lives.
+    /// `second` is the time, for rules that depend on it. The searcher of another second is replaced.
     ///
     /// # Errors
     /// `shown` fails, or the index cannot be read.
-    pub fn restrict(&self, key: impl Key, shown: &dyn Fn() -> Result<Shown>) -> Result<ShardSearcher> {
+    pub fn restrict(&self, key: impl Key, second: Option<i64>, shown: &dyn Fn() -> Result<Shown>) -> Result<ShardSearcher> {
         if self.restricted.is_some() {
             return Err(Error::internal("a searcher cannot be restricted twice"));
         }
@@ -65,11 +63,12 @@ impl ShardSearcher {
             return Err(Error::ShardNotReady { reason: "the files of a segment could not be held open".to_owned() });
         }
         let bytes = |searcher: &ShardSearcher| {
-            searcher.documents() as usize / 8
+            // Each document has a bit in the file of deletions, and one in `LiveDocs`.
+            searcher.documents() as usize / 4
                 + searcher.views.len() * BYTES_PER_SEGMENT
                 + searcher.schema.tantivy().num_fields() * BYTES_PER_FIELD
         };
-        let restricted = self.restrictions.get(key, bytes, || self.build_restricted(shown()?))?;
+        let restricted = self.restrictions.get_version(key, second, bytes, || self.build_restricted(shown()?))?;
         // The name of the index differs for searches from other clusters.
         Ok(ShardSearcher {
             shard: self.shard.clone(),
@@ -97,9 +96,10 @@ impl ShardSearcher {
                     masked.iter().map(|(field, mask)| (self.name(*field).into(), ColumnRule::Masked(MaskedColumn::new(mask.clone()))));
                 hidden.chain(masked).collect::<HashMap<Box<str>, _>>()
             };
-            let key = || NarrowedView { mapping_version: self.schema.mapping().version, rules: key.clone() };
-            let narrowed =
-                |view: &Arc<SegmentView>| view.derived.get(key(), |_| BYTES_PER_SEGMENT, || Ok::<_, Error>(view.under(column_rules())));
+            let narrowed = |view: &Arc<SegmentView>| {
+                let make = || Ok::<_, Error>(view.under(column_rules()));
+                view.derived.get_version(NarrowedView(key.clone()), self.schema.mapping().version, |_| BYTES_PER_SEGMENT, make)
+            };
             restricted.views = self.views.iter().map(narrowed).collect::<Result<_>>()?;
             restricted.schema = Arc::new(schema);
         }

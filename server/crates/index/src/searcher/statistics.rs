@@ -13,10 +13,14 @@ use tantivy::postings::TermInfo;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, InvertedIndexReader, Searcher, SegmentReader, Term};
 
+/// How many document frequencies a restricted searcher caches. Then it begins anew.
+const TERMS_MAX: usize = 1_024;
+/// A longer term is not cached.
+const TERM_BYTES_MAX: usize = 256;
+
 /// The cache keys of counts over the visible documents.
 #[derive(PartialEq, Eq, Hash)]
 enum Count {
-    Documents(Term),
     Postings(Field),
     Tokens(Field),
     Column(String),
@@ -25,27 +29,35 @@ enum Count {
 /// The counts of a searcher that hides documents.
 pub struct VisibleCounts {
     searcher: Searcher,
+    /// By term.
+    frequencies: Cache,
     sums: Cache,
 }
 
 impl VisibleCounts {
     pub(super) fn new(searcher: Searcher) -> Self {
-        VisibleCounts { searcher, sums: Cache::default() }
+        VisibleCounts { searcher, frequencies: Cache::default(), sums: Cache::default() }
     }
 
     /// Returns the number of visible documents with a term.
     pub fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        let add_up = || -> tantivy::Result<u64> {
-            let mut sum = 0;
-            for segment in self.searcher.segment_readers() {
-                let index = segment.inverted_index(term.field())?;
-                if let Some(info) = index.get_term_info(term)? {
-                    sum += read_postings(&index, &info, IndexRecordOption::Basic, &|doc| !segment.is_deleted(doc))?.documents;
-                }
+        if let Some(known) = self.frequencies.find::<Term, u64>(term) {
+            return Ok(*known);
+        }
+        let mut sum = 0;
+        for segment in self.searcher.segment_readers() {
+            let index = segment.inverted_index(term.field())?;
+            if let Some(info) = index.get_term_info(term)? {
+                sum += read_postings(&index, &info, IndexRecordOption::Basic, &|doc| !segment.is_deleted(doc))?.documents;
             }
-            Ok(sum)
-        };
-        Ok(*self.sums.get(Count::Documents(term.clone()), size_of_val, add_up)?)
+        }
+        if term.serialized_value_bytes().len() <= TERM_BYTES_MAX {
+            if self.frequencies.entries() >= TERMS_MAX {
+                self.frequencies.clear();
+            }
+            self.frequencies.keep(term.clone(), &Arc::new(sum), size_of::<u64>());
+        }
+        Ok(sum)
     }
 }
 
