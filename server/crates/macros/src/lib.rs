@@ -13,9 +13,20 @@ use syn::{parse_macro_input, parse_quote};
 /// would dominate the time of a type check. Here all borrowed arguments share one lifetime, which needs no bounds.
 #[proc_macro_attribute]
 pub fn boxed(_arguments: TokenStream, item: TokenStream) -> TokenStream {
-    let mut function = parse_macro_input!(item as ItemFn);
-    let signature = &mut function.sig;
-    signature.asyncness = None;
+    if let Ok(mut function) = syn::parse::<ItemFn>(item.clone()) {
+        box_future(&mut function.sig, Some(&mut *function.block));
+        return quote!(#[must_use] #function).into();
+    }
+    // On a trait or its implementation, it applies to every `async fn`. The trait can then be used as `dyn`.
+    let mut item = parse_macro_input!(item as syn::Item);
+    BoxMethods.visit_item_mut(&mut item);
+    quote!(#item).into()
+}
+
+fn box_future(signature: &mut syn::Signature, body: Option<&mut syn::Block>) {
+    if signature.asyncness.take().is_none() {
+        return;
+    }
     signature.generics.params.push(parse_quote!('future));
     signature.inputs.iter_mut().for_each(|input| NameLifetimes.visit_fn_arg_mut(input));
     NameLifetimes.visit_return_type_mut(&mut signature.output);
@@ -24,9 +35,21 @@ pub fn boxed(_arguments: TokenStream, item: TokenStream) -> TokenStream {
         ReturnType::Type(_, output) => quote!(#output),
     };
     signature.output = parse_quote!(-> ::core::pin::Pin<Box<dyn ::core::future::Future<Output = #output> + Send + 'future>>);
-    let body = &function.block;
-    function.block.stmts = parse_quote!(Box::pin(async move #body));
-    quote!(#[must_use] #function).into()
+    if let Some(body) = body {
+        body.stmts = parse_quote!(Box::pin(async move #body));
+    }
+}
+
+struct BoxMethods;
+
+impl VisitMut for BoxMethods {
+    fn visit_trait_item_fn_mut(&mut self, method: &mut syn::TraitItemFn) {
+        box_future(&mut method.sig, method.default.as_mut());
+    }
+
+    fn visit_impl_item_fn_mut(&mut self, method: &mut syn::ImplItemFn) {
+        box_future(&mut method.sig, Some(&mut method.block));
+    }
 }
 
 /// Names the elided lifetimes `'future`. Those behind a reference stay elided, since they outlive it anyway.
