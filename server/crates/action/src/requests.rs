@@ -21,6 +21,7 @@ use tandem_indices::{Role, ShardKey};
 use tandem_proto::shard as wire;
 use tandem_query::SearchSource;
 use tandem_shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
+use tandem_state::ClusterState;
 
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
@@ -171,6 +172,18 @@ pub async fn copy_stats(services: &Services, context: &Context, uuids: Vec<Index
         }
     }
     found
+}
+
+/// As [`copy_stats`], for the copies that `state` names as primaries.
+#[tandem_common::boxed]
+pub async fn primary_stats(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    uuids: Vec<IndexUuid>,
+) -> BTreeMap<ShardKey, CopyStats> {
+    let copies = copy_stats(services, context, uuids).await.into_iter();
+    copies.filter(|((node, key), _)| state.primary_node(&key.0, key.1) == Some(node)).map(|((_, key), copy)| (key, copy)).collect()
 }
 
 /// Returns the nodes that have copies of these indices.

@@ -115,6 +115,11 @@ impl Context {
         }
     }
 
+    /// Creates a context for the same subject and action that expires after `limit`.
+    pub fn within(&self, limit: Duration) -> Self {
+        Self::with_timeout(self.subject.clone(), self.action, limit)
+    }
+
     /// The time left until the deadline; zero when it has passed.
     pub fn remaining(&self) -> Duration {
         self.deadline.saturating_duration_since(clock::now())

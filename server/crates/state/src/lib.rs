@@ -329,6 +329,16 @@ impl ClusterState {
         self.routing.get(uuid)?.primary(shard)
     }
 
+    /// The node that the primary of a shard is assigned to.
+    pub fn primary_node(&self, uuid: &IndexUuid, shard: u32) -> Option<&NodeId> {
+        self.primary(uuid, shard)?.node.as_ref()
+    }
+
+    /// Whether the primary of a shard has started.
+    pub fn is_primary_started(&self, uuid: &IndexUuid, shard: u32) -> bool {
+        self.primary(uuid, shard).is_some_and(ShardRouting::is_started)
+    }
+
     /// Returns the concrete indices of an alias, sorted by name.
     pub fn alias(&self, name: &str) -> Vec<&Arc<IndexMetadata>> {
         self.indices.values().filter(|index| index.aliases.contains_key(name)).collect()

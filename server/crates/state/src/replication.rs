@@ -211,6 +211,16 @@ impl super::ClusterState {
 }
 
 impl ReplicationEntry {
+    /// Whether replication is neither paused nor failed.
+    pub fn is_running(&self) -> bool {
+        self.state == ReplicationState::Running
+    }
+
+    /// Whether a shard has a pending delta resync.
+    pub fn is_resyncing(&self) -> bool {
+        self.deltas.values().any(|delta| delta.wanted().is_some())
+    }
+
     /// Whether the leader index is followed over REST even if its `_source` is filtered.
     pub fn accepts_filtered_source(&self) -> bool {
         self.rest.as_ref().is_some_and(|rest| rest.accepts_filtered_source)
