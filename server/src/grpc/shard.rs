@@ -83,7 +83,8 @@ impl Shard for ShardHandlers {
 
     async fn ask_replication(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {
         let context = context_of(&request, Action("internal:cluster/node/ask_replication"))?;
-        answer(ask::serve(tandem_replication::requests::ALL, &self.services, &context, request.into_inner()).await)
+        let handlers = tandem_node::replication_requests();
+        answer(ask::serve(&handlers, &self.services, &context, request.into_inner()).await)
     }
 
     async fn ask(&self, request: Request<wire::AskRequest>) -> RpcResult<wire::AskResponse> {

@@ -14,6 +14,7 @@ pub mod lifecycle;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ServiceParts;
+use tandem_action::ask::Handler;
 use tandem_action::memory::RequestMemory;
 use tandem_cluster::transport::{RemoteClusters, check_remotes, check_rest_remotes};
 use tandem_cluster::{ClusterConfig, ClusterService, DiscoveryConfig};
@@ -24,7 +25,7 @@ use tandem_common::{Action, Context, NodeId, Result, SessionId, Subject, Tasks, 
 use tandem_config::Config;
 use tandem_indices::IndicesService;
 use tandem_indices::history::HistoryServices;
-use tandem_replication::CcrServices;
+use tandem_replication::{CcrServices, Native, Source, bridge, failover_requests, wiring};
 use tandem_security::access::AccessControl;
 use tandem_shard::IndexBuffer;
 use tandem_state::command::without_connections;
@@ -34,6 +35,14 @@ use tandem_state::{DiscoveryNode, FEATURE_LEVEL};
 const JOIN_WAIT: Duration = Duration::from_secs(30);
 /// How long tasks may take to end when the node stops.
 const STOP_LIMIT: Duration = Duration::from_secs(4);
+
+/// The kinds of leader. The last takes what no other does.
+const SOURCES: &[&dyn Source] = &[&bridge::RestSource { check_policy: lifecycle::policies::check }, &Native];
+
+/// Returns the handlers of the gRPC method `AskReplication`.
+pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
+    [tandem_replication::requests::ALL, failover_requests::ALL, bridge::requests::ALL].concat()
+}
 
 /// The published addresses of a node's listeners.
 #[derive(Clone, Debug)]
@@ -135,7 +144,7 @@ impl Node {
             repositories,
             listings: Arc::default(),
         };
-        Ok(Node { services: CcrServices::new(services.into()), _lock: lock })
+        Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::Hooks), _lock: lock })
     }
 
     /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.
@@ -166,7 +175,7 @@ impl Node {
             tandem_action::memory::start(&services);
             tandem_indices::reconcile::start(&services.indices, &services.tasks);
             tandem_indices::scrub::start(&services.indices, &services.tasks, &services.settings);
-            tandem_replication::follower::start(&services, &services.tasks);
+            tandem_replication::start(&services);
             tandem_action::read::contexts::start(&services);
             tandem_action::monitor::disk_watch::start(&services);
             tandem_action::monitor::map_watch::start(&services);
@@ -176,16 +185,8 @@ impl Node {
             tandem_action::certificates::start(&services);
             tandem_action::notifications::events::start(&services);
             lifecycle::start(&services);
-            tandem_replication::lead::start(&services);
-            tandem_replication::operations::start(&services);
-            tandem_replication::bridge::push::start(&services);
-            tandem_replication::bridge::migrate::start_driver(&services);
-            tandem_replication::delay::start(&services);
-            tandem_replication::readiness::start(&services);
-            tandem_replication::deleted::start(&services);
-            tandem_replication::groups::start(&services);
-            tandem_replication::synchronous::start(&services);
-            tandem_replication::follower::autofollow::start(&services, &services.tasks, lifecycle::policies::check);
+            wiring::start(&services);
+            bridge::start(&services);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);
         if let Err(error) = self.services.cluster.joined_unless_isolated(&context).await {

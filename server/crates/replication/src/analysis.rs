@@ -1,7 +1,6 @@
 //! Checks that this cluster can build the analyzers of a leader index, before it takes settings under which its copies could not open.
 
 use super::CcrServices;
-use crate::requests::CheckAnalysis;
 use tandem_action::admin::dictionaries;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_analysis::{AnalyzerRegistry, has_word_file};
@@ -34,8 +33,15 @@ pub(crate) async fn check_follower(services: &CcrServices, context: &Context, le
     Ok(())
 }
 
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// Builds the analyzers of these index settings.
+    CheckAnalysis(settings: Settings) -> (), "CheckAnalysis" => "Checked" { check_here(settings).await }
+}
+
 /// Builds the analyzers on this node.
-pub(crate) async fn check_here(settings: Settings) -> Result<()> {
+async fn check_here(settings: Settings) -> Result<()> {
     // The error of an analyzer names only the setting, as in OpenSearch.
     // After a hang, looking at each further file could take so long that the caller gives up and passes over this node.
     blocking::run(move || match AnalyzerRegistry::new(&settings) {

@@ -1,71 +1,41 @@
 //! The replication API for one index: start, stop, pause, resume, update, status.
 
-use super::bridge;
-use super::follower::metadata;
-use super::groups::refuse_member;
-pub use super::status::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails, status};
-use super::status::{describe_request, lease_of, shard_ref};
-use super::{CcrServices, leader, names, overrides, resync, roles, synchronous};
+use super::calls::{leader_policy, lease_of, shard_ref};
+pub use super::reports::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
+pub use super::services::StartRequest;
+pub use super::status::status;
+use super::{CcrServices, lineage, names, overrides, retired, roles};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
 use tandem_action::requests::AwaitActive;
-use tandem_action::requests::copy_stats;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
-use tandem_common::settings::catalogue::{BLOCK_START, LEADER_INDEX, warnings};
+use tandem_common::settings::catalogue::{LEADER_INDEX, warnings};
 use tandem_common::{
-    Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Settings, Subject, feature_level, log, planted, retry,
+    Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, Subject, feature_level, log, planted, retry,
 };
 use tandem_proto::history as wire;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
 };
 use tandem_state::{
-    ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ReplicationState, UseRoles, index_names, resolve,
-    settings as index_settings,
+    ClusterState, IndexMetadata, IndexOrigin, ReplicationEntry, ReplicationState, index_names, resolve, settings as index_settings,
 };
 
-/// The timeout for one request to the leader.
-const ASK_LIMIT: Duration = Duration::from_secs(10);
 /// The timeout for releasing a retention lease. An unreachable leader must not hold up a stop.
 const RELEASE_LIMIT: Duration = Duration::from_secs(2);
 /// The maximum attempts to release a lease. An idle connection may have broken, and a retry uses another.
 const RELEASE_ATTEMPTS: usize = 3;
 /// The delay between those attempts.
 const RELEASE_PAUSE: Duration = Duration::from_millis(50);
-/// How long a start waits for the shards.
-const START_LIMIT: Duration = Duration::from_secs(30);
 /// How long a pause waits for a bootstrap to complete.
 const BOOTSTRAP_WAIT: Duration = Duration::from_secs(5);
 /// How long to wait for a newer cluster state before looking up a moved primary again.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 /// How long a forced resume waits for a group to learn of a leader index that was just made anew.
 const FOLLOW_WAIT: Duration = Duration::from_secs(3);
-
-/// An `indices:admin/plugins/replication/index/start` request. The REST layer has checked the shape of the body.
-#[derive(Clone, Debug, Default)]
-pub struct StartRequest {
-    /// The follower index.
-    pub follower_index: String,
-    /// The connection alias; `None` when absent.
-    pub leader_alias: Option<String>,
-    /// The leader index; `None` when absent.
-    pub leader_index: Option<String>,
-    /// Whether `use_roles` has only one of its two roles.
-    pub half_roles: bool,
-    /// The roles of `use_roles`, if it has both.
-    pub roles: Option<UseRoles>,
-    /// Settings that override the leader's.
-    pub settings: Settings,
-    /// Whether to respond only after the bootstrap or delta resync completes.
-    pub wait_for_restore: bool,
-    /// The key of the auto-follow rule that made the request, if any.
-    pub rule: Option<String>,
-    /// Whether the index of a REST leader is followed even if its `_source` is filtered.
-    pub accepts_filtered_source: bool,
-}
 
 /// Starts replication. Creates the replication entry and the follower index atomically; the bootstrap runs in the background. An existing
 /// index that shares history with the leader gets a delta resync instead.
@@ -75,59 +45,11 @@ pub struct StartRequest {
 /// overrides.
 #[tandem_common::boxed]
 pub async fn start(services: &CcrServices, context: &Context, mut request: StartRequest) -> Result<()> {
-    let (alias, leader) = checked_names(&request)?;
+    check_names(&request)?;
     request.roles = roles::to_store(services, context, request.roles.take())?;
     roles::require_start(services, context, request.roles.as_ref(), &request.follower_index)?;
-    if request.accepts_filtered_source {
-        bridge::follower::check_filtered_source(services, &alias)?;
-    }
-    if bridge::is_rest(&services.settings, &alias) {
-        return bridge::follower::start(services, context, &request, &alias, &leader).await;
-    }
-    let (response, described) = ask_leader(services, context, &request, &alias, &leader).await?;
-    overrides::refuse_files(&request.settings)?;
-    let state = services.cluster.state();
-    resolve::refuse_read_only(&state)?;
-    if BLOCK_START.get(&state) {
-        return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
-    }
-    overrides::refuse_other_shards(&request.settings, &described)?;
-    context.warnings.extend(warnings(&request.settings));
-    let starting = Context::with_timeout(context.subject.clone(), context.action, START_LIMIT);
-    let restored = if state.indices.contains_key(&request.follower_index) {
-        let leader = resync::Leader { alias: &alias, answer: &response, index: &described, roles: request.roles.as_ref() };
-        resync::start(services, context, &request, &leader).await?;
-        !request.wait_for_restore || resync::wait_for_deltas(&services.cluster, &starting, &request.follower_index).await
-    } else {
-        overrides::check(&request.settings)?;
-        let command = new_follower(&state, &request, alias, leader, response, &described);
-        super::analysis::check_follower(services, context, &described, &request.settings).await?;
-        let uuid = command.index.uuid.clone();
-        services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
-        !request.wait_for_restore || create_index::wait_for_copies(services, &starting, &uuid, 1).await
-    };
+    let restored = services.source(request.leader()?.0).start(services, context, &request).await?;
     if restored { Ok(()) } else { Err(Error::IllegalState { reason: "Timed out when waiting for persistent task after 30s".into() }) }
-}
-
-/// Fetches the metadata of the leader index and checks that it can be followed. The leader checks the user of `context` too.
-pub(crate) async fn ask_leader(
-    services: &CcrServices,
-    context: &Context,
-    request: &StartRequest,
-    alias: &str,
-    leader: &str,
-) -> Result<(wire::DescribeIndexResponse, IndexMetadata)> {
-    let state = services.cluster.state();
-    let remote = services.remotes.get(&state, alias)?;
-    let (role, user) = (roles::leader_role(request.roles.as_ref()), roles::user_of(context)?);
-    let asked =
-        wire::DescribeIndexRequest { index: leader.to_owned(), role, user, feature_level: state.feature_level, ..Default::default() };
-    let response = remote.describe_index(asked, ASK_LIMIT).await?;
-    let mut described = leader::metadata_of(&response, state.feature_level)?;
-    check_leader(&state, alias, leader, &response, &described, request)?;
-    super::mapping_trial::of_leader(&described).await?;
-    roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
-    Ok((response, described))
 }
 
 /// Builds the command that creates the follower index.
@@ -145,7 +67,7 @@ pub(crate) fn new_follower(
     StartReplication {
         roles: request.roles.clone(),
         leader_policy: leader_policy(&response),
-        leader_position: crate::lineage::read(state, &response.position),
+        leader_position: lineage::read(state, &response.position),
         filled_from: tandem_state::FilledFrom::of(described).filter(|_| state.feature_level >= feature_level::KEPT_DELETIONS),
         rest: None,
         follower_index: request.follower_index.clone(),
@@ -153,7 +75,7 @@ pub(crate) fn new_follower(
         leader_index: leader,
         leader_uuid: described.uuid.clone(),
         leader_cluster: response.cluster_uuid,
-        taken_over: metadata::versions(described),
+        taken_over: described.versions(),
         overrides: request.settings.clone(),
         index,
         replaces: None,
@@ -161,20 +83,8 @@ pub(crate) fn new_follower(
     }
 }
 
-/// Returns the policy of the leader index, if it has one.
-pub(crate) fn leader_policy(response: &wire::DescribeIndexResponse) -> Option<String> {
-    (!response.policy.is_empty()).then(|| response.policy.clone())
-}
-
-fn checked_names(request: &StartRequest) -> Result<(String, String)> {
-    let (Some(alias), Some(leader)) = (&request.leader_alias, &request.leader_index) else {
-        let missing: Vec<&str> = [("leader_alias", &request.leader_alias), ("leader_index", &request.leader_index)]
-            .into_iter()
-            .filter(|(_, value)| value.is_none())
-            .map(|(name, _)| name)
-            .collect();
-        return Err(Error::invalid_request(format!("Mandatory params [{}] are missing for the request", missing.join(", "))));
-    };
+fn check_names(request: &StartRequest) -> Result<()> {
+    let (_, leader) = request.leader()?;
     let reasons: Vec<String> = names::violations(leader).into_iter().chain(names::violations(&request.follower_index)).collect();
     if !reasons.is_empty() {
         return Err(Error::ActionRequestValidation { reasons });
@@ -183,46 +93,14 @@ fn checked_names(request: &StartRequest) -> Result<(String, String)> {
         return Err(Error::invalid_request("Need roles for leader_cluster_role and follower_cluster_role"));
     }
     // The checks above do not catch an empty name.
-    index_names::validate(&request.follower_index)?;
-    Ok((alias.clone(), leader.clone()))
-}
-
-fn check_leader(
-    state: &ClusterState,
-    alias: &str,
-    leader: &str,
-    response: &wire::DescribeIndexResponse,
-    described: &IndexMetadata,
-    request: &StartRequest,
-) -> Result<()> {
-    if described.name != leader {
-        return Err(Error::IndexNotFound { index: format!("{alias}:{leader}") });
-    }
-    if described.state == IndexState::Close {
-        return Err(Error::IndexClosed { index: leader.to_owned(), uuid: described.uuid.clone() });
-    }
-    create_index::check_version(leader, &described.settings)?;
-    if !response.primaries_active {
-        return Err(Error::Validation { reasons: vec![format!("Primary shards in the Index[{alias}:{leader}] are not active")] });
-    }
-    // Reject cycles: the chain of leaders must not lead back to this index. An auto-follow rule also rejects any index that came from this
-    // cluster, or two clusters that auto-follow each other would replicate copies of copies forever.
-    let follower = &request.follower_index;
-    let here = format!("{}/", state.cluster_uuid);
-    let this = state.indices.get(follower).map(|index| format!("{here}{}", index.uuid));
-    let same = response.cluster_uuid == state.cluster_uuid && leader == follower;
-    let came_from_here = request.rule.is_some() && response.follows.iter().any(|followed| followed.starts_with(&here));
-    if same || came_from_here || this.is_some_and(|this| response.follows.contains(&this)) {
-        return Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {leader}")));
-    }
-    Ok(())
+    index_names::validate(&request.follower_index)
 }
 
 /// Builds the follower index from the leader's settings plus the overrides, its mapping including versions, and its aliases with
 /// `is_write_index` turned off.
 fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_metadata: &IndexMetadata) -> CreateIndex {
     let uuid = IndexUuid::random();
-    let mut settings = metadata::replicated_settings(leader_metadata);
+    let mut settings = leader_metadata.replicated_settings();
     settings.apply(&request.settings);
     // Stored overrides may have stale shard counts if the leader index has been recreated.
     for key in overrides::ROUTING {
@@ -235,15 +113,29 @@ fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_meta
     create_index::complete(&mut settings, &request.follower_index, &uuid);
     let origin = IndexOrigin::Leader { alias: alias.to_owned(), index: leader.to_owned(), uuid: leader_metadata.uuid.clone() };
     let mapping = tandem_mapping::Mapping::clone(&leader_metadata.mapping);
-    create_index::new_index(request.follower_index.clone(), uuid, settings, mapping, metadata::aliases(leader_metadata), origin)
+    create_index::new_index(request.follower_index.clone(), uuid, settings, mapping, leader_metadata.replicated_aliases(), origin)
 }
 
+/// Returns the replication of an index, or the error for one that has none.
 pub(crate) fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a ReplicationEntry> {
-    state
-        .replications
-        .get(index)
-        .map(|entry| &**entry)
-        .ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
+    let entry = state.replications.get(index).map(|entry| &**entry);
+    entry.ok_or_else(|| Error::illegal_argument(format!("No replication in progress for index:{index}")))
+}
+
+/// Rejects a client's request for a single index that is a member of a group. `verb` is the group endpoint to use instead, or empty for the
+/// group's definition. Lifecycle policies run as the node and are exempt, so that they can delete old indices.
+pub(crate) fn refuse_member(state: &ClusterState, context: &Context, index: &str, verb: &str) -> Result<()> {
+    match state.group_of_follower(index) {
+        Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, &group.name, verb)),
+        _ => Ok(()),
+    }
+}
+
+/// The error of [`refuse_member`].
+pub(crate) fn member_refusal(index: &str, group: &str, verb: &str) -> Error {
+    let path = format!("/_plugins/_replication/_group/{group}/{verb}");
+    let path = path.trim_end_matches('/');
+    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]"))
 }
 
 /// Stops replication. The follower keeps its data and becomes a regular index with its own history, also if it was retired. Works without
@@ -256,13 +148,13 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if let Some((id, _)) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index)) {
-        return super::retired::restore(services, context, id, None).await.map(drop);
+        return retired::restore(services, context, id, None).await.map(drop);
     }
     // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
-    if entry_of(&state, index)?.state != ReplicationState::Failed && synchronous::check_promote(&state, index).is_ok() {
+    if entry_of(&state, index)?.state != ReplicationState::Failed && services.failover.check_promote(&state, index).is_ok() {
         refuse_member(&state, context, index, "_promote")?;
     }
-    synchronous::check_stop(services, context, index).await?;
+    services.failover.check_stop(services, context, index).await?;
     open(services, context, index).await
 }
 
@@ -274,13 +166,11 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, index: &str)
     let entry = entry_of(&state, index)?.clone();
     let follower = state.indices.get(index).filter(|found| entry.follows(found)).cloned();
     let shards = follower.as_ref().map_or(0, |follower| follower.number_of_shards());
+    let op_terms = retired::highest_op_terms(services, context, follower.iter().map(|follower| follower.uuid.clone()).collect()).await;
     let command = StopReplication {
         follower_index: index.to_owned(),
         histories: (0..shards).map(|_| HistoryId::random()).collect(),
-        highest_op_term: match &follower {
-            Some(follower) => highest_op_term(services, context, follower).await,
-            None => PrimaryTerm(0),
-        },
+        highest_op_term: op_terms.into_values().next().unwrap_or(PrimaryTerm(0)),
         term_offset: rng::next_u64(),
     };
     let after = services.cluster.submit(context, Command::StopReplication(command)).await?;
@@ -320,7 +210,7 @@ async fn wait_open(services: &CcrServices, context: &Context, after: &ClusterSta
 /// Waits until the shard's primary is active under at least `primary_term`. Returns `false` on timeout. Each attempt looks the primary up
 /// again, because its node may die and rejoin without it. Returns `true` at once if the primary is unassigned.
 async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, number: u32, primary_term: PrimaryTerm) -> bool {
-    let primary = |state: &ClusterState| state.primary(uuid, number).and_then(|copy| copy.node.clone());
+    let primary = |state: &ClusterState| state.primary_node(uuid, number).cloned();
     while !context.remaining().is_zero() {
         let state = services.cluster.state();
         let Some(node) = primary(&state) else { return true };
@@ -334,12 +224,6 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
         clock::timeout(MOVED_WAIT, newer).await;
     }
     false
-}
-
-/// Returns the highest op term in the follower's translogs. With chained replication, they hold op terms from several clusters.
-async fn highest_op_term(services: &CcrServices, context: &Context, follower: &IndexMetadata) -> PrimaryTerm {
-    let stats = copy_stats(services, context, vec![follower.uuid.clone()]).await;
-    stats.values().filter_map(|copy| copy.last_op_term).max().unwrap_or(PrimaryTerm(0))
 }
 
 /// Tries to release the retention leases on the leader. Returns whether all were released.
@@ -373,9 +257,8 @@ pub async fn pause(cluster: &ClusterService, context: &Context, index: &str, rea
     resolve::refuse_read_only(&state)?;
     entry_of(&state, index)?;
     refuse_member(&state, context, index, "_pause")?;
-    let waiting = Context::with_timeout(context.subject.clone(), context.action, BOOTSTRAP_WAIT);
     let bootstrapped = |state: &ClusterState| state.indices.get(index).is_none_or(|found| found.all_shards_have_started()).then_some(());
-    if cluster.wait_for(&waiting, bootstrapped).await.is_none() {
+    if cluster.wait_for(&context.within(BOOTSTRAP_WAIT), bootstrapped).await.is_none() {
         return Err(Error::illegal_argument(format!(
             "Index is in restore phase currently for index: {index}. You can pause after restore completes."
         )));
@@ -401,7 +284,7 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
     if let Some((_, retired)) = state.retired_follower(index) {
         // The group follows a new leader index of that name by itself.
         match (state.replications.get(index), &retired.leader) {
-            (Some(entry), _) if entry.state == ReplicationState::Running && entry.taken.is_some() => return Ok(()),
+            (Some(entry), _) if entry.is_running() && entry.taken.is_some() => return Ok(()),
             (None, Some((_, leader))) if !state.indices.contains_key(index) => {
                 let waiting = Context::with_timeout(Subject::Node, context.action, if force { FOLLOW_WAIT } else { Duration::ZERO });
                 let followed = services.cluster.wait_for(&waiting, |now| now.replications.contains_key(index).then_some(())).await;
@@ -435,67 +318,7 @@ pub(crate) async fn plan_resume(
         return Err(Error::AlreadyExists { reason: format!("Replication on Index {index} is already running") });
     }
     roles::require_changes(services, entry.roles.as_ref(), index)?;
-    if entry.rest.is_some() {
-        return bridge::follower::plan_resume(services, context, index, entry, force).await;
-    }
-    let remote = services.remotes.get(state, &entry.leader_alias)?;
-    let response = remote.describe_index(describe_request(state, entry), ASK_LIMIT).await?;
-    let described = leader::metadata_of(&response, state.feature_level)?;
-    if described.state == IndexState::Close && entry.taken.is_none() {
-        return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
-    }
-    super::analysis::check_follower(services, context, &described, &entry.overrides).await?;
-    super::mapping_trial::of_leader(&described).await?;
-    let command = |deltas, restored_leader| ResumeReplication { follower_index: index.to_owned(), deltas, restored_leader };
-    if described.uuid != entry.leader_uuid {
-        let leader = resync::Leader { alias: &entry.leader_alias, answer: &response, index: &described, roles: entry.roles.as_ref() };
-        return match (resync::is_restored(services, context, state, entry, &leader).await?, force) {
-            (true, true) => {
-                let deltas = resync::wanted((0..described.number_of_shards()).collect(), &described);
-                Ok(Some(command(deltas, Some(described.uuid))))
-            }
-            (true, false) => Err(resync::restored(index)),
-            (false, true) => Ok(None),
-            (false, false) => Err(history_gone(index)),
-        };
-    }
-    let gone = take_leases(services, context, state, entry, index).await?;
-    Ok(resync::plan(services, context, (state, entry, &described), &gone, force).await?.map(|deltas| command(deltas, None)))
-}
-
-/// Renews each shard's retention lease just above its confirmed checkpoint. Returns the shards whose missing operations the leader no
-/// longer retains.
-async fn take_leases(
-    services: &CcrServices,
-    context: &Context,
-    state: &ClusterState,
-    entry: &ReplicationEntry,
-    index: &str,
-) -> Result<Vec<u32>> {
-    let remote = services.remotes.get(state, &entry.leader_alias)?;
-    let follower = state.index(index)?;
-    let stats = copy_stats(services, context, vec![follower.uuid.clone()]).await;
-    let mut gone = Vec::new();
-    // Skip shards with a pending delta resync: they will not resume from their current checkpoint.
-    for number in (0..follower.number_of_shards()).filter(|number| !resync::waits(entry, *number)) {
-        let primary = state.primary(&follower.uuid, number);
-        let node = primary.and_then(|copy| copy.node.clone());
-        let copy = node.and_then(|node| stats.get(&(node, (follower.uuid.clone(), number))));
-        let missing = || Error::UnavailableShards { reason: format!("[{index}][{number}] primary shard is not active") };
-        let checkpoint = SeqNo(copy.ok_or_else(missing)?.stats.confirmed());
-        let (lease_id, lease_source) = lease_of(state, follower, number);
-        let renewal = wire::RenewLeaseRequest {
-            shard: Some(shard_ref(entry, number)),
-            lease_id,
-            retaining_seq_no: checkpoint.next().0,
-            lease_source,
-        };
-        match remote.renew_lease(renewal, ASK_LIMIT).await {
-            Err(Error::RetentionLeaseNotFound { .. }) => gone.push(number),
-            other => drop(other?),
-        };
-    }
-    Ok(gone)
+    services.source_of(entry).plan_resume(services, context, state, index, force).await
 }
 
 /// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. If the leader's
@@ -509,24 +332,15 @@ pub(crate) async fn rebootstrap_command(
     let request = StartRequest {
         follower_index: index.to_owned(),
         leader_alias: Some(entry.leader_alias.clone()),
-        leader_index: Some(entry.leader_index.clone()),
+        leader_index: Some(entry.leader_name().to_owned()),
         settings: entry.overrides.clone(),
         roles: entry.roles.clone(),
         accepts_filtered_source: entry.accepts_filtered_source(),
         ..StartRequest::default()
     };
-    if entry.rest.is_some() {
-        let context = Context::background(context.action);
-        let command = bridge::follower::start_command(services, &context, &request, &entry.leader_alias, entry.leader_name()).await?;
-        return Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), ..command });
-    }
-    let (response, described) =
-        ask_leader(services, &Context::background(context.action), &request, &entry.leader_alias, &entry.leader_index).await?;
-    let state = services.cluster.state();
-    let mut command = new_follower(&state, &request, entry.leader_alias.clone(), entry.leader_index.clone(), response, &described);
-    command.replaces = Some(entry.follower_uuid.clone());
-    synchronous::give_up_copy(services, context, index).await?;
-    Ok(command)
+    let command = services.source_of(entry).bootstrap_command(services, &Context::background(context.action), &request).await?;
+    services.failover.give_up_copy(services, context, index).await?;
+    Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), ..command })
 }
 
 /// Replaces the settings that override the leader's. Dynamic ones take effect at once, and the others while replication runs.
@@ -549,12 +363,4 @@ pub async fn update(cluster: &ClusterService, context: &Context, index: &str, ov
     }
     let command = ChangeOverrides { follower_index: index.to_owned(), overrides };
     cluster.submit(context, Command::ChangeOverrides(command)).await.map(|_| ())
-}
-
-pub(crate) fn history_gone(index: &str) -> Error {
-    Error::ResourceNotFound {
-        reason: format!(
-            "Retention lease doesn't exist. Replication can't be resumed for {index}. Use force_resume=true to restore from snapshot."
-        ),
-    }
 }

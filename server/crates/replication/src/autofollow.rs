@@ -3,19 +3,18 @@
 //! A task long-polls the leader for its list of indices, so a new index is followed immediately without frequent polling. Each round
 //! derives the indices to start from the states of both clusters, so a task can restart on another node without a handover.
 
-use super::super::api::{self, StartRequest};
-use super::super::{definitions, lineage, names, resync, roles};
-use crate::CcrServices;
-use crate::bridge::Connection;
-use crate::bridge::migrate::{self, PolicyCheck};
+use crate::api::{self, StartRequest};
+use crate::follower::listing;
 use crate::rule_progress::Attempt;
+use crate::rules::{is_followed, watch_request};
+use crate::{CcrServices, definitions, lineage, names, resync, roles};
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{AUTOFOLLOW_RETRY, AUTOFOLLOW_STARTS};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Reconciler, Result, Subject, Tasks, log, retry};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Reconciler, Result, Subject, join_in_batches, log, retry};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup};
 use tandem_state::command::{Command, NoteLeaderPosition, PauseFollowRule};
@@ -46,16 +45,14 @@ const RETRY_START: Duration = Duration::from_secs(5);
 const EXAMINE_LIMIT: Duration = Duration::from_secs(5);
 /// How many indices are compared concurrently.
 const EXAMINED_AT_ONCE: usize = 32;
-/// The definitions of a REST leader are read once in this many poll intervals.
-const POLLS_PER_DEFINITIONS: u32 = 30;
 
 /// Starts the loop that reconciles the rule tasks with the cluster state.
-pub fn start(services: &CcrServices, tasks: &Tasks, check: PolicyCheck) {
+pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
-    tasks.spawn("autofollow", async move {
+    services.tasks.clone().spawn("autofollow", async move {
         let mut running = Reconciler::new(&services.tasks, "autofollow-rule");
         let look = |state: &ClusterState| {
-            reconcile(&services, state, check, &mut running);
+            reconcile(&services, state, &mut running);
             LOOK_INTERVAL
         };
         services.cluster.for_each_state(look).await;
@@ -63,7 +60,7 @@ pub fn start(services: &CcrServices, tasks: &Tasks, check: PolicyCheck) {
 }
 
 /// The key of a task is that of its rule and the rule's JSON, so that a changed rule gets a new task.
-fn reconcile(services: &CcrServices, state: &ClusterState, check: PolicyCheck, running: &mut Reconciler<(String, String)>) {
+fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconciler<(String, String)>) {
     let is_manager = services.cluster.is_manager();
     let rules = state.all_follow_rules().filter(|(_, rule)| is_manager && !rule.paused);
     let wanted: BTreeMap<_, _> = rules.map(|(key, rule)| ((key, serde_json::to_string(&**rule).unwrap_or_default()), rule)).collect();
@@ -72,8 +69,7 @@ fn reconcile(services: &CcrServices, state: &ClusterState, check: PolicyCheck, r
         // Clear a recorded failure once an operator has started the index.
         services.rules.keep(key, |leader, attempt| attempt.failure.is_none() || !is_followed(state, rule, leader, &attempt.follower_index));
     }
-    running
-        .reconcile(wanted, |(key, _), rule| RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule), check }.run());
+    running.reconcile(wanted, |(key, _), rule| RuleTask { services: services.clone(), key: key.clone(), rule: Arc::clone(rule) }.run());
 }
 
 /// The task of one auto-follow rule.
@@ -81,7 +77,6 @@ struct RuleTask {
     services: CcrServices,
     key: String,
     rule: Arc<FollowRule>,
-    check: PolicyCheck,
 }
 
 impl RuleTask {
@@ -133,15 +128,11 @@ impl RuleTask {
     }
 
     async fn ask(&self, known: &str) -> Result<wire::WatchIndicesResponse> {
-        let (wait, taken) = (self.poll_wait(), self.services.cluster.state().position_of_rule(&self.rule).cloned());
-        let request = wire::WatchIndicesRequest {
-            known: known.to_owned(),
-            wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
-            position: lineage::write(taken.as_ref()),
-            ..crate::rules::watch_request(&self.services.cluster.state(), &self.rule)
-        };
-        let there = crate::bridge::follower::watch_indices(&self.services, &self.rule.leader_alias, request, wait + POLL_GRACE).await?;
-        lineage::require_answered(taken.as_ref(), (&there.cluster_uuid, &there.cluster_name), &there.position).map(|()| there)
+        let (wait, state, rule) = (self.poll_wait(), self.services.cluster.state(), &*self.rule);
+        let (position, wait_millis) = (state.position_of_rule(rule).cloned(), u32::try_from(wait.as_millis()).unwrap_or(u32::MAX));
+        let request = wire::WatchIndicesRequest { known: known.to_owned(), wait_millis, ..watch_request(&state, rule) };
+        drop(state);
+        listing::after(&self.services, &rule.leader_alias, position.as_ref(), request, wait + POLL_GRACE).await
     }
 
     /// Records which state of the leader the definitions are from, unless that of the last record had the same. `noted` is their hash.
@@ -170,21 +161,16 @@ impl RuleTask {
     }
 
     /// Syncs the rule's templates, pipelines, scripts and policies from the leader, so that indices behave the same after a promotion.
-    /// A REST leader does not tell when they change, so it is asked when that is `due`.
+    /// A source that does not hear of changes says when that is `due` again.
     async fn take_definitions(&self, there: &wire::WatchIndicesResponse, due: &mut Instant, noted: &mut Option<u64>) {
         let (services, rule) = (&self.services, &*self.rule);
         if (rule.templates.is_empty() && rule.kept.is_empty()) || clock::now() < *due {
             return;
         }
         let allowed = roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref());
-        let allowed = allowed.and(self.note_position(there, noted).await);
-        let taken = match (allowed, Connection::get(services, &rule.leader_alias).ok()) {
-            (Ok(()), Some(connection)) => {
-                *due = clock::now() + connection.poll_interval() * POLLS_PER_DEFINITIONS;
-                migrate::keep_definitions(services, &connection, rule, self.check).await
-            }
-            (Ok(()), None) => definitions::sync_from_leader(services, rule, there).await,
-            (refused, _) => refused,
+        let taken = match allowed.and(self.note_position(there, noted).await) {
+            Ok(()) => services.source(&rule.leader_alias).take_definitions(services, rule, there, due).await,
+            refused => refused,
         };
         if let Err(error) = &taken {
             log::warn!(rule = self.key, %error, "some of the leader's definitions were not replicated");
@@ -246,9 +232,7 @@ impl RuleTask {
         let (_, mut taken) = candidates(&self.rule, there, &self.services.cluster.state(), &attempts, clock::wall_millis());
         taken.retain(|(leader, _)| !attempts.contains_key(leader));
         let context = Context::with_timeout(Subject::Node, ACTION, EXAMINE_LIMIT);
-        for batch in taken.chunks(EXAMINED_AT_ONCE) {
-            tandem_common::join_all(batch.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
-        }
+        join_in_batches(EXAMINED_AT_ONCE, taken.iter().map(|(leader, follower)| self.report_one(&context, leader, follower))).await;
     }
 
     async fn report_one(&self, context: &Context, leader_index: &str, follower_index: &str) {
@@ -277,11 +261,6 @@ fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
     };
     let pause = PauseGroup { group: group.name.clone(), reason: "AutoPaused: the task of the group was cancelled by user".into() };
     Command::Group(Box::new(GroupCommand::Pause(pause)))
-}
-
-/// Whether `follower` replicates this index of the rule's leader cluster.
-fn is_followed(state: &ClusterState, rule: &FollowRule, leader: &str, follower: &str) -> bool {
-    state.replications.get(follower).is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_name() == leader)
 }
 
 fn millis(time: Duration) -> i64 {

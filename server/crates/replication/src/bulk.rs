@@ -5,10 +5,10 @@
 
 use super::api::{self, StartRequest};
 use super::bulk_tasks::{self, BulkTask};
+use super::calls::CALL_LIMIT;
 use super::resync::{self, Obstacle};
-use super::{CcrServices, groups, names, roles, stats, status};
+use super::{CcrServices, names, roles, stats, status};
 pub use crate::bulk_tasks::BulkStatus;
-use crate::requests::{CancelBulk, GetBulkStatus};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
@@ -16,14 +16,12 @@ use tandem_action::monitor::tasks::TaskId;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{BULK_BATCH_SIZE, BULK_POLL_MINUTES};
-use tandem_common::{Action, Context, Error, Result, Subject, log};
+use tandem_common::{Action, Context, Error, Result, Subject, join_in_batches, log};
 use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::resolve::IndexNames;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationState, UseRoles, index_names};
 
-/// The timeout for listing the leader's indices.
-const ASK_LIMIT: Duration = Duration::from_secs(10);
 /// The total time allowed for comparing existing indices with their leaders before the task starts.
 const CHECK_LIMIT: Duration = Duration::from_secs(5);
 /// How many indices are compared concurrently.
@@ -196,8 +194,7 @@ async fn leader_names(
     asked: &str,
 ) -> Result<Vec<String>> {
     let request = wire::WatchIndicesRequest { role: roles::leader_role(used), user: roles::user_of(context)?, ..Default::default() };
-    let open =
-        crate::bridge::follower::watch_indices(services, alias, request, ASK_LIMIT).await?.indices.into_iter().filter(names::is_visible);
+    let open = services.source(alias).list(services, alias, request, CALL_LIMIT).await?.indices.into_iter().filter(names::is_visible);
     Ok(open.map(|index| index.name).filter(|name| names::matches(asked, name)).collect())
 }
 
@@ -211,18 +208,16 @@ fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
 async fn refusals(services: &CcrServices, state: &ClusterState, order: &Order, names: Vec<String>) -> Vec<(String, Option<String>)> {
     let (verb, alias, used) = (order.verb, order.alias.as_deref(), order.roles.as_ref());
     let until = clock::now() + CHECK_LIMIT;
-    let mut found = Vec::new();
-    for names in names.chunks(CHECKS) {
-        let each = names.iter().map(async |name| match (refusal(state, verb, name), alias) {
+    let each = names.iter().map(|name| async move {
+        match (refusal(state, verb, name), alias) {
             (None, _) if verb == Verb::Resume => (name.clone(), resume_obstacle(services, state, name, until).await),
             (None, Some(alias)) if state.indices.contains_key(name) => {
                 (name.clone(), resync_obstacle(services, (alias, used), name, until).await)
             }
             (known, _) => (name.clone(), known),
-        });
-        found.extend(tandem_common::join_all(each).await);
-    }
-    found
+        }
+    });
+    join_in_batches(CHECKS, each).await
 }
 
 /// Returns why a paused follower cannot resume. If the leader has not responded by `until`, returns `None` and leaves it to the task.
@@ -231,7 +226,7 @@ async fn resume_obstacle(services: &CcrServices, state: &ClusterState, index: &s
     let context = Context::with_timeout(Subject::Node, Verb::Resume.action(), left);
     let error = clock::timeout(left, Box::pin(api::plan_resume(services, &context, state, index, false))).await?.err()?;
     match error {
-        error if error == api::history_gone(index) => {
+        error if error == resync::history_gone(index) => {
             Some(format!("Retention lease doesn't exist. Replication can't be resumed for {index}"))
         }
         error if error.is_retryable() => None,
@@ -265,7 +260,7 @@ fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
             Verb::Pause => "_pause",
             Verb::Resume => "_resume",
         };
-        return Some(groups::member_refusal(index, &group.name, instead).to_string());
+        return Some(api::member_refusal(index, &group.name, instead).to_string());
     }
     match (verb, entry.map(|entry| entry.state)) {
         (Verb::Start, None | Some(ReplicationState::Failed)) => None,
@@ -332,6 +327,15 @@ async fn apply_to_index(services: &CcrServices, order: &Order, index: &str, task
             other => return other,
         }
     }
+}
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// The status of a bulk task, if it is known.
+    GetBulkStatus(id: u64) -> Option<BulkStatus>, "BulkStatus" => "BulkStatus" { Ok(services.bulk.status(id)) }
+    /// Cancels a bulk task. Returns whether it was still running.
+    CancelBulk(id: u64) -> bool, "BulkCancel" => "Cancelled" { Ok(services.bulk.cancel(id)) }
 }
 
 /// Returns the status of a bulk task on any node.

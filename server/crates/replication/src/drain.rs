@@ -78,7 +78,7 @@ pub(crate) async fn finish_writes(
 
 /// Whether a follower has finished its bootstrap and its delta resyncs. Until then its checkpoints say nothing.
 pub(crate) fn is_copied(entry: &ReplicationEntry, index: &IndexMetadata) -> bool {
-    index.all_shards_have_started() && entry.deltas.values().all(|delta| delta.wanted().is_none())
+    index.all_shards_have_started() && !entry.is_resyncing()
 }
 
 /// Whether the settings and aliases that a follower has taken are as new as those `wanted`.

@@ -1,6 +1,6 @@
 //! Lists the followers of this cluster's indices and the history retained for them, and removes the leases of abandoned followers.
 
-use super::bridge::{changes, push};
+use super::changes;
 use super::synchronous::{self, PartStatus};
 use super::{CcrServices, roles};
 use std::collections::BTreeMap;
@@ -68,7 +68,9 @@ struct Holder<'a> {
 impl<'a> Holder<'a> {
     fn of(lease_id: &'a str) -> Option<Self> {
         let consumer = lease_id.strip_prefix(changes::LEASE_PREFIX).map(|name| ("_changes", name));
-        if let Some((cluster_name, index)) = consumer.or_else(|| (lease_id == push::LEASE).then_some(("_push", push::LEASE))) {
+        if let Some((cluster_name, index)) =
+            consumer.or_else(|| (lease_id == changes::PUSH_LEASE).then_some(("_push", changes::PUSH_LEASE)))
+        {
             return Some(Holder { cluster_name, cluster_uuid: "", index, index_uuid: "" });
         }
         let (cluster, rest) = lease_id.strip_prefix("replication:")?.split_once(":[")?;

@@ -1,7 +1,6 @@
 //! Serves the metadata requests of follower clusters: the cluster's nodes, its indices, and the upstream leaders of an index.
 
-use super::lineage;
-use super::status::describe_request;
+use super::{lineage, roles};
 use bytes::Bytes;
 use std::hash::{Hash as _, Hasher as _};
 use std::sync::Arc;
@@ -14,7 +13,7 @@ use tandem_common::{Context, Error, Result};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::history as wire;
 use tandem_state::definitions::KeptDefinitions;
-use tandem_state::{ClusterState, IndexMetadata, IndexState};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry};
 
 /// The timeout for a request to an upstream leader.
 const CHAIN_LIMIT: Duration = Duration::from_secs(5);
@@ -65,13 +64,12 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         services.cluster.read_index(context).await?;
     }
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WATCH_MAX);
-    let waiting = Context::with_timeout(context.subject.clone(), context.action, wait);
     let roles = services.cluster.state().security.clone();
     let news = |state: &ClusterState| {
         let roles_changed = state.security.as_ref().map(Arc::as_ptr) != roles.as_ref().map(Arc::as_ptr);
         (roles_changed || watched(state, &follower, &request).0 != request.known).then_some(())
     };
-    services.cluster.wait_for(&waiting, news).await;
+    services.cluster.wait_for(&context.within(wait), news).await;
     let state = services.cluster.state();
     let (known, indices) = watched(&state, &watcher(services, context, &request)?, &request);
     Ok(wire::WatchIndicesResponse {
@@ -138,8 +136,7 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
 }
 
 fn primaries_active(state: &ClusterState, index: &IndexMetadata) -> bool {
-    let started = |shard| state.primary(&index.uuid, shard).is_some_and(|copy| copy.is_started());
-    (0..index.number_of_shards()).all(started)
+    (0..index.number_of_shards()).all(|shard| state.is_primary_started(&index.uuid, shard))
 }
 
 async fn describe_index(services: &Services, index: &IndexMetadata) -> Result<wire::DescribeIndexResponse> {
@@ -170,6 +167,12 @@ async fn chain(services: &Services, index: &IndexMetadata) -> Vec<String> {
     }
 }
 
+/// Returns the request for the metadata of the leader index.
+pub(crate) fn describe_request(state: &ClusterState, entry: &ReplicationEntry) -> wire::DescribeIndexRequest {
+    let (index, role) = (entry.leader_index.clone(), roles::leader_role(entry.roles.as_ref()));
+    wire::DescribeIndexRequest { index, role, feature_level: state.feature_level, ..Default::default() }
+}
+
 /// Parses the index metadata in a response, for a follower cluster at feature level `level`.
 ///
 /// # Errors
@@ -180,13 +183,10 @@ pub fn metadata_of(response: &wire::DescribeIndexResponse, level: u32) -> Result
 
 /// Parses the metadata of a leader index for a command, without what some nodes of a cluster at feature level `level` would drop.
 pub(crate) fn read_metadata_at(json: &[u8], level: u32) -> Result<IndexMetadata> {
-    let mut index = read_metadata(json)?;
+    let unreadable = |error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") };
+    let mut index: IndexMetadata = serde_json::from_slice(json).map_err(unreadable)?;
     if level < tandem_common::feature_level::FOLLOWER_PLACEMENT {
         index.own_filters.clear();
     }
     Ok(index)
-}
-
-fn read_metadata(json: &[u8]) -> Result<IndexMetadata> {
-    serde_json::from_slice(json).map_err(|error| Error::Corrupt { reason: format!("the leader's index metadata cannot be read: {error}") })
 }

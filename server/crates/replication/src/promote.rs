@@ -3,26 +3,20 @@
 //! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
 //! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
-use super::drain::{Drain, LOOK_INTERVAL};
-use super::groups::refuse_member;
-use super::sections::SynchronousState;
-use super::status::{ShardStatus, SharedHistory, ask_leader, describe_request, of_shards};
-use super::{CcrServices, api, names, roles, synchronous};
-use serde::{Deserialize, Serialize};
+use super::leader::describe_request;
+pub use super::reports::{Promoted, PromotedShard};
+use super::status::{ShardStatus, of_shards};
+use super::{CcrServices, api, names, roles};
 use std::time::Duration;
-use tandem_action::requests::{ForkStats, copy_stats};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, join_in_batches, planted, poll_until};
+use tandem_common::{Context, Error, Result, join_in_batches, planted};
 use tandem_proto::history::DescribeIndexResponse;
 use tandem_security::access;
 use tandem_state::definitions::Lacks;
-use tandem_state::synchronous::PartState;
-use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState, resolve};
+use tandem_state::{ClusterState, ReplicationEntry, resolve};
 
 /// How many indices are promoted at once.
 const AT_ONCE: usize = 8;
-/// How long to wait for the promoted primaries to become active before reporting the missing operations.
-const FORK_LIMIT: Duration = Duration::from_secs(10);
 /// How long an index may take to become writable.
 pub(crate) const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
@@ -44,70 +38,6 @@ pub struct PromoteRequest {
     pub pushes_back: bool,
     /// Whether that push keeps the documents' versions.
     pub keeps_versions: bool,
-}
-
-/// The result of promoting one index.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Promoted {
-    /// The index name.
-    pub index: String,
-    /// The error, if the promotion failed.
-    pub failure: Option<Error>,
-    /// Whether the leader reported its checkpoint for every shard.
-    pub leader_answered: bool,
-    /// Whether the leader cluster answered at all. It may not have the index any more.
-    pub is_leader_reachable: bool,
-    /// The shards whose checkpoints are known.
-    pub shards: Vec<PromotedShard>,
-    /// What the index needs and this cluster does not have.
-    pub lacks: Lacks,
-    /// Whether the leader's writes waited for this follower, as of the last contact; `None` if it was never synchronous.
-    pub synchronous: Option<SynchronousState>,
-    /// Why acknowledged writes may be missing although the checkpoints do not show it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub warning: Option<String>,
-}
-
-impl Promoted {
-    /// Notes that neither the checkpoints nor the last contact with the leader show that it has every acknowledged write.
-    pub(crate) fn put_in_doubt(&mut self, why: &str) {
-        self.warning = Some(why.to_owned());
-        self.revoke_complete();
-    }
-
-    /// Notes that the last contact with the leader proves nothing. If the leader has answered now, its checkpoints decide.
-    pub(crate) fn doubt_last_contact(&mut self, why: &str) {
-        if !self.leader_answered {
-            self.put_in_doubt(why);
-        } else if self.shards.iter().any(|shard| shard.missing() > 0) {
-            self.revoke_complete();
-        }
-    }
-
-    fn revoke_complete(&mut self) {
-        if let Some(synchronous) = self.synchronous.as_mut().filter(|synchronous| synchronous.state == PartState::Complete.as_str()) {
-            *synchronous = SynchronousState::new(PartState::Joining, None);
-        }
-    }
-}
-
-/// The checkpoints of one promoted shard.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PromotedShard {
-    /// `[index][0]`.
-    pub shard_id: String,
-    /// The leader's last known global checkpoint.
-    pub leader_checkpoint: i64,
-    /// The sequence number of the last replicated operation.
-    pub follower_checkpoint: i64,
-}
-
-impl PromotedShard {
-    /// Returns how many of the leader's operations are known to be missing.
-    pub fn missing(&self) -> i64 {
-        (self.leader_checkpoint - self.follower_checkpoint).max(0)
-    }
 }
 
 /// Promotes the selected indices. The failure of an index is reported in its own entry.
@@ -156,22 +86,33 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
 }
 
 async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest) -> Promoted {
-    let (before, drain) = (services.cluster.state(), request.drain_timeout);
-    if let Err(refusal) = refuse_member(&before, context, index, "_promote").and_then(|()| synchronous::check_promote(&before, index)) {
-        return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
-    }
-    let is_behind = |seen: &Promoted| is_draining(&services.cluster.state(), seen);
-    let mut promoted = match before.follows_rest(index) {
-        true => crate::bridge::follower::drain_for_promotion(services, context, index, drain).await,
-        false => Drain::within(drain).run(|| observe(services, context, index), is_behind).await,
+    let before = services.cluster.state();
+    let allowed = api::refuse_member(&before, context, index, "_promote").and_then(|()| services.failover.check_promote(&before, index));
+    let source = match allowed.and_then(|()| api::entry_of(&before, index)) {
+        Ok(entry) => services.source_of(entry),
+        Err(refusal) => return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() },
     };
-    let opening = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+    let mut promoted = source.drain(services, context, index, request.drain_timeout).await;
+    let opening = context.within(OPEN_LIMIT);
     promoted.failure = match request.pushes_back {
-        true => crate::bridge::push::open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
+        true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
         false => api::open(services, &opening, index).await.err(),
     };
     complete(services, context, &before, &mut promoted).await;
     promoted
+}
+
+/// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.
+async fn open_and_push_back(services: &CcrServices, context: &Context, index: &str, keeps_versions: bool) -> Result<()> {
+    let before = services.cluster.state();
+    planted!(PushLeaseAfterOpen, api::open(services, context, index).await?);
+    let sink = services.source(&api::entry_of(&before, index)?.leader_alias).sink()?;
+    sink.prepare(services, context, &before, index, keeps_versions).await?;
+    if services.cluster.state().replications.contains_key(index) {
+        api::open(services, context, index).await?;
+    }
+    sink.begin(services, context, index).await;
+    Ok(())
 }
 
 /// Returns the current checkpoints of a follower and its leader.
@@ -186,7 +127,7 @@ pub(crate) async fn observe(services: &CcrServices, context: &Context, index: &s
 
 /// Whether a follower lacks operations that it can still get.
 pub(crate) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
-    let runs = state.replications.get(&seen.index).is_some_and(|entry| entry.state == ReplicationState::Running);
+    let runs = state.replications.get(&seen.index).is_some_and(|entry| entry.is_running());
     runs && seen.leader_answered && seen.shards.iter().any(|shard| shard.missing() > 0)
 }
 
@@ -194,8 +135,8 @@ pub(crate) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
 pub(crate) async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let mut is_promoted = promoted.failure.is_none();
     planted!(LossUnderstated, is_promoted = false);
-    if is_promoted {
-        update_checkpoints(services, context, before, promoted).await;
+    if let Some(entry) = before.replications.get(&promoted.index).filter(|_| is_promoted) {
+        services.source_of(entry).complete_promotion(services, context, before, promoted).await;
     }
     describe(services, before, promoted).await;
 }
@@ -208,13 +149,9 @@ pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, prom
     let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
     let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
-    promoted.synchronous = synchronous::noted_state(before, &promoted.index);
-    if promoted.is_leader_reachable && !promoted.leader_answered {
+    services.failover.add_note(services, before, promoted);
+    if promoted.is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
         promoted.put_in_doubt("the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable");
-    }
-    // `before` may be the stored state of a cluster that was still starting.
-    if let Some(why) = synchronous::doubt(before, &promoted.index, state.incarnations.current().id) {
-        promoted.doubt_last_contact(why);
     }
 }
 
@@ -222,50 +159,6 @@ pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, prom
 async fn describe_leader(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<Result<DescribeIndexResponse>> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
     clock::timeout(DESCRIBE_LIMIT, remote.describe_index(describe_request(state, entry), DESCRIBE_LIMIT)).await
-}
-
-/// Updates the reported checkpoints after the stop. Both sides may have advanced since the last poll, so only the fork shows exactly what
-/// was replicated. Values that cannot be fetched in time keep their last polled value.
-async fn update_checkpoints(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
-    let Some(entry) = before.replications.get(&promoted.index) else { return };
-    if entry.rest.is_some() {
-        return crate::bridge::follower::complete_promotion(services, entry, promoted).await;
-    }
-    let fetch = || async {
-        let state = services.cluster.state();
-        let index = state.index_by_uuid(&entry.follower_uuid)?;
-        Some((forks(services, context, &state, index).await, index.shards.len()))
-    };
-    // Retry, because a primary that has just failed will soon be replaced.
-    let polled = poll_until(LOOK_INTERVAL, FORK_LIMIT, fetch, |seen| seen.as_ref().is_none_or(|(forks, shards)| forks.len() == *shards));
-    let Some((forks, shards)) = polled.await else { return };
-    let asked = forks.into_iter().map(async |(number, fork)| {
-        let shared = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
-        let leader = ask_leader(services, before, entry, number, shared).await;
-        (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.global_checkpoint))
-    });
-    let found = tandem_common::join_all(asked).await;
-    promoted.leader_answered = found.len() == shards && found.iter().all(|(.., leader)| leader.is_some());
-    for (shard_id, fork, leader) in found {
-        let seen = promoted.shards.iter().position(|shard| shard.shard_id == shard_id);
-        let last_heard = seen.map_or(-1, |slot| promoted.shards[slot].leader_checkpoint);
-        let shard = PromotedShard { shard_id, leader_checkpoint: leader.unwrap_or(last_heard).max(fork), follower_checkpoint: fork };
-        match seen {
-            Some(slot) => promoted.shards[slot] = shard,
-            None => promoted.shards.push(shard),
-        }
-    }
-}
-
-/// Returns where each shard of a promoted index forked from the leader's history. Omits shards without an active primary.
-async fn forks(services: &CcrServices, context: &Context, state: &ClusterState, index: &IndexMetadata) -> Vec<(u32, ForkStats)> {
-    let uuid = &index.uuid;
-    let stats = copy_stats(services, context, vec![uuid.clone()]).await;
-    let fork = |number| {
-        let node = state.primary(uuid, number)?.node.clone()?;
-        Some((number, stats.get(&(node, (uuid.clone(), number)))?.fork.clone()?))
-    };
-    (0..index.number_of_shards()).filter_map(fork).collect()
 }
 
 /// Returns whether all leader shards responded, and the known checkpoints of each shard. Pure.
@@ -305,18 +198,6 @@ mod tests {
         assert!(answered && shards[0].missing() == 2);
         assert!(!seen(&[syncing(true), syncing(false)]).0);
         assert!(!seen(&[]).0);
-    }
-
-    #[test]
-    fn a_doubt_about_the_last_contact_is_settled_by_a_leader_that_answers() {
-        for (leader_answered, leader_checkpoint, state) in [(true, 7, "complete"), (true, 9, "joining"), (false, 7, "joining")] {
-            let shards = vec![PromotedShard { leader_checkpoint, follower_checkpoint: 7, ..PromotedShard::default() }];
-            let synchronous = Some(SynchronousState::new(PartState::Complete, None));
-            let mut promoted = Promoted { leader_answered, shards, synchronous, ..Promoted::default() };
-            promoted.doubt_last_contact("why");
-            assert_eq!(promoted.synchronous.unwrap().state, state);
-            assert_eq!(promoted.warning.is_none(), leader_answered);
-        }
     }
 
     #[test]

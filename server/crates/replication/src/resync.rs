@@ -1,22 +1,20 @@
 //! Plans and starts the delta resync of an existing index: for failback onto the old leader, and for a follower whose leader no longer
 //! retains the operations that it needs.
 
-use super::api::{StartRequest, ask_leader, history_gone, leader_policy};
-use super::follower::metadata;
+use super::calls::{describe_to_start, leader_policy};
+use super::services::StartRequest;
 use super::{CcrServices, overrides, roles};
-use crate::requests::CompareHistory;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::ask;
-use tandem_cluster::ClusterService;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
 use tandem_shard::HistoryState;
-use tandem_state::command::{Command, FollowAgain, WantedDeltas};
+use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
 use tandem_state::pause_cause::RESTORED;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
 
@@ -123,16 +121,18 @@ pub(crate) async fn examine(
     name: &str,
 ) -> Result<Option<Obstacle>> {
     let state = services.cluster.state();
-    if state.replications.contains_key(name) || crate::bridge::is_rest(&services.settings, alias) {
+    if state.replications.contains_key(name) || !services.source(alias).shares_history() {
         return Ok(Some(Obstacle::NameTaken));
     }
-    let request = StartRequest { follower_index: name.to_owned(), roles: roles.cloned(), ..StartRequest::default() };
-    let (response, index) = ask_leader(services, context, &request, alias, leader_index).await?;
+    let (leader_alias, leader_index) = (Some(alias.to_owned()), Some(leader_index.to_owned()));
+    let request =
+        StartRequest { follower_index: name.to_owned(), leader_alias, leader_index, roles: roles.cloned(), ..StartRequest::default() };
+    let (response, index) = describe_to_start(services, context, &request).await?;
     obstacle(services, context, &state, state.index(name)?, &Leader { alias, answer: &response, index: &index, roles }).await
 }
 
 /// Returns the obstacle, if any, to making `here` follow `leader`.
-pub(crate) async fn obstacle(
+async fn obstacle(
     services: &CcrServices,
     context: &Context,
     state: &ClusterState,
@@ -239,7 +239,7 @@ pub(crate) fn command(state: &ClusterState, here: &IndexMetadata, request: &Star
         leader_cluster: leader.answer.cluster_uuid.clone(),
         overrides: request.settings.clone(),
         mapping: Mapping::clone(&leader.index.mapping),
-        metadata: metadata::sync(name, 1, leader.index, &request.settings, &here.settings),
+        metadata: SyncFollower::new(name, 1, leader.index, &request.settings, &here.settings),
         delta_id: rng::next_u64(),
         roles: request.roles.clone(),
         leader_policy: leader_policy(leader.answer),
@@ -261,15 +261,6 @@ pub(crate) fn check_mappings(here: &IndexMetadata, leader: &IndexMetadata) -> Re
     let mut rules = MappingRules::unlimited();
     rules.value_defaults = MappingRules::from_settings(&leader.settings).value_defaults;
     if ours == theirs { Ok(()) } else { here.mapping.merge(&theirs, &rules).map(drop) }
-}
-
-/// Waits until a follower has no pending delta resync. Returns `false` on timeout.
-pub(crate) async fn wait_for_deltas(cluster: &ClusterService, context: &Context, name: &str) -> bool {
-    let done = |state: &ClusterState| {
-        let entry = state.replications.get(name);
-        entry.is_none_or(|entry| entry.deltas.values().all(|delta| delta.wanted().is_none())).then_some(())
-    };
-    cluster.wait_for(context, done).await.is_some()
 }
 
 /// Decides which shards of a paused follower need a delta resync. `gone` lists the shards whose missing operations the leader no longer
@@ -316,6 +307,15 @@ pub(crate) fn wanted(shards: Vec<u32>, leader: &IndexMetadata) -> WantedDeltas {
     WantedDeltas { id: rng::next_u64(), shards, mapping }
 }
 
+/// Returns the error for resuming, without force, after the leader has dropped operations that are missing here.
+pub(crate) fn history_gone(index: &str) -> Error {
+    Error::ResourceNotFound {
+        reason: format!(
+            "Retention lease doesn't exist. Replication can't be resumed for {index}. Use force_resume=true to restore from snapshot."
+        ),
+    }
+}
+
 fn diverged_error(index: &str) -> Error {
     Error::illegal_argument(format!(
         "The leader of {index} has lost operations that were replicated, or was put back to an older state. Use force_resume=true to take \
@@ -330,16 +330,19 @@ pub(crate) fn waits(entry: &ReplicationEntry, shard: u32) -> bool {
 
 /// Runs the history comparison on the node of the shard's primary.
 async fn compare(services: &CcrServices, context: &Context, state: &ClusterState, pair: &ShardPair) -> Result<Compared> {
-    let primary = state.primary(&pair.uuid, pair.shard).filter(|copy| copy.is_started());
-    let node = primary.and_then(|copy| copy.node.clone());
+    let node = state.primary_node(&pair.uuid, pair.shard).filter(|_| state.is_primary_started(&pair.uuid, pair.shard));
     let inactive = || Error::UnavailableShards { reason: format!("[{}][{}] primary shard is not active", pair.uuid, pair.shard) };
-    ask(services, context, &node.ok_or_else(inactive)?, CompareHistory(pair.clone()), COMPARE_LIMIT * 2).await
+    ask(services, context, node.ok_or_else(inactive)?, CompareHistory(pair.clone()), COMPARE_LIMIT * 2).await
 }
 
-/// Compares the history of a local primary with that of its leader shard.
-pub(crate) async fn compare_here(services: &CcrServices, pair: &ShardPair) -> Result<Compared> {
-    let (_, wire::CompareHistoryResponse { shared, by_operations, forked, lineage }) = ask_leader_to_compare(services, pair).await?;
-    Ok(Compared { shares: shared.is_some(), by_operations, forked, is_fork_described: !lineage.is_empty() })
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// Compares the history of a primary on the node with that of a leader shard.
+    CompareHistory(pair: ShardPair) -> Compared, "CompareHistory" => "Compared" {
+        let (_, wire::CompareHistoryResponse { shared, by_operations, forked, lineage }) = ask_leader_to_compare(services, &pair).await?;
+        Ok(Compared { shares: shared.is_some(), by_operations, forked, is_fork_described: !lineage.is_empty() })
+    }
 }
 
 /// Returns the history of a local primary, and how its leader shard compares it with its own.
@@ -348,7 +351,7 @@ pub(crate) async fn ask_leader_to_compare(
     pair: &ShardPair,
 ) -> Result<(HistoryState, wire::CompareHistoryResponse)> {
     let state = services.cluster.state();
-    let shard = super::primary_here(services, &state, &pair.uuid, pair.shard).await?;
+    let shard = services.primary_here(&pair.uuid, pair.shard).await?;
     let history = shard.history();
     let request = wire::CompareHistoryRequest {
         shard: Some(wire::ShardRef {

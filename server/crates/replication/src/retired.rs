@@ -1,14 +1,14 @@
 //! Lists, restores and purges retired indices. Permissions are those on the name that an index had.
 
 use super::{CcrServices, roles};
-use crate::requests::GetSizes;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
+use tandem_action::requests::copy_stats;
 use tandem_common::env::fs;
-use tandem_common::{Context, Error, IndexUuid, NodeId, Result, blocking, log};
+use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, feature_level, log};
 use tandem_indices::ShardKey;
 use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
 use tandem_state::retired::Retired;
@@ -43,7 +43,7 @@ pub(crate) async fn with_sizes(
     let shards_of = |uuid: &IndexUuid| (0u32..).zip(state.shards(uuid)).map(|(number, _)| (uuid.clone(), number)).collect::<Vec<_>>();
     let mut by_node: BTreeMap<&NodeId, Vec<ShardKey>> = BTreeMap::new();
     for key in found.iter().flat_map(|(uuid, _)| shards_of(uuid)) {
-        if let Some(node) = state.primary(&key.0, key.1).and_then(|copy| copy.node.as_ref()) {
+        if let Some(node) = state.primary_node(&key.0, key.1) {
             by_node.entry(node).or_default().push(key);
         }
     }
@@ -63,10 +63,14 @@ pub(crate) async fn with_sizes(
     listed
 }
 
-/// Returns the size of the folder of each of these shards on this node.
-pub(crate) async fn sizes_here(services: &CcrServices, shards: &[ShardKey]) -> Result<Vec<u64>> {
-    let folders: Vec<_> = shards.iter().map(|key| services.indices.shard_folder(key)).collect();
-    blocking::run(move || Ok(folders.iter().map(|folder| size_of(folder)).collect())).await
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// The bytes of these shards on disk, in their order.
+    GetSizes(shards: Vec<ShardKey>) -> Vec<u64>, "Sizes" => "Sizes" {
+        let folders: Vec<_> = shards.iter().map(|key| services.indices.shard_folder(key)).collect();
+        blocking::run(move || Ok(folders.iter().map(|folder| size_of(folder)).collect())).await
+    }
 }
 
 /// A file cannot be listed. One that vanishes meanwhile counts as empty.
@@ -75,6 +79,20 @@ fn size_of(path: &Path) -> u64 {
         Ok(names) => names.iter().map(|name| size_of(&path.join(name))).sum(),
         Err(_) => fs::file_len(path).unwrap_or(0),
     }
+}
+
+/// Returns the highest op term in the translogs of each follower, above which its own history must begin once it stops following. With
+/// chained replication, they hold op terms from several clusters.
+pub(crate) async fn highest_op_terms(services: &CcrServices, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<IndexUuid, PrimaryTerm> {
+    let copies = copy_stats(services, context, uuids.clone()).await;
+    let highest = |uuid: &IndexUuid| copies.values().filter(|copy| copy.uuid == *uuid).filter_map(|copy| copy.last_op_term).max();
+    uuids.iter().map(|uuid| (uuid.clone(), highest(uuid).unwrap_or(PrimaryTerm(0)))).collect()
+}
+
+/// Returns the op terms that a command needs to keep these followers as deleted. Empty below feature level 11.
+pub(crate) async fn op_terms(services: &CcrServices, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<IndexUuid, PrimaryTerm> {
+    let is_kept = services.cluster.state().feature_level >= feature_level::KEPT_DELETIONS;
+    highest_op_terms(services, context, if is_kept { uuids } else { Vec::new() }).await
 }
 
 fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, id: &IndexUuid) -> Result<&'a Retired> {

@@ -1,7 +1,7 @@
 //! Creates, pauses, deletes and lists auto-follow rules.
 
-use super::{CcrServices, bridge, names, overrides, roles, synchronous};
-use std::time::Duration;
+use super::calls::CALL_LIMIT;
+use super::{CcrServices, names, overrides, roles};
 use tandem_action::Services;
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::warnings;
@@ -10,9 +10,6 @@ use tandem_proto::history as wire;
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteFollowRule, PauseFollowRule, PutFollowRule};
 use tandem_state::{ClusterState, FollowRule, Kept, UseRoles, resolve};
-
-/// The timeout for contacting the leader when a rule is created.
-const ASK_LIMIT: Duration = Duration::from_secs(10);
 
 /// The permission that the creator of a rule needs to replicate lifecycle policies, because they run as that user.
 const WRITE_POLICY: &str = "cluster:admin/opendistro/ism/policy/write";
@@ -54,7 +51,7 @@ pub struct RuleRequest {
 pub async fn put(services: &CcrServices, context: &Context, request: RuleRequest) -> Result<()> {
     let (rule, _) = authorized(services, context, checked(request)?).await?;
     if rule.synchronous && !services.cluster.state().follow_rules.contains_key(&rule.key()) {
-        synchronous::put_rule(services, context, &rule).await?;
+        services.failover.put_rule(services, context, &rule).await?;
     }
     match services.cluster.submit(context, Command::PutFollowRule(PutFollowRule { rule })).await {
         Err(cause @ Error::AlreadyExists { .. }) => Err(Error::FollowRuleExists { cause: Box::new(cause) }),
@@ -81,14 +78,10 @@ pub(crate) async fn authorized(
         access::require_cluster(&services.access, context, &[WRITE_POLICY])?;
         rule.user = Some((**user).clone());
     }
-    if rule.accepts_filtered_source {
-        bridge::follower::check_filtered_source(services, &rule.leader_alias)?;
-    }
-    if bridge::is_rest(&services.settings, &rule.leader_alias) {
-        bridge::follower::check_rule(services, context, &rule)?;
-    }
+    let source = services.source(&rule.leader_alias);
+    source.check_rule(services, context, &rule)?;
     let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&state, &rule) };
-    let there = bridge::follower::watch_indices(services, &rule.leader_alias, request, ASK_LIMIT).await?;
+    let there = source.list(services, &rule.leader_alias, request, CALL_LIMIT).await?;
     resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;
     context.warnings.extend(warnings(&rule.settings));
@@ -104,6 +97,11 @@ pub(crate) fn watch_request(state: &ClusterState, rule: &FollowRule) -> wire::Wa
         feature_level: state.feature_level,
         ..wire::WatchIndicesRequest::default()
     }
+}
+
+/// Whether `follower` replicates this index of the rule's leader cluster, whoever started that. Pure.
+pub(crate) fn is_followed(state: &ClusterState, rule: &FollowRule, leader: &str, follower: &str) -> bool {
+    state.replications.get(follower).is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_name() == leader)
 }
 
 /// Pauses or resumes a rule. Replications that it has already started keep running.
@@ -123,12 +121,12 @@ pub async fn pause(cluster: &ClusterService, context: &Context, request: RuleReq
 /// # Errors
 /// Missing or unexpected request fields.
 #[tandem_common::boxed]
-pub async fn delete(services: &Services, context: &Context, request: RuleRequest) -> Result<()> {
+pub async fn delete(services: &CcrServices, context: &Context, request: RuleRequest) -> Result<()> {
     let (leader_alias, name) = named(request)?;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if let Some(rule) = state.follow_rules.get(&FollowRule::key_of(&leader_alias, &name)).filter(|rule| rule.synchronous) {
-        synchronous::delete_rule(services, context, rule).await;
+        services.failover.delete_rule(services, context, rule).await;
     }
     services.cluster.submit(context, Command::DeleteFollowRule(DeleteFollowRule { leader_alias, name })).await.map(|_| ())
 }

@@ -1,9 +1,8 @@
 //! Cross-cluster replication statistics, collected per node and summed over the cluster.
 
-use super::rule_progress::{Attempt, RuleStats};
+use super::rule_progress::RuleStats;
+use super::rules::is_followed;
 use super::{CcrServices, roles};
-use crate::bridge::follower::Memory;
-use crate::requests::GetStats;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
@@ -124,22 +123,26 @@ impl AddAssign for FollowerStats {
     }
 }
 
-/// Returns the statistics of this node.
-pub(crate) fn local(services: &CcrServices) -> ReplicationStats {
-    let state = services.cluster.state();
-    ReplicationStats {
-        leaders: leaders(services, &state),
-        followers: followers(services, &state),
-        rules: services.rules.all(),
-        bulk_is_running: services.bulk.is_running(),
-        copies: copies(services, &state),
-        connects: services.remotes.list(&state).iter().map(|remote| (remote.alias().to_owned(), remote.contact().connects)).collect(),
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// The node's replication statistics.
+    GetStats -> ReplicationStats, "Figures" => "Figures" {
+        let state = services.cluster.state();
+        Ok(ReplicationStats {
+            leaders: leaders(services, &state),
+            followers: followers(services, &state),
+            rules: services.rules.all(),
+            bulk_is_running: services.bulk.is_running(),
+            copies: copies(services, &state),
+            connects: services.remotes.list(&state).iter().map(|remote| (remote.alias().to_owned(), remote.contact().connects)).collect(),
+        })
     }
 }
 
 fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingStats)> {
     let mut found = Vec::new();
-    for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running) {
+    for (name, entry) in state.replications.iter().filter(|(_, entry)| entry.is_running()) {
         let Some(index) = state.indices.get(name).filter(|index| entry.follows(index) && !index.all_shards_have_started()) else {
             continue;
         };
@@ -184,12 +187,13 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
             let Some((shard, Role::Follower, _)) = services.indices.active(&key) else { continue };
             let progress = services.follow_progress(&key).unwrap_or_default();
             let known = progress.get();
-            // The follower of a REST leader has sequence numbers of its own, and reports the leader's.
-            let rest = entry.rest.as_ref().map(|_| services.memory::<Memory>().last_progress(&key));
-            let here = rest.as_ref().map_or(shard.confirmed_checkpoint().0, |rest| rest.swept);
-            let leader = rest.as_ref().map(|rest| rest.leader_max_seq_no).or(known.leader_checkpoint.map(|checkpoint| checkpoint.0));
-            let leader = leader.unwrap_or(here).max(here);
-            let still = still.max(rest.map_or(0.0, |rest| rest.delete_lag_millis as f64 / 1_000.0));
+            let (here, leader, still) = match services.source_of(entry).leader_numbers(services, &key) {
+                Some((numbers, lag)) => (numbers.follower_checkpoint, numbers.leader_checkpoint, still.max(lag.seconds)),
+                None => {
+                    let here = shard.confirmed_checkpoint().0;
+                    (here, known.leader_checkpoint.map_or(here, |checkpoint| checkpoint.0.max(here)), still)
+                }
+            };
             let behind = leader > here;
             let stats = FollowerStats {
                 shards: 1,
@@ -333,17 +337,11 @@ pub async fn rule_stats(services: &CcrServices, context: &Context) -> Vec<(Follo
     let is_shown = roles::shown(services, context);
     let of = |(key, rule): (&String, &Arc<FollowRule>)| {
         let mut stats = known.remove(key).unwrap_or_default();
-        stats.attempts.retain(|leader, attempt| attempt.failure.is_none() || !is_followed(&state, rule, leader, attempt));
+        stats.attempts.retain(|leader, attempt| attempt.failure.is_none() || !is_followed(&state, rule, leader, &attempt.follower_index));
         stats.attempts.retain(|_, attempt| is_shown(&attempt.follower_index));
         (FollowRule::clone(rule), stats)
     };
     state.follow_rules.iter().map(of).collect()
-}
-
-/// Returns whether the leader index of a failed attempt is now followed, whoever started the replication. Pure.
-fn is_followed(state: &ClusterState, rule: &FollowRule, leader_index: &str, attempt: &Attempt) -> bool {
-    let entry = state.replications.get(&attempt.follower_index);
-    entry.is_some_and(|entry| entry.leader_alias == rule.leader_alias && entry.leader_name() == leader_index)
 }
 
 #[cfg(test)]

@@ -5,12 +5,11 @@
 //! numbers is bisected until it is small enough to report.
 
 use super::CcrServices;
+use super::api::{entry_of, refuse_member};
+use super::calls::shard_ref;
 use super::follow_progress::FollowProgress;
-use super::status::shard_ref;
-use crate::requests::{VerifyRestShard, VerifyShard};
-use serde::{Deserialize, Serialize};
+pub use super::reports::{Depth, Difference, VerifiedShard};
 use std::time::Duration;
-use tandem_action::ask::ask;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, Result, SeqNo, log, poll_until};
@@ -33,50 +32,13 @@ const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 /// Bisection stops at a range of at most this many sequence numbers.
 const NAMED_RANGE: i64 = 16;
 
-/// The result of comparing one shard.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct VerifiedShard {
-    /// The shard number.
-    pub shard: u32,
-    /// The sequence number up to which the shards were compared.
-    pub checkpoint: i64,
-    /// The leader's document count.
-    pub leader_documents: u64,
-    /// The follower's document count.
-    pub follower_documents: u64,
-    /// The first range of sequence numbers that differs, both ends included.
-    pub difference: Option<Difference>,
-}
-
-/// Where two copies differ.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Difference {
-    /// The first sequence number.
-    pub from: i64,
-    /// The last sequence number, inclusive.
-    pub to: i64,
-    /// The number of leader documents whose last operation is in the range.
-    pub leader_documents: u64,
-    /// The same count on the follower.
-    pub follower_documents: u64,
-}
-
-/// How closely the follower of a REST leader is compared. Any other is always compared in full, because its leader computes digests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Depth {
-    /// The numbers of documents.
-    Counts,
-    /// The id, routing, version and source of each document.
-    Full,
-}
-
 /// Compares every shard of a follower index.
 ///
 /// # Errors
 /// No replication is in progress, the index is in a group, a shard is not active, or the leader does not respond.
 #[tandem_common::boxed]
 pub async fn verify(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
-    super::groups::refuse_member(&services.cluster.state(), context, index, "_verify")?;
+    refuse_member(&services.cluster.state(), context, index, "_verify")?;
     verify_index(services, context, index, depth).await
 }
 
@@ -86,31 +48,33 @@ pub async fn verify(services: &CcrServices, context: &Context, index: &str, dept
 /// As [`verify`].
 pub async fn verify_index(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
     let state = services.cluster.state();
-    super::api::entry_of(&state, index)?;
+    let source = services.source_of(entry_of(&state, index)?);
     let follower = state.index(index)?;
     let mut verified = Vec::new();
     for shard in 0..follower.number_of_shards() {
-        let primary = state.primary(&follower.uuid, shard).filter(|copy| copy.is_started());
+        let node = state.primary_node(&follower.uuid, shard).filter(|_| state.is_primary_started(&follower.uuid, shard));
         let inactive = || Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") };
-        let node = primary.and_then(|copy| copy.node.clone()).ok_or_else(inactive)?;
-        let asked = match state.follows_rest(index) {
-            true => ask(services, context, &node, VerifyRestShard(index.to_owned(), shard, depth), context.remaining()),
-            false => ask(services, context, &node, VerifyShard(index.to_owned(), shard), context.remaining()),
-        };
-        verified.push(asked.await?);
+        verified.push(source.verify_shard(services, context, node.ok_or_else(inactive)?, index, shard, depth).await?);
     }
     Ok(verified)
+}
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// Verifies that a follower shard has the same contents as its leader.
+    VerifyShard(index: String, shard: u32) -> VerifiedShard, "Verify" => "Verified" { verify_shard(services, &index, shard).await }
 }
 
 /// Compares a shard whose primary is on this node.
 ///
 /// # Errors
 /// The primary is not on this node, or the leader does not respond.
-pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
+async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
     let state = services.cluster.state();
-    let entry = super::api::entry_of(&state, index)?;
+    let entry = entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
-    let shard = super::primary_here(services, &state, &key.0, key.1).await?;
+    let shard = services.primary_here(&key.0, key.1).await?;
     let progress = services.follow_progress(&key).unwrap_or_default();
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     let leader = shard_ref(entry, number);

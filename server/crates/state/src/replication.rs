@@ -204,8 +204,9 @@ impl ReplicationState {
 }
 
 impl super::ClusterState {
-    /// Whether `index` follows a leader over its REST API.
-    pub fn follows_rest(&self, index: &str) -> bool {
+    /// Whether `index` is filled with its leader's documents rather than its files and operations. It then has a history of its own, and
+    /// each document keeps its origin.
+    pub fn follows_documents(&self, index: &str) -> bool {
         self.replications.get(index).is_some_and(|entry| entry.rest.is_some())
     }
 }

@@ -6,7 +6,7 @@
 pub(crate) mod shard;
 mod token;
 
-use crate::{CcrServices, primary_here};
+use crate::CcrServices;
 use futures::future::select_all;
 use serde::{Deserialize, Serialize};
 use shard::{Limits, Page};
@@ -17,7 +17,6 @@ use tandem_common::backoff::{Backoff, retry};
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, budget, join_all};
 use tandem_security::access::{self, Caller};
-use tandem_shard::IndexShard;
 use tandem_state::push::FeedPosition;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, IndexState};
@@ -33,6 +32,8 @@ pub const SIZE_MAX: usize = 10_000;
 pub const WAIT_MAX: Duration = Duration::from_secs(60);
 /// The beginning of the id of a consumer's retention lease.
 pub(crate) const LEASE_PREFIX: &str = "changes/";
+/// The id of the retention lease of a push, which sends the feed to another cluster.
+pub(crate) const PUSH_LEASE: &str = "push";
 /// About the most bytes of documents in one answer.
 const BYTES_MAX: usize = 8 << 20;
 const NAME_BYTES_MAX: usize = 100;
@@ -107,15 +108,15 @@ tandem_action::requests! {
 
     /// The position at which a feed would begin on a primary. With a lease, it is retained; a lease that exists stays where it is.
     BeginFeed(uuid: IndexUuid, number: u32, start: Start, lease: Option<String>) -> FeedPosition, "Changes/Begin" => "Changes/Begun" {
-        shard::begin(&*primary(services, &uuid, number).await?, start, lease.as_deref()).await
+        shard::begin(&*services.primary_here(&uuid, number).await?, start, lease.as_deref()).await
     }
     /// The position that a lease retains, if the primary has the lease.
     GetLeased(uuid: IndexUuid, number: u32, lease: String) -> Option<FeedPosition>, "Changes/Leased" => "Changes/Leased" {
-        Ok(shard::leased(&*primary(services, &uuid, number).await?, &lease))
+        Ok(shard::leased(&*services.primary_here(&uuid, number).await?, &lease))
     }
     /// Moves a lease to a position, and reads from there.
     ReadFeed(uuid: IndexUuid, number: u32, from: FeedPosition, limits: Limits, lease: Option<String>) -> Page, "Changes/Read" => "Changes/Page" {
-        let primary = primary(services, &uuid, number).await?;
+        let primary = services.primary_here(&uuid, number).await?;
         let state = services.cluster.state();
         let is_follower = state.replications.values().any(|entry| entry.follower_uuid == uuid);
         if is_follower && SeqNo(from.next) > primary.history().global_checkpoint.next() {
@@ -130,21 +131,16 @@ tandem_action::requests! {
     }
     /// Waits until a primary has an operation, or the time is up.
     AwaitChange(uuid: IndexUuid, number: u32, seq_no: i64, wait: Duration) -> (), "Changes/Await" => "Changes/Awaited" {
-        primary(services, &uuid, number).await?.wait_global_checkpoint(SeqNo(seq_no), wait.min(WAIT_MAX)).await;
+        services.primary_here(&uuid, number).await?.wait_global_checkpoint(SeqNo(seq_no), wait.min(WAIT_MAX)).await;
         Ok(())
     }
     /// Removes a lease. Returns whether the primary had it.
     EndFeed(uuid: IndexUuid, number: u32, lease: String) -> bool, "Changes/End" => "Changes/Ended" {
-        match primary(services, &uuid, number).await?.remove_lease(&lease).await {
+        match services.primary_here(&uuid, number).await?.remove_lease(&lease).await {
             Err(Error::RetentionLeaseNotFound { .. }) => Ok(false),
             removed => removed.map(|()| true),
         }
     }
-}
-
-/// Returns the primary of a shard on this node.
-pub(super) async fn primary(services: &CcrServices, uuid: &IndexUuid, number: u32) -> Result<Arc<IndexShard>> {
-    primary_here(services, &services.cluster.state(), uuid, number).await
 }
 
 /// Sends a request to the primary of a shard, and again while that is being replaced.
@@ -156,14 +152,14 @@ where
         let state = services.cluster.state();
         state.index_by_uuid(&index.uuid).ok_or_else(|| Error::IndexNotFound { index: index.name.clone() })?;
         let inactive = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
-        let node = state.primary(&index.uuid, number).and_then(|copy| copy.node.as_ref()).ok_or_else(inactive)?;
+        let node = state.primary_node(&index.uuid, number).ok_or_else(inactive)?;
         ask(services, context, node, request.clone(), context.remaining()).await
     };
     retry(Backoff::new(PAUSES.0, PAUSES.1, Duration::ZERO), attempt, |error| error.is_retryable() && context.remaining() > PAUSES.1).await
 }
 
 /// Sends a request to every primary of an index, and returns the responses in the order of the shards.
-pub(super) async fn ask_primaries<R>(
+pub(crate) async fn ask_primaries<R>(
     services: &CcrServices,
     context: &Context,
     index: &IndexMetadata,
@@ -183,14 +179,14 @@ where
 ///
 /// # Errors
 /// The caller may not see all of its documents and fields, or nobody may.
-pub(super) fn readable(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
+pub(crate) fn readable(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
     let index = readable_unfiltered(services, context, name, action)?;
     let (includes, excludes) = index.mapping.source_patterns();
     if includes.is_empty() && excludes.is_empty() { Ok(index) } else { Err(lacks_source(&index)) }
 }
 
 /// As [`readable`], for a reader that applies the mapping's filter of `_source` itself. Changes have the source as it was written.
-pub(super) fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
+pub(crate) fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str, action: &str) -> Result<Arc<IndexMetadata>> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &IndexNames { names: vec![name.to_owned()], ..IndexNames::default() }, Purpose::Open)?;
     let [index] = found.as_slice() else {

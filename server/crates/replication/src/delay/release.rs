@@ -126,7 +126,7 @@ async fn release(services: &CcrServices, context: &Context, state: &ClusterState
         group: group.name.clone(),
         epoch: group.epoch,
         moment: due.map(|due| due.id),
-        highest_op_terms: crate::deleted::op_terms(services, context, uuids.clone()).await,
+        highest_op_terms: crate::retired::op_terms(services, context, uuids.clone()).await,
         deleted: uuids,
     };
     services.cluster.submit(context, Command::Delay(Box::new(DelayCommand::ReleaseMoment(command)))).await?;

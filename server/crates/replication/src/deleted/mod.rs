@@ -8,12 +8,11 @@ pub(crate) use definitions::restore_for_standby;
 pub use expiry::start;
 
 use super::retired::{self, RetiredIndex};
-use super::{CcrServices, groups, roles};
+use super::{CcrServices, roles};
 use definitions::Need;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::admin::publish::publish;
-use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, feature_level, log};
+use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
 use tandem_state::deleted::DeletedDefinition;
@@ -114,13 +113,4 @@ pub async fn purge(services: &CcrServices, context: &Context, id: &str) -> Resul
     publish(services, context, command).await?;
     log::info!(name, "a deleted index or definition is purged");
     Ok(())
-}
-
-/// Returns the highest op term of each follower, which a command needs to keep it as deleted. Empty below feature level 11.
-pub(crate) async fn op_terms(services: &CcrServices, context: &Context, followers: Vec<IndexUuid>) -> BTreeMap<IndexUuid, PrimaryTerm> {
-    if followers.is_empty() || services.cluster.state().feature_level < feature_level::KEPT_DELETIONS {
-        return BTreeMap::new();
-    }
-    let removals = groups::removals(services, context, followers.into_iter().map(|uuid| (uuid, None)).collect()).await;
-    removals.into_iter().map(|removal| (removal.uuid, removal.highest_op_term)).collect()
 }

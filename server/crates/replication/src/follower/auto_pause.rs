@@ -1,8 +1,9 @@
 //! Pauses a follower that cannot continue, with a reason. If so configured, deletes a follower whose leader index was deleted.
 
-use super::shard_task::{ACTION, CALL_LIMIT, backoff};
+use super::shard_task::{ACTION, RETRIES};
 use super::{listing, sources};
-use crate::{CcrServices, deleted, lineage};
+use crate::calls::CALL_LIMIT;
+use crate::{CcrServices, lineage, retired};
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_common::{Context, Error, Result, Subject, log, retry};
@@ -12,7 +13,7 @@ use tandem_state::{ReplicationEntry, ReplicationState};
 
 /// The cause of an automatic pause.
 #[derive(Clone, Copy)]
-pub(crate) enum Cause<'e> {
+pub(super) enum Cause<'e> {
     /// A user cancelled the index task.
     Cancelled,
     /// This shard hit a non-retryable error.
@@ -20,14 +21,14 @@ pub(crate) enum Cause<'e> {
 }
 
 /// Commits the pause or deletion. Retries until it succeeds or the epoch changes, so that a halted follower is not reported as syncing.
-pub(crate) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
+pub(super) async fn commit(services: &CcrServices, index: &str, epoch: u64, cause: Cause<'_>) {
     let attempt = || async {
         let Some(entry) = super::running_entry(services, index, epoch) else { return Ok(()) };
         let command = command(services, index, &entry, cause).await;
         let committed = services.cluster.submit(&Context::background(ACTION), command).await;
         committed.map(drop).inspect_err(|refused| log::info!(index, %refused, "the end of a replication was not committed"))
     };
-    _ = retry(backoff(), attempt, |_| true).await;
+    _ = retry(RETRIES.backoff(), attempt, |_| true).await;
 }
 
 async fn command(services: &CcrServices, index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
@@ -91,7 +92,7 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
     let (follower_index, epoch, replacements) = (index.to_owned(), entry.epoch, sources::unfinished(services, entry, &there).await);
     if replacements.is_empty() && DELETE_WITH_LEADER.get(&state) {
         log::warn!(index, "the leader index was deleted; deleting its follower");
-        let terms = deleted::op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
+        let terms = retired::op_terms(services, &Context::background(ACTION), vec![entry.follower_uuid.clone()]).await;
         let (highest_op_term, position) = (terms.into_values().next(), lineage::read(&state, &there.position));
         return Ok(Some(Command::AbandonReplication(AbandonReplication { follower_index, epoch, highest_op_term, position })));
     }

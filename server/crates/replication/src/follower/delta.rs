@@ -3,11 +3,11 @@
 //! On any error, the prepared generation is discarded and the resync starts over. Until the switch to the new generation, the shard is
 //! unchanged and serves searches.
 
-use super::super::status::{lease_of, shard_ref};
 use super::shard_task::{ACTION, ShardTask};
+use crate::calls::{lease_of, shard_ref};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Context, Error, Result, Subject, log};
+use tandem_common::{Context, Result, Subject, log};
 use tandem_indices::generations::Delta;
 use tandem_indices::history::remote_delta::RemoteDelta;
 use tandem_indices::recovery::leased_log;
@@ -24,9 +24,8 @@ const SWITCH_LIMIT: Duration = Duration::from_secs(60);
 /// # Errors
 /// A transient error, which leaves the shard unchanged and should be retried; or the shards lack the required shared history.
 pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Arc<IndexShard>, id: u64) -> Result<()> {
-    let (indices, state) = (&task.services.indices, task.services.cluster.state());
-    let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
-    let delta = Delta { index: Arc::clone(index), key: (entry.follower_uuid.clone(), task.number), id };
+    let indices = &task.services.indices;
+    let delta = Delta { index: task.metadata(entry)?, key: (entry.follower_uuid.clone(), task.number), id };
     let switching = || Context::with_timeout(Subject::Node, ACTION, SWITCH_LIMIT);
     if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
         return indices.report_switched(&switching(), &delta, &shard, &made).await;
@@ -38,9 +37,7 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     drop(turn);
     progress.end();
     // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
-    let state = task.services.cluster.state();
-    let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
-    let delta = Delta { index: Arc::clone(index), ..delta };
+    let delta = Delta { index: task.metadata(entry)?, ..delta };
     indices.switch_generation(&switching(), delta, shard, prepared).await
 }
 
@@ -78,9 +75,7 @@ async fn read(
 ) -> Result<PreparedGeneration> {
     let begin = pinned.described()?;
     task.catch_up_mapping(entry, shard, begin.mapping_version).await?;
-    let state = task.services.cluster.state();
-    let index = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: task.index.clone() })?;
-    let saved = task.services.indices.saved_file(&task.index, task.number);
+    let (index, saved) = (task.metadata(entry)?, task.services.indices.saved_file(&task.index, task.number));
     let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log };
     shard.prepare_delta(begin, pinned, order).await
 }

@@ -3,9 +3,9 @@
 //! A follower without a delay takes a delta resync. That would end a delay, so a delayed follower goes on by operations. It resyncs only if
 //! it has applied something that the leader gave up, or the leader no longer has the operations that it lacks.
 
-use super::super::resync::{self, ShardPair};
-use super::super::status::{lease_of, shard_ref};
-use super::shard_task::{ACTION, CALL_LIMIT, ShardTask};
+use super::shard_task::{ACTION, ShardTask};
+use crate::calls::{CALL_LIMIT, lease_of, renew_lease, shard_ref};
+use crate::resync::{self, ShardPair};
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, SeqNo, Subject, log};
 use tandem_indices::history::deltas::read_lineage;
@@ -92,16 +92,18 @@ async fn lease_after(
     here: &HistoryState,
     fork_point: SeqNo,
 ) -> Result<bool> {
-    let remote = task.services.remotes.get(state, &entry.leader_alias)?;
-    let (shard, (lease_id, lease_source)) = (Some(shard_ref(entry, task.number)), lease_of(state, index, task.number));
     if here.max_seq_no > fork_point {
         // A lease cannot move backwards.
-        remote.remove_lease(wire::RemoveLeaseRequest { shard: shard.clone(), lease_id: lease_id.clone() }, CALL_LIMIT).await?;
+        let (shard, (lease_id, _)) = (Some(shard_ref(entry, task.number)), lease_of(state, index, task.number));
+        task.services
+            .remotes
+            .get(state, &entry.leader_alias)?
+            .remove_lease(wire::RemoveLeaseRequest { shard, lease_id }, CALL_LIMIT)
+            .await?;
     }
-    let retaining_seq_no = here.max_seq_no.min(fork_point).next().0;
-    match remote.renew_lease(wire::RenewLeaseRequest { shard, lease_id, retaining_seq_no, lease_source }, CALL_LIMIT).await {
+    match renew_lease(&task.services, state, entry, index, task.number, here.max_seq_no.min(fork_point)).await {
         Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(false),
-        renewed => renewed.map(|_| true),
+        renewed => renewed.map(|()| true),
     }
 }
 

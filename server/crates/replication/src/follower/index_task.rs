@@ -9,7 +9,7 @@ const TASK: Action = Action("cluster:indices/admin/replication[c]");
 
 /// Returns the node that runs the task: the node of shard 0's primary or, while that is unassigned, the cluster's first node. Pure.
 pub(super) fn executor<'a>(state: &'a ClusterState, entry: &ReplicationEntry) -> Option<&'a NodeId> {
-    state.primary(&entry.follower_uuid, 0).and_then(|copy| copy.node.as_ref()).or_else(|| state.nodes.keys().next())
+    state.primary_node(&entry.follower_uuid, 0).or_else(|| state.nodes.keys().next())
 }
 
 /// Registers the task immediately. It stays registered as long as the returned future lives.

@@ -1,44 +1,14 @@
 //! Syncs the settings and aliases of a follower index from its leader, or holds them back for a delayed follower.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::Services;
 use tandem_cluster::ClusterService;
-use tandem_common::settings::SettingScope;
-use tandem_common::settings::catalogue::scope_of;
-use tandem_common::{Action, Context, Error, Result, Settings, log};
+use tandem_common::{Action, Context, Error, Result, log};
 use tandem_state::command::delay::{DelayCommand, NoteMetadata};
 use tandem_state::command::{Command, SetIndexState, SyncFollower};
-use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexState, LeaderVersions, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
-
-/// Returns the leader's settings that are replicated.
-pub(crate) fn replicated_settings(leader: &IndexMetadata) -> Settings {
-    leader.replicated_settings()
-}
-
-/// Returns the leader's aliases with `is_write_index` turned off.
-pub(crate) fn aliases(leader: &IndexMetadata) -> BTreeMap<String, AliasMetadata> {
-    leader.replicated_aliases()
-}
-
-/// The versions of the leader's metadata.
-pub(crate) fn versions(leader: &IndexMetadata) -> LeaderVersions {
-    LeaderVersions { settings: leader.settings_version, aliases: leader.aliases_version }
-}
-
-/// Returns whether the leader's settings or aliases are newer than those last synced.
-pub(super) fn is_behind(taken_over: LeaderVersions, leader: LeaderVersions) -> bool {
-    leader.settings > taken_over.settings || leader.aliases > taken_over.aliases
-}
-
-/// Builds the command that syncs a follower's settings and aliases with its leader's. Pure.
-pub(crate) fn sync(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> SyncFollower {
-    let changes = leader.changes_for_follower(overrides, own);
-    let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
-    SyncFollower { follower_index: follower.to_owned(), epoch, changes, reopen, aliases: aliases(leader), taken_over: versions(leader) }
-}
 
 /// Applies the leader's settings and aliases to the follower.
 ///
@@ -57,7 +27,7 @@ pub(super) async fn sync_from_leader(
     if !super::replacements::lost_aliases(index, leader).is_empty() {
         super::sources::keep_aliases(services, follower, entry).await?;
     }
-    let command = sync(follower, entry.epoch, leader, &entry.overrides, &index.settings);
+    let command = SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings);
     if command.reopen {
         crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;
     }
@@ -86,7 +56,7 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
     let closed: Vec<_> = state
         .replications
         .iter()
-        .filter(|(_, entry)| entry.state == ReplicationState::Running)
+        .filter(|(_, entry)| entry.is_running())
         .filter_map(|(name, entry)| state.indices.get(name).filter(|index| entry.follows(index)))
         .filter(|index| !state.is_replicable(index))
         .map(|index| index.uuid.clone())
@@ -107,9 +77,10 @@ pub(super) fn reopen(services: &Services, state: &ClusterState) {
 mod tests {
     use super::*;
     use serde_json::json;
-    use tandem_common::IndexUuid;
+    use std::collections::BTreeMap;
     use tandem_common::settings::catalogue::LEADER_INDEX;
-    use tandem_state::IndexOrigin;
+    use tandem_common::{IndexUuid, Settings};
+    use tandem_state::{AliasMetadata, IndexOrigin};
 
     fn settings(body: serde_json::Value) -> Settings {
         Settings::from_json(&body).unwrap()
@@ -168,7 +139,7 @@ mod tests {
         let mut leader = leader(json!({}));
         leader.aliases.insert("w".into(), AliasMetadata { is_write_index: Some(true), ..AliasMetadata::default() });
         leader.aliases.insert("n".into(), AliasMetadata::default());
-        let taken = aliases(&leader);
+        let taken = leader.replicated_aliases();
         assert_eq!((taken["w"].is_write_index, taken["n"].is_write_index), (Some(false), None));
     }
 }

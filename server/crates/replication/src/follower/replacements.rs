@@ -5,7 +5,7 @@ use crate::drain::LOOK_INTERVAL;
 use crate::promote::{Promoted, observe};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tandem_common::{Context, IndexUuid, poll_until};
+use tandem_common::{Context, IndexUuid, join_in_batches, poll_until};
 use tandem_state::groups::{Replacement, Replacements, Source};
 use tandem_state::{IndexMetadata, IndexState};
 
@@ -32,14 +32,9 @@ pub(crate) fn lost_aliases<'a>(index: &'a IndexMetadata, leader: &IndexMetadata)
 /// Of the replacements whose files are copied, returns those that still lack operations.
 #[tandem_common::boxed]
 pub(crate) async fn lagging(services: &CcrServices, context: &Context, copied: &[(IndexUuid, Replacement)]) -> Replacements {
-    let mut unfinished = Replacements::new();
-    for some in copied.chunks(AT_ONCE) {
-        let lags = tandem_common::join_all(some.iter().map(|(_, one)| lag(services, context, &one.index, one.awaited.clone()))).await;
-        for ((leader, replacement), awaited) in some.iter().zip(lags).filter(|(_, awaited)| awaited.is_some()) {
-            unfinished.insert(leader.clone(), Replacement { awaited, ..replacement.clone() });
-        }
-    }
-    unfinished
+    let lags = join_in_batches(AT_ONCE, copied.iter().map(|(_, one)| lag(services, context, &one.index, one.awaited.clone()))).await;
+    let unfinished = copied.iter().zip(lags).filter(|(_, awaited)| awaited.is_some());
+    unfinished.map(|((leader, one), awaited)| (leader.clone(), Replacement { awaited, ..one.clone() })).collect()
 }
 
 /// Returns the checkpoints that a follower has yet to reach, or `None` if it has reached them. They are `awaited` from an earlier call, or

@@ -1,46 +1,38 @@
 //! Replicates one shard: applies the operations that its [`feed`] receives, and renews the retention lease on the leader.
 //!
 //! The position comes from the shard itself, so a task can restart on any node without a handover. Batches are applied in order, so
-//! every state of the follower shard is a state that the leader shard was in. Transient errors are retried with backoff. Other errors pause
-//! the index with a reason.
+//! every state of the follower shard is a state that the leader shard was in.
 
 mod feed;
 #[cfg(debug_assertions)]
 mod planted_bug;
 
-use super::super::status::{describe_request, lease_of, shard_ref};
-use super::super::{leader, resync, roles, synchronous};
-use super::auto_pause::{self, Cause};
 use super::{contact, delta, fork, metadata};
-use crate::CcrServices;
+use crate::calls::{self, CALL_LIMIT};
+use crate::drain::has_versions;
 use crate::follow_progress::FollowProgress;
+use crate::shard_loop::{Retries, ShardWork};
+use crate::{CcrServices, leader, resync, roles};
 use feed::{BATCH_BYTES, Batch, Feed};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::Duration;
-use tandem_action::task_manager::TaskGuard;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, SeqNo, log, planted};
 use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, LoggedOperation};
 use tandem_state::command::{Command, ReplaceMapping};
-use tandem_state::{DISK_BLOCK, IndexMetadata, PersistentTask, REPLICATION_BLOCK, ReplicationEntry, ShardDelta, resolve};
+use tandem_state::{DISK_BLOCK, IndexMetadata, REPLICATION_BLOCK, ReplicationEntry, ShardDelta, resolve};
 use tokio::sync::Notify;
 
 pub(super) const ACTION: Action = Action("indices:data/write/plugins/replication/changes");
-/// The action name shown in `_tasks`.
-const TASK: Action = Action("cluster:indices/shards/replication[c]");
-/// How long a call to the leader may take.
-pub(super) const CALL_LIMIT: Duration = Duration::from_secs(10);
 /// How long applying a batch may take.
 const APPLY_LIMIT: Duration = Duration::from_secs(60);
-/// The initial backoff after an error. It doubles on each retry.
-const RETRY_FIRST: Duration = Duration::from_secs(1);
-/// The maximum backoff.
-const RETRY_MAX: Duration = Duration::from_secs(10);
-/// The maximum jitter added to each backoff.
-const RETRY_SPREAD: Duration = Duration::from_millis(250);
+/// A Tandem leader tells which of its errors may pass, so the rule has no exceptions.
+pub(super) const RETRIES: Retries =
+    Retries { first: Duration::from_secs(1), longest: Duration::from_secs(10), spread: Duration::from_millis(250), may_pass: |_| false };
 /// The wait instead of the backoff when a primary is missing and writes on the leader wait for this index.
 const RETRY_AWAITED: Duration = Duration::from_millis(200);
 /// The delay before fetching the leader's metadata again after a node returned a stale version.
@@ -51,79 +43,79 @@ const APPLIED_PAUSE: Duration = Duration::from_millis(2);
 const RENEW_BUSY: Duration = Duration::from_secs(1);
 
 /// The task that replicates one follower shard during one epoch.
-pub(super) struct ShardTask {
+pub(crate) struct ShardTask {
     pub(super) services: CcrServices,
     pub(super) index: String,
     pub(super) number: u32,
     epoch: u64,
     /// The current adaptive batch size.
     batch_bytes: AtomicU32,
+    /// When the last attempt began.
+    began: Instant,
+    /// When the present backoff ends. Urgent retries within it are not logged.
+    quiet_until: Instant,
+}
+
+#[tandem_common::boxed]
+impl ShardWork for ShardTask {
+    fn retries(&self) -> Retries {
+        RETRIES
+    }
+
+    async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
+        self.began = clock::now();
+        self.follow(backoff).await.map(ControlFlow::Break)
+    }
+
+    async fn recover(&mut self, error: Error) -> Result<()> {
+        let Err(error) = self.follow_fork(error).await else { return Ok(()) };
+        if matches!(error, Error::IndexNotFound { .. }) && !self.is_excused(&error) {
+            self.services.failover.drop_note(&self.services, &self.index, self.epoch).await;
+        }
+        Err(error)
+    }
+
+    /// A group takes a deletion or a closing in its turn, with the rest of the metadata.
+    fn is_excused(&self, error: &Error) -> bool {
+        matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. }) && self.entry().is_none_or(|entry| entry.taken.is_some())
+    }
+
+    async fn wait_to_retry(&mut self, error: &Error, backoff: &mut Backoff) {
+        // A leader serves few resyncs at a time, and each may be short, so a shard that waits for its turn does not back off.
+        let waits_for_turn =
+            matches!(error, Error::Rejected { .. }) && self.entry().is_some_and(|entry| resync::waits(&entry, self.number));
+        if waits_for_turn || clock::now().saturating_duration_since(self.began) > RETRIES.longest {
+            backoff.reset();
+        }
+        let is_urgent = error.is_absence() && self.is_awaited();
+        if !is_urgent || clock::now() >= self.quiet_until {
+            let wait = backoff.step();
+            self.quiet_until = clock::now() + wait;
+            let retry_millis = if is_urgent { RETRY_AWAITED } else { wait }.as_millis() as u64;
+            log::warn!(index = self.index, shard = self.number, %error, retry_millis, "following was interrupted");
+        }
+        match is_urgent {
+            true => clock::sleep(RETRY_AWAITED).await,
+            false => self.wait_for_leader(error, self.quiet_until.saturating_duration_since(clock::now())).await,
+        }
+    }
 }
 
 impl ShardTask {
-    pub(super) fn new(services: CcrServices, index: String, number: u32, epoch: u64) -> Self {
-        Self { services, index, number, epoch, batch_bytes: AtomicU32::new(BATCH_BYTES) }
-    }
-
-    /// Runs until it is cancelled or has paused the index.
-    pub(super) async fn run(self) {
-        loop {
-            let listed = self.list();
-            tokio::select! {
-                biased;
-                // Cancelling a shard task through `_tasks` only restarts it.
-                _ = listed.cancelled() => {}
-                () = self.follow_with_retries() => return,
-            }
-        }
-    }
-
-    async fn follow_with_retries(&self) {
-        let (mut backoff, mut quiet_until) = (backoff(), clock::now());
-        loop {
-            let began = clock::now();
-            let Err(error) = self.follow(&mut backoff).await else { return };
-            self.note_failure(&error);
-            let Err(error) = self.follow_fork(error).await else { continue };
-            // The group takes a deletion or a closing in its turn, with the rest of the metadata.
-            let is_for_group = matches!(error, Error::IndexNotFound { .. } | Error::IndexClosed { .. })
-                && self.entry().is_none_or(|(entry, _)| entry.taken.is_some());
-            if matches!(error, Error::IndexNotFound { .. }) && !is_for_group {
-                synchronous::drop_note(&self.services.cluster, &self.index, self.epoch).await;
-            }
-            if is_fatal(&error) && !is_for_group {
-                auto_pause::commit(&self.services, &self.index, self.epoch, Cause::Failed(self.number, &error)).await;
-                return;
-            }
-            // A leader serves few resyncs at a time, and each may be short, so a shard that waits for its turn does not back off.
-            let waits_for_turn =
-                matches!(error, Error::Rejected { .. }) && self.entry().is_some_and(|(entry, _)| resync::waits(&entry, self.number));
-            if waits_for_turn || clock::now().saturating_duration_since(began) > RETRY_MAX {
-                backoff.reset();
-            }
-            let is_urgent = error.is_absence() && self.is_awaited();
-            if !is_urgent || clock::now() >= quiet_until {
-                let wait = backoff.step();
-                quiet_until = clock::now() + wait;
-                let retry_millis = if is_urgent { RETRY_AWAITED } else { wait }.as_millis() as u64;
-                log::warn!(index = self.index, shard = self.number, %error, retry_millis, "following was interrupted");
-            }
-            match is_urgent {
-                true => clock::sleep(RETRY_AWAITED).await,
-                false => self.wait_to_retry(&error, quiet_until.saturating_duration_since(clock::now())).await,
-            }
-        }
+    pub(crate) fn new(services: CcrServices, index: String, number: u32, epoch: u64) -> Self {
+        Self { services, index, number, epoch, batch_bytes: AtomicU32::new(BATCH_BYTES), began: clock::now(), quiet_until: clock::now() }
     }
 
     /// Whether writes on the leader wait for this index, as far as this cluster knows.
     fn is_awaited(&self) -> bool {
         let state = self.services.cluster.state();
-        self.entry().and_then(|(_, uuid)| state.synchronous.noted.get(&uuid).copied()).is_some_and(|noted| noted.state.holds_writes())
+        let noted = self.entry().and_then(|entry| state.synchronous.noted.get(&entry.follower_uuid).copied());
+        noted.is_some_and(|noted| noted.state.holds_writes())
     }
 
     /// Fails if this index has no room, and the leader's writes are yet to wait for it.
     fn refuse_to_join_when_full(&self, entry: &ReplicationEntry) -> Result<()> {
-        if self.is_awaited() { Ok(()) } else { synchronous::refuse_to_join_when_full(&self.services.cluster, &self.index, entry) }
+        if self.is_awaited() { Ok(()) } else { self.services.failover.check_room(&self.services, &self.index, entry) }
     }
 
     /// Follows the fork of the leader's history that caused `error`; otherwise returns the error. So when an index is promoted, or fails
@@ -132,39 +124,26 @@ impl ShardTask {
         let parted =
             matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. });
         match self.entry().filter(|_| parted) {
-            Some((entry, _)) if fork::follow(self, &entry).await? => Ok(()),
+            Some(entry) if fork::follow(self, &entry).await? => Ok(()),
             _ => Err(error),
         }
     }
 
     /// Sleeps for `wait`, or less if an unreachable leader becomes reachable again.
-    async fn wait_to_retry(&self, error: &Error, wait: Duration) {
-        clock::sleep(wait.min(RETRY_FIRST)).await;
-        let rest = wait.saturating_sub(RETRY_FIRST);
-        let remote =
-            self.entry().and_then(|(entry, _)| self.services.remotes.get(&self.services.cluster.state(), &entry.leader_alias).ok());
+    async fn wait_for_leader(&self, error: &Error, wait: Duration) {
+        clock::sleep(wait.min(RETRIES.first)).await;
+        let rest = wait.saturating_sub(RETRIES.first);
+        let remote = self.entry().and_then(|entry| self.services.remotes.get(&self.services.cluster.state(), &entry.leader_alias).ok());
         match remote.filter(|_| error.is_unreachable_or_timeout()) {
             Some(remote) => drop(clock::timeout(rest, remote.reachable()).await),
             None => clock::sleep(rest).await,
         }
     }
 
-    /// Registers the task with the task manager.
-    fn list(&self) -> TaskGuard {
-        let context = Context::background(TASK);
-        let (index, number) = (&self.index, self.number);
-        let listed = self.services.task_manager.begin_for_cluster(&context, PersistentTask::Shard(index, number));
-        if let Some((entry, _)) = self.entry() {
-            let description = || format!("replication:{}:[{}][{number}] -> [{index}][{number}]", entry.leader_alias, entry.leader_index);
-            self.services.task_manager.describe(context.task, description);
-        }
-        listed
-    }
-
     /// Replicates until an error occurs. Returns `Ok` once the task's epoch has ended or the shard is no longer active here.
     async fn follow(&self, backoff: &mut Backoff) -> Result<()> {
-        let Some((entry, uuid)) = self.entry() else { return Ok(()) };
-        let key = (uuid.clone(), self.number);
+        let Some(entry) = self.entry() else { return Ok(()) };
+        let key = (entry.follower_uuid.clone(), self.number);
         let Some((shard, ..)) = self.services.indices.active(&key) else { return Ok(()) };
         roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
         if let Some(id) = entry.deltas.get(&self.number).and_then(ShardDelta::wanted) {
@@ -187,7 +166,7 @@ impl ShardTask {
             outcome = self.apply_all(&feed, &shard, &progress, backoff, &applied) => outcome,
             () = feed.receive() => Ok(()),
             outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
-            () = synchronous::keep_note(&self.services.cluster, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
+            () = self.services.failover.keep_note(&self.services, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
             () = contact::keep(&self.services, &self.index, self.epoch, feed.incarnation.subscribe()), if self.keeps_metadata() => Ok(()),
         }
     }
@@ -205,9 +184,9 @@ impl ShardTask {
         loop {
             let mut batch = feed.take().await?;
             backoff.reset();
-            let Some((entry, uuid)) = self.entry() else { return Ok(()) };
+            let Some(entry) = self.entry() else { return Ok(()) };
             roles::require_changes(&self.services, entry.roles.as_ref(), &self.index)?;
-            self.catch_up_metadata(&uuid, shard, &batch).await?;
+            self.catch_up_metadata(&entry, shard, &batch).await?;
             self.refuse_to_join_when_full(&entry)?;
             planted!(NumberedByArrival, {
                 if let [one, other, ..] = batch.operations.as_mut_slice() {
@@ -240,11 +219,15 @@ impl ShardTask {
         }
     }
 
-    /// Returns the replication entry and follower UUID, if replication is still running under this task's epoch.
-    fn entry(&self) -> Option<(Arc<ReplicationEntry>, IndexUuid)> {
-        let entry = super::running_entry(&self.services, &self.index, self.epoch)?;
-        let uuid = entry.follower_uuid.clone();
-        Some((entry, uuid))
+    /// Returns the replication entry, if replication is still running under this task's epoch.
+    fn entry(&self) -> Option<Arc<ReplicationEntry>> {
+        super::running_entry(&self.services, &self.index, self.epoch)
+    }
+
+    /// Returns the present metadata of the follower index.
+    pub(super) fn metadata(&self, entry: &ReplicationEntry) -> Result<Arc<IndexMetadata>> {
+        let index = self.services.cluster.state().index_by_uuid(&entry.follower_uuid).cloned();
+        index.ok_or_else(|| Error::IndexNotFound { index: self.index.clone() })
     }
 
     /// Fails if the index has a write block other than the replication block. The error for a full disk is retried.
@@ -266,22 +249,21 @@ impl ShardTask {
 
     /// Syncs the leader's metadata if it is newer, even if no document needs it yet. Settings go first, because the mapping may refer to an
     /// analyzer.
-    async fn catch_up_metadata(&self, uuid: &IndexUuid, shard: &IndexShard, batch: &Batch) -> Result<()> {
-        let Some((entry, _)) = self.entry() else { return Ok(()) };
-        if self.waits_for_group(&entry) {
+    async fn catch_up_metadata(&self, entry: &ReplicationEntry, shard: &IndexShard, batch: &Batch) -> Result<()> {
+        if self.waits_for_group(entry) {
             planted!(MappingNotFetched, return Ok(()));
             return match batch.operations.is_empty() {
                 true => Ok(()),
                 false => self.wait_for_group(shard, batch.mapping_version, batch.leader.settings).await,
             };
         }
-        let (mut have, taken_over) = self.services.cluster.state().received_versions(&entry);
+        let (mut have, taken_over) = self.services.cluster.state().received_versions(entry);
         planted!(MappingNotFetched, have = u64::MAX);
-        let settings = self.keeps_metadata() && metadata::is_behind(taken_over, batch.leader);
+        let settings = self.keeps_metadata() && !has_versions(taken_over, batch.leader);
         if have >= batch.mapping_version && !settings {
             return Ok(());
         }
-        let mut leader = self.describe_announced(&entry, batch).await?;
+        let mut leader = self.describe_announced(entry, batch).await?;
         if entry.taken.is_none() {
             roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
         }
@@ -292,7 +274,7 @@ impl ShardTask {
         if settings && entry.taken.is_none() {
             metadata::sync_from_leader(&self.services, &context, &self.index, &leader).await?;
         }
-        self.replace_mapping(uuid, shard, &leader).await
+        self.replace_mapping(&entry.follower_uuid, shard, &leader).await
     }
 
     /// Whether the group brings the metadata of the index. A delayed member also fetches it by itself, for its journal.
@@ -328,7 +310,7 @@ impl ShardTask {
         let deadline = clock::now() + CALL_LIMIT;
         loop {
             let leader = self.describe_leader(entry).await?;
-            if leader.mapping.version >= batch.mapping_version && !metadata::is_behind(metadata::versions(&leader), batch.leader) {
+            if leader.mapping.version >= batch.mapping_version && has_versions(leader.versions(), batch.leader) {
                 return Ok(leader);
             }
             if clock::now() >= deadline {
@@ -354,7 +336,7 @@ impl ShardTask {
     }
 
     /// Fetches the current metadata of the leader index.
-    pub(super) async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
+    async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
         self.describe_leader_at(entry, bytes::Bytes::new()).await
     }
 
@@ -363,7 +345,7 @@ impl ShardTask {
         let state = self.services.cluster.state();
         let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
         let response =
-            remote.describe_index(wire::DescribeIndexRequest { position, ..describe_request(&state, entry) }, CALL_LIMIT).await?;
+            remote.describe_index(wire::DescribeIndexRequest { position, ..leader::describe_request(&state, entry) }, CALL_LIMIT).await?;
         let leader = leader::metadata_of(&response, state.feature_level)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
@@ -392,31 +374,9 @@ impl ShardTask {
 
     async fn renew_lease(&self, entry: &ReplicationEntry, shard: &IndexShard) -> Result<Instant> {
         let state = self.services.cluster.state();
-        let follower = state.index(&self.index)?;
-        let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
-        let (lease_id, lease_source) = lease_of(&state, follower, self.number);
-        let renewal = wire::RenewLeaseRequest {
-            shard: Some(shard_ref(entry, self.number)),
-            lease_id,
-            retaining_seq_no: shard.confirmed_checkpoint().next().0,
-            lease_source,
-        };
-        remote.renew_lease(renewal, CALL_LIMIT).await?;
+        calls::renew_lease(&self.services, &state, entry, state.index(&self.index)?, self.number, shard.confirmed_checkpoint()).await?;
         Ok(clock::now())
     }
-
-    fn note_failure(&self, error: &Error) {
-        let state = self.services.cluster.state();
-        let Some(entry) = state.replications.get(&self.index) else { return };
-        if let Some(progress) = self.services.follow_progress(&(entry.follower_uuid.clone(), self.number)) {
-            progress.note_failure(error);
-        }
-    }
-}
-
-/// Returns the backoff for follower retries.
-pub(super) fn backoff() -> Backoff {
-    Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD)
 }
 
 /// Writes a batch. If a hold falls inside the batch, writes up to the hold and waits before writing the rest.
@@ -438,23 +398,23 @@ async fn apply(
     Ok(())
 }
 
-/// Whether trying again cannot help.
-fn is_fatal(error: &Error) -> bool {
-    !error.is_retryable()
-        && error.status() != 429
-        && (error.status() < 500 || matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. }))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn only_permanent_errors_pause_replication() {
-        assert!(is_fatal(&Error::IndexNotFound { index: "l".into() }));
-        assert!(is_fatal(&Error::RetentionLeaseNotFound { id: "x".into(), ended: None }));
-        assert!(is_fatal(&Error::HistoryMismatch { seq_no: 1, detail: String::new() }));
-        assert!(!is_fatal(&Error::unreachable("")));
-        assert!(!is_fatal(&Error::Timeout { reason: String::new() }));
+    fn only_lasting_errors_pause_replication() {
+        for (error, lasts) in [
+            (Error::IndexNotFound { index: "l".into() }, true),
+            (Error::RetentionLeaseNotFound { id: "x".into(), ended: None }, true),
+            (Error::HistoryMismatch { seq_no: 1, detail: String::new() }, true),
+            (Error::named("security_exception", 403, ""), true),
+            (Error::named("status_exception", 429, ""), false),
+            (Error::internal(""), false),
+            (Error::unreachable(""), false),
+            (Error::Timeout { reason: String::new() }, false),
+        ] {
+            assert_eq!(RETRIES.lasts(&error), lasts, "{error:?}");
+        }
     }
 }

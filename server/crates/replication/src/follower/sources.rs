@@ -13,7 +13,7 @@ use tandem_common::{Context, IndexUuid, Result, feature_level, log};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, NoteReplacements};
 use tandem_state::groups::{Replacement, Replacements};
-use tandem_state::{ClusterState, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, ReplicationEntry};
 
 /// How often the replacements are planned again while there are any.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -41,7 +41,7 @@ pub(super) fn start(services: &CcrServices) {
 /// A source that is paused for another reason than its deletion stays as it is.
 #[tandem_common::boxed]
 async fn review(services: &CcrServices, index: &str, entry: &ReplicationEntry) -> Result<()> {
-    if entry.state == ReplicationState::Running {
+    if entry.is_running() {
         keep_aliases(services, index, entry).await?;
     } else if auto_pause::has_lost_leader(entry)
         && let Some(abandon) = auto_pause::take_deletion(services, index, entry).await?

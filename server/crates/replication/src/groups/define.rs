@@ -3,7 +3,7 @@
 use super::leader_calls::{Purpose, tell};
 use super::{alone_after, metadata, publish, require_whole, submit};
 use crate::rules::{self, RuleRequest};
-use crate::{CcrServices, bridge, lead, overrides, roles, standby};
+use crate::{CcrServices, Source, lead, overrides, roles, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -60,15 +60,13 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
         require_whole(services, context, &state, before, roles::START)?;
     }
     overrides::refuse_files(&group.rule.settings)?;
-    let is_rest = bridge::is_rest(&services.settings, &group.rule.leader_alias);
-    if is_rest {
-        bridge::follower::check_options(&group.options)?;
-    }
+    let source = services.source(&group.rule.leader_alias);
+    check_options(source, &group.options)?;
     let (rule, there) = rules::authorized(services, context, FollowRule::clone(&group.rule)).await?;
     group.rule = Arc::new(rule);
     standby::check_request(services, context, &group)?;
     state.check_room_for(&group)?;
-    if is_rest {
+    if !source.takes_part_in_groups() {
         // Such a leader is told nothing, and the group's rule starts the members.
         group.peer = Peer { uuid: there.cluster_uuid, name: there.cluster_name };
         let put = PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
@@ -139,6 +137,23 @@ fn checked(request: GroupRequest) -> Result<Group> {
     // The leader learns from the group's options, not from its rule, that it has to wait.
     let rule = FollowRule { name: Group::rule_name(&name), synchronous: false, saved_objects: options.standby, ..rule };
     Ok(Group { name, rule: Arc::new(rule), options, ..Group::default() })
+}
+
+/// Refuses the options that need the cooperation of a leader that takes no part in groups.
+fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
+    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, failover, standby } = options;
+    let options = [
+        ("apply_delay", !apply_delay.is_zero()),
+        ("synchronous", *synchronous),
+        ("alone_after", alone_after.limit.is_some()),
+        ("forward_writes", *forward_writes),
+        ("failover", failover.is_some()),
+        ("standby", *standby),
+    ];
+    match options.iter().find(|(_, is_used)| *is_used && !source.takes_part_in_groups()) {
+        Some((name, _)) => Err(Error::illegal_argument(format!("[{name}] cannot be used with a connection in {} mode", source.mode()))),
+        None => Ok(()),
+    }
 }
 
 /// Refuses to follow a cluster that is behind this one in the group's history of promotions. Pure.

@@ -3,19 +3,25 @@
 //! Equal checkpoints are not enough: an index that the leader has just created, or an alias that it has just moved, must be here too.
 
 use super::leader_calls::{self, LeaderMoment};
-use crate::CcrServices;
-use crate::drain::{Drain, has_versions, is_copied};
+use super::leader_takes_part;
+use crate::drain::{Drain, LOOK_INTERVAL, has_versions, is_copied};
 use crate::promote::{Promoted, is_draining, observe};
+use crate::rule_progress::Attempt;
+use crate::{CcrServices, names};
+use futures::StreamExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result, join_in_batches};
+use tandem_common::{Context, Error, IndexUuid, Result, join_in_batches, wait_until};
+use tandem_proto::history as wire;
 use tandem_state::groups::{Group, IndexPosition};
 use tandem_state::{ClusterState, ReplicationState};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// The maximum attempts of that request. Taking a moment may fail although the leader is up.
+/// The same for the listing of a leader that takes no part in groups.
+const LISTING_LIMIT: Duration = Duration::from_secs(2);
+/// The maximum attempts of the request for a moment. Taking a moment may fail although the leader is up.
 const ATTEMPTS: usize = 5;
 /// How many members are polled concurrently.
 const AT_ONCE: usize = 64;
@@ -30,8 +36,8 @@ pub(super) async fn drain(
     limit: Duration,
 ) -> (Vec<Promoted>, Vec<String>) {
     let state = services.cluster.state();
-    if let Some(group) = state.groups.get(name).filter(|group| crate::bridge::is_rest(&services.settings, &group.rule.leader_alias)) {
-        return crate::bridge::follower::drain_group(services, context, group, only, limit).await;
+    if let Some(group) = state.groups.get(name).filter(|group| !leader_takes_part(services, group)) {
+        return drain_by_listing(services, context, group, only, limit).await;
     }
     let drain = Drain::within(limit);
     let (mut moment, mut attempts, mut is_taken) = (None, 0, false);
@@ -62,10 +68,49 @@ pub(super) async fn drain(
     }
 }
 
+/// As [`drain`], for a leader that takes no part in groups: waits until the rule has started all that it lists, then drains each member.
+#[tandem_common::boxed]
+async fn drain_by_listing(
+    services: &CcrServices,
+    context: &Context,
+    group: &Group,
+    only: &[String],
+    limit: Duration,
+) -> (Vec<Promoted>, Vec<String>) {
+    let (drain, source) = (Drain::within(limit), services.source(&group.rule.leader_alias));
+    let listed = source.list(services, &group.rule.leader_alias, wire::WatchIndicesRequest::default(), LISTING_LIMIT).await;
+    let there = listed.ok().filter(|_| only.is_empty()).unwrap_or_default();
+    if !group.is_paused() {
+        // The other half of the time is for the documents.
+        let until_millis = clock::wall_millis().saturating_add((limit / 2).as_millis() as i64);
+        let is_hopeless = |attempt: &Attempt| attempt.failure.is_some() && !(1..until_millis).contains(&attempt.retry_millis);
+        let has_all = || {
+            let attempts = services.rules.of(&group.rule.key()).attempts;
+            not_started(&services.cluster.state(), group, &there).iter().all(|leader| attempts.get(leader).is_some_and(is_hopeless))
+        };
+        wait_until(LOOK_INTERVAL, limit / 2, has_all).await;
+    }
+    let state = services.cluster.state();
+    let mut members: Vec<String> = state.followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
+    members.retain(|name| only.is_empty() || only.contains(name));
+    let drained = futures::stream::iter(members).map(|name| async move { source.drain(services, context, &name, drain.left()).await });
+    (drained.buffered(AT_ONCE).collect().await, not_started(&state, group, &there))
+}
+
+/// Returns the listed indices that the group's rule has yet to start. Pure.
+fn not_started(state: &ClusterState, group: &Group, there: &wire::WatchIndicesResponse) -> Vec<String> {
+    let members = state.followers_of(group);
+    let is_done = |uuid: IndexUuid| {
+        group.promoted.contains(&uuid) || state.lifecycle.was_deleted(&uuid) || members.iter().any(|(_, entry)| entry.leader_uuid == uuid)
+    };
+    let wanted = there.indices.iter().filter(|index| names::is_visible(index) && group.rule.follower_of(&index.name).is_some());
+    wanted.filter(|index| !is_done(IndexUuid(index.uuid.clone()))).map(|index| index.name.clone()).collect()
+}
+
 /// Returns the indices that the leader of a paused group has, if it answers, and that no member follows. They may replace members.
 pub(super) async fn unknown_while_paused(services: &CcrServices, name: &str) -> Vec<String> {
     let state = services.cluster.state();
-    let is_asked = |group: &&Arc<Group>| group.is_paused() && !crate::bridge::is_rest(&services.settings, &group.rule.leader_alias);
+    let is_asked = |group: &&Arc<Group>| group.is_paused() && leader_takes_part(services, group);
     let Some(group) = state.groups.get(name).filter(is_asked) else { return Vec::new() };
     let Ok(moment) = leader_calls::take_moment(services, &state, group, ASK_LIMIT).await else { return Vec::new() };
     without_member(&state, group, &moment)

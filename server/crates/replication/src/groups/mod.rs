@@ -36,7 +36,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::admin;
-use tandem_common::{Context, Error, Result, Subject};
+use tandem_common::{Context, Result};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::groups::GroupCommand;
@@ -56,20 +56,9 @@ pub fn start(services: &CcrServices) {
     moment_task::start(services);
 }
 
-/// Rejects a client's request for a single index that is a member of a group. `verb` is the group endpoint to use instead, or empty for the
-/// group's definition. Lifecycle policies run as the node and are exempt, so that they can delete old indices.
-pub(crate) fn refuse_member(state: &ClusterState, context: &Context, index: &str, verb: &str) -> Result<()> {
-    match state.group_of_follower(index) {
-        Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, &group.name, verb)),
-        _ => Ok(()),
-    }
-}
-
-/// The error of [`refuse_member`].
-pub(crate) fn member_refusal(index: &str, group: &str, verb: &str) -> Error {
-    let path = format!("/_plugins/_replication/_group/{group}/{verb}");
-    let path = path.trim_end_matches('/');
-    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]"))
+/// Whether the leader of a group serves its moments and its metadata. Otherwise the group's rule starts the members.
+fn leader_takes_part(services: &CcrServices, group: &Group) -> bool {
+    services.source(&group.rule.leader_alias).takes_part_in_groups()
 }
 
 /// Requires the user's permission on the group's pattern, which covers all its current and future indices.

@@ -71,10 +71,10 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
     let is_manager = services.cluster.is_manager();
     let followed = |name: &String| state.groups.get(name).filter(|group| is_manager && group.is_followed());
     services.memory::<GroupMemory>().watched.lock().retain(|name, _| followed(name).is_some());
-    let (of_rest, wanted): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
-        .partition(|group| crate::bridge::is_rest(&services.settings, &group.rule.leader_alias));
-    // A REST leader has no moments. The entry lets the status show what the group's rule could not start.
-    for group in of_rest {
+    let (wanted, without_moments): (Vec<_>, Vec<_>) = (state.groups.keys().filter_map(followed).filter(|group| !group.is_paused()))
+        .partition(|group| super::leader_takes_part(services, group));
+    // The entry lets the status show what the group's rule could not start.
+    for group in without_moments {
         services.memory::<GroupMemory>().watched.lock().entry(group.name.clone()).or_default();
     }
     running.reconcile(wanted.into_iter().map(|group| ((group.name.clone(), group.epoch), group.name.clone())), |_, name| {

@@ -3,10 +3,9 @@
 
 use super::drain::{await_replacements, drain, refuse_fallback, unknown_while_paused};
 use super::{require_whole, submit};
-use crate::bridge::push;
 use crate::delay::{self, Target};
 use crate::promote::{OPEN_LIMIT, PROMOTE, Promoted};
-use crate::{CcrServices, api, lead, promote as single, synchronous};
+use crate::{CcrServices, Sink, api, lead, promote as single, synchronous};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,7 +73,7 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     require_whole(services, context, &state, state.followed_group(name)?, PROMOTE)?;
     resolve::refuse_read_only(&state)?;
     if request.pushes_back {
-        push::check_back(services, &state.followed_group(name)?.rule.leader_alias)?;
+        sink_of(services, &state, name)?;
     }
     // Asked first, because the voters do not judge a cluster that is being promoted by hand.
     let doubt = lead::status(services, context, name).await.and_then(|status| status.doubt);
@@ -159,7 +158,8 @@ async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, r
     let reports = planned.opened.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
     let indices = join_in_batches(AT_ONCE, reports).await;
     if request.pushes_back && !request.dry_run {
-        join_in_batches(AT_ONCE, planned.opened.iter().map(|index| push::begin_or_warn(services, context, &index.name))).await;
+        let sink = sink_of(services, &planned.before, name)?;
+        join_in_batches(AT_ONCE, planned.opened.iter().map(|index| sink.begin(services, context, &index.name))).await;
     }
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
@@ -201,18 +201,23 @@ async fn commit(services: &CcrServices, context: &Context, name: &str, request: 
     }
 }
 
+/// Returns what pushes the members of a group back to its leader.
+fn sink_of(services: &CcrServices, state: &ClusterState, name: &str) -> Result<&'static dyn Sink> {
+    services.source(&state.followed_group(name)?.rule.leader_alias).sink()
+}
+
 /// Puts the push of every member that is about to be opened, or of none.
 async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Planned, request: &GroupPromotion) -> Result<()> {
-    let mut prepared = Vec::new();
+    let (sink, mut prepared) = (sink_of(services, &planned.before, &planned.command.group)?, Vec::new());
     for some in planned.opened.chunks(AT_ONCE) {
-        let each = some.iter().map(|index| push::prepare_back(services, context, &planned.before, &index.name, request.keeps_versions));
+        let each = some.iter().map(|index| sink.prepare(services, context, &planned.before, &index.name, request.keeps_versions));
         let outcomes = tandem_common::join_all(each).await;
         prepared.extend(some.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok()).map(|(index, _)| index.name.clone()));
         if let Some(error) = outcomes.into_iter().find_map(Result::err) {
             // The failure may have used up the time of the request.
             let context = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
             for name in &prepared {
-                push::remove(services, &context, name).await?;
+                sink.remove(services, &context, name).await?;
             }
             return Err(error);
         }

@@ -1,7 +1,6 @@
 //! Serves `Region.TakeMoment` in the leader cluster: moments, and the announcement of a group by its follower.
 
 use super::{alone_after, publish, submit, take};
-use crate::follower::metadata;
 use crate::{CcrServices, activity, lineage, names, standby, synchronous};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -213,7 +212,7 @@ impl<'a> Asked<'a> {
     }
 
     fn entry(&self, index: &IndexMetadata, seq_nos: &[SeqNo], write_aliases: Option<&[String]>) -> Result<wire::MomentIndex> {
-        let is_known = self.known.get(index.uuid.as_str()) == Some(&(metadata::versions(index), index.mapping.version));
+        let is_known = self.known.get(index.uuid.as_str()) == Some(&(index.versions(), index.mapping.version));
         let has_metadata = self.with_metadata && !is_known;
         if has_metadata {
             index.check_follower_level(self.feature_level)?;

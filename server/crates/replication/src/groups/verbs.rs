@@ -1,20 +1,15 @@
 //! Pauses, resumes and verifies a group.
 
 use super::{require_whole, submit};
+use crate::follower::listing;
 use crate::verify::{Depth, VerifiedShard, verify_index};
-use crate::{CcrServices, api, lineage, roles};
-use std::time::Duration;
+use crate::{CcrServices, api, lineage};
 use tandem_common::{Context, Error, Result, log};
-use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
 use tandem_state::command::{ResumeReplication, WantedDeltas};
-use tandem_state::groups::Group;
-use tandem_state::lineage::StatePosition;
 use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, ReplicationState, resolve};
 
-/// The timeout for listing the leader's indices.
-const ASK_LIMIT: Duration = Duration::from_secs(10);
 /// For how many members a resume is planned at once.
 const AT_ONCE: usize = 16;
 /// The longest reason for a pause, in bytes. Each member stores it.
@@ -52,16 +47,18 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     if paused.is_empty() && !group.is_paused() {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is already running") });
     }
-    let (there, is_rewound) = match list_leader(services, group, state.position_of_rule(&group.rule)).await {
-        Err(error) if force && lineage::is_mismatch(&error) => (list_leader(services, group, None).await?, true),
+    let (alias, used) = (&group.rule.leader_alias, group.rule.roles.as_ref());
+    let (there, is_rewound) = match listing::current(services, alias, used, state.position_of_rule(&group.rule)).await {
+        Err(error) if force && lineage::is_mismatch(&error) => (listing::current(services, alias, used, None).await?, true),
         there => (there?, false),
     };
     let (mut going_on, mut staying) = (Vec::new(), Vec::new());
     for (member, entry) in paused {
         let is_there =
             there.indices.iter().any(|index| (index.is_open || entry.taken.is_some()) && index.uuid == entry.leader_uuid.as_str());
-        // A group takes no metadata from a REST leader, so only this replaces the follower of an index that was made anew.
-        let is_replaced = force && entry.rest.is_some() && there.indices.iter().any(|index| index.name == entry.leader_name());
+        // Without the leader's metadata, only this replaces the follower of an index that was made anew.
+        let takes_metadata = services.source_of(entry).takes_part_in_groups();
+        let is_replaced = force && !takes_metadata && there.indices.iter().any(|index| index.name == entry.leader_name());
         let list = if is_there || is_replaced { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }
@@ -90,14 +87,6 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     }
     submit(services, context, GroupCommand::Resume(command)).await?;
     Ok(staying)
-}
-
-/// Lists the present indices of a leader that descends from `position`.
-async fn list_leader(services: &CcrServices, group: &Group, position: Option<&StatePosition>) -> Result<wire::WatchIndicesResponse> {
-    let role = roles::leader_role(group.rule.roles.as_ref());
-    let listing = wire::WatchIndicesRequest { current: true, role, position: lineage::write(position), ..Default::default() };
-    let there = crate::bridge::follower::watch_indices(services, &group.rule.leader_alias, listing, ASK_LIMIT).await?;
-    lineage::require_answered(position, (&there.cluster_uuid, &there.cluster_name), &there.position).map(|()| there)
 }
 
 /// Plans the resume of a member. One that was paused during its bootstrap has no checkpoints to compare yet.

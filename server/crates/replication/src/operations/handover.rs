@@ -2,7 +2,6 @@
 
 use super::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
 use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
-use crate::follower::metadata;
 use crate::{CcrServices, drain, lead, names, readiness, write_aliases};
 use std::sync::Arc;
 use std::time::Duration;
@@ -194,7 +193,7 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
             name: index.name.clone(),
             uuid: index.uuid.clone(),
             max_seq_nos: is_open.then(|| (0..index.number_of_shards()).map(last).collect::<Result<_>>()).transpose()?,
-            versions: metadata::versions(index),
+            versions: index.versions(),
             mapping_version: index.mapping.version,
             write_aliases: write_aliases::of(index),
         })

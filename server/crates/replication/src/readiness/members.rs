@@ -1,6 +1,5 @@
 //! Compares the followers in this cluster with the indices of their leader.
 
-use crate::bridge::follower::watch_indices;
 use crate::operations::ACTION;
 use crate::stats::FollowerStats;
 use crate::status::{self, Lag, ShardStatus};
@@ -207,8 +206,9 @@ pub(super) async fn list(
     let request = WatchIndicesRequest { current: true, role, user, ..WatchIndicesRequest::default() };
     // Only a call reveals that an idle connection is broken.
     let attempts = async {
-        match watch_indices(services, alias, request.clone(), limit).await {
-            Err(Error::ConnectTransport { .. }) => watch_indices(services, alias, request, limit).await,
+        let source = services.source(alias);
+        match source.list(services, alias, request.clone(), limit).await {
+            Err(Error::ConnectTransport { .. }) => source.list(services, alias, request, limit).await,
             outcome => outcome,
         }
     };

@@ -1,4 +1,10 @@
-//! The services of a node, extended by its in-memory replication state.
+//! The services of a node, extended by its sources and its in-memory replication state.
+
+mod failover;
+mod source;
+
+pub use failover::Failover;
+pub use source::{Sink, Source, StartRequest};
 
 use super::bulk_tasks::BulkTasks;
 use super::follow_progress::FollowProgress;
@@ -10,16 +16,27 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use tandem_action::Services;
-use tandem_common::{Error, Result, SessionId};
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Error, IndexUuid, Result, SessionId, Subject};
 use tandem_indices::ShardKey;
 use tandem_indices::history::deltas;
+use tandem_shard::IndexShard;
+use tandem_state::{ClusterState, ReplicationEntry};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// How long a shard-level request waits for the primary to become active.
+const PRIMARY_WAIT: Duration = Duration::from_secs(10);
 
 /// The services that cross-cluster replication uses. Dereferences to [`Services`], and is cheap to clone.
 #[derive(Clone)]
 pub struct CcrServices {
     node: Arc<Services>,
+    /// The kinds of leader. The first that serves a connection or a follower is its source.
+    pub(crate) sources: &'static [&'static dyn Source],
+    /// What failover adds to following.
+    pub(crate) failover: &'static dyn Failover,
     /// The auto-follow rules that this node runs as the cluster manager.
     pub(crate) rules: Arc<RuleProgress>,
     /// The bulk tasks that were started on this node.
@@ -46,10 +63,12 @@ impl Slot {
 }
 
 impl CcrServices {
-    /// Extends the services of a node.
-    pub fn new(node: Services) -> Self {
+    /// Extends the services of a node. The last of `sources` must serve every connection and follower.
+    pub fn new(node: Services, sources: &'static [&'static dyn Source], failover: &'static dyn Failover) -> Self {
         Self {
             node: Arc::new(node),
+            sources,
+            failover,
             rules: Arc::default(),
             bulk: Arc::default(),
             following: Arc::default(),
@@ -62,6 +81,48 @@ impl CcrServices {
     /// What this node keeps in memory under the type `T`. So a module owns its state, and no lower one has to name it.
     pub fn memory<T: Any + Default + Send + Sync>(&self) -> &T {
         self.memory.get()
+    }
+
+    /// The source behind a connection.
+    pub fn source(&self, alias: &str) -> &'static dyn Source {
+        *self
+            .sources
+            .iter()
+            .find(|source| source.serves_connection(&self.settings, alias))
+            .expect("the last source serves every connection")
+    }
+
+    /// The source of a follower.
+    pub fn source_of(&self, entry: &ReplicationEntry) -> &'static dyn Source {
+        *self.sources.iter().find(|source| source.serves_follower(entry)).expect("the last source serves every follower")
+    }
+
+    /// Waits until the local primary of a shard is active, and returns it. This node may learn of the assignment later than the requester.
+    ///
+    /// # Errors
+    /// The primary is not active in time, or the index is gone.
+    pub(crate) async fn primary_here(&self, uuid: &IndexUuid, shard: u32) -> Result<Arc<IndexShard>> {
+        let state = self.cluster.state();
+        let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })?;
+        let context = Context::with_timeout(Subject::Node, Action("internal:replication/primary"), PRIMARY_WAIT);
+        self.indices.primary(&context, index, shard).await
+    }
+
+    /// Calls `look` now, and whenever the cluster state or a local copy has changed. It returns the least pause before the next call.
+    pub(crate) async fn for_each_change(&self, mut look: impl FnMut(&ClusterState) -> Duration) {
+        let (mut states, mut copies) = (self.cluster.watch(), self.indices.changes());
+        loop {
+            let state = Arc::clone(&states.borrow_and_update());
+            copies.borrow_and_update();
+            let pause = look(&state);
+            if !pause.is_zero() {
+                clock::sleep(pause).await;
+            }
+            tokio::select! {
+                changed = states.changed() => if changed.is_err() { return },
+                changed = copies.changed() => if changed.is_err() { return },
+            }
+        }
     }
 
     /// The progress of the local copy of a follower shard, since that copy was opened.

@@ -2,7 +2,7 @@
 //! The record in the cluster state is called the note.
 
 use super::{ACTION, command};
-use crate::status::shard_ref;
+use crate::calls::shard_ref;
 use crate::{CcrServices, roles};
 use std::time::Duration;
 use tandem_action::Services;

@@ -8,8 +8,8 @@ use crate::framework::typed::{AcknowledgedJson, Json, response};
 use crate::{App, Call};
 use http::Method;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::bridge::changes::Start;
 use tandem_replication::bridge::push::{self, PushRequest, ShardPush};
+use tandem_replication::changes::Start;
 use tandem_state::push::PushVersions;
 
 const PUSH: Action = Action("indices:admin/plugins/replication/index/push");

@@ -57,6 +57,11 @@ impl IndexMetadata {
         self.settings.iter().filter(|(key, _)| wanted(key)).map(|(key, value)| (key.to_owned(), value.clone())).collect()
     }
 
+    /// Returns the versions of the settings and of the aliases.
+    pub fn versions(&self) -> LeaderVersions {
+        LeaderVersions { settings: self.settings_version, aliases: self.aliases_version }
+    }
+
     /// Returns the aliases with `is_write_index` turned off.
     pub fn replicated_aliases(&self) -> BTreeMap<String, AliasMetadata> {
         let mut aliases = self.aliases_for_member();
@@ -156,6 +161,14 @@ pub struct AbandonReplication {
 }
 
 impl SyncFollower {
+    /// Builds the command for a follower whose settings are `own`.
+    pub fn new(follower: &str, epoch: u64, leader: &IndexMetadata, overrides: &Settings, own: &Settings) -> Self {
+        let changes = leader.changes_for_follower(overrides, own);
+        let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
+        let (aliases, taken_over) = (leader.replicated_aliases(), leader.versions());
+        Self { follower_index: follower.to_owned(), epoch, changes, reopen, aliases, taken_over }
+    }
+
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         let entry = entry_of(state, &self.follower_index)?;
         if entry.epoch != self.epoch || entry.state != ReplicationState::Running || entry.taken.is_some() {

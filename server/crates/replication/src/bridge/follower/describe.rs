@@ -4,7 +4,6 @@ use super::leader::{Versions, versions_of};
 use super::sides::cannot_follow;
 use crate::bridge::translate::{self, Product, ServerVersion};
 use crate::bridge::{Connection, encode};
-use crate::follower::metadata;
 use crate::{CcrServices, analysis, mapping_trial, roles};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -12,7 +11,7 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::{NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS};
 use tandem_common::{Action, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_mapping::{Mapping, MappingRules};
-use tandem_state::command::{Command, PutMapping};
+use tandem_state::command::{Command, PutMapping, SyncFollower};
 use tandem_state::document_routing::shard_of;
 use tandem_state::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, ShardMetadata};
 
@@ -137,7 +136,7 @@ pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: 
         true => cannot_follow(format!("a change of the leader index cannot be followed: {error}")),
         false => error,
     };
-    let mut command = metadata::sync(name, entry.epoch, &leader, &entry.overrides, &follower.settings);
+    let mut command = SyncFollower::new(name, entry.epoch, &leader, &entry.overrides, &follower.settings);
     command.aliases.retain(|alias, _| !state.indices.contains_key(alias));
     if state.group_of_follower(name).is_some() {
         for (alias, ours) in &mut command.aliases {

@@ -27,25 +27,35 @@ mod verify;
 
 pub use crate::verify::{Depth, verify_index as verify};
 pub use progress::{ShardProgress, drain, progress};
-pub(crate) use progress::{complete_promotion, drain_for_promotion, of_local_shard, summary};
-pub(crate) use rules::{check_options, check_rule, drain_group, watch_indices};
-pub(crate) use start::{check_filtered_source, plan_resume, start, start_command};
-pub(crate) use task::follow;
-pub(crate) use verify::verify_shard;
+pub(crate) use progress::{leader_ends, summary};
+pub(crate) use rules::list;
+pub(crate) use start::{plan_resume, start, start_command};
+pub(crate) use task::ShardTask;
 
+use crate::CcrServices;
+use crate::verify::VerifiedShard;
 use leader::LeaderIndex;
 use parking_lot::Mutex;
 use poller::Poller;
 use progress::Position;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::{Error, IndexUuid};
 use tandem_indices::ShardKey;
 use tandem_state::ClusterState;
 
-/// Whether `index` follows a leader over its REST API.
-pub fn follows_rest(state: &ClusterState, index: &str) -> bool {
-    state.follows_rest(index)
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// Verifies that a follower shard has the same contents as its leader.
+    VerifyRestShard(index: String, shard: u32, depth: Depth) -> VerifiedShard, "VerifyRest" => "Verified" {
+        verify::verify_shard(services, &index, shard, depth).await
+    }
+    /// The progress of a follower shard, after it has drained for at most that time.
+    GetRestProgress(index: String, shard: u32, drain_millis: u64) -> ShardProgress, "RestProgress" => "RestProgress" {
+        progress::of_local_shard(services, &index, shard, Duration::from_millis(drain_millis)).await
+    }
 }
 
 /// What this node keeps in memory about the followers of REST leaders.
@@ -77,7 +87,7 @@ impl Memory {
 
     /// Forgets the indices that no longer follow.
     pub(crate) fn prune(&self, state: &ClusterState) {
-        let follows = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| state.follows_rest(&index.name));
+        let follows = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| state.follows_documents(&index.name));
         self.positions.lock().retain(|(uuid, _), _| follows(uuid));
         self.leader_indices.lock().retain(|uuid, _| follows(uuid));
     }

@@ -1,23 +1,22 @@
 //! How far the shards of a follower have come, and waiting until they have everything.
 
-use super::poller;
 use super::round::Rounds;
+use super::{GetRestProgress, poller};
 use crate::CcrServices;
 use crate::bridge::Connection;
 use crate::bridge::follower::Memory;
 use crate::drain::{Drain, LOOK_INTERVAL};
-use crate::promote::{Promoted, PromotedShard};
-use crate::requests::GetRestProgress;
 use crate::sections::RestLeaderStatus;
 use crate::status::{BootstrapDetails, Lag, LeaderContact, ShardStatus, SyncingDetails};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, Result, blocking};
-use tandem_state::{ReplicationEntry, ReplicationState};
+use tandem_state::ReplicationEntry;
 use tokio::sync::watch;
 
 /// The timeout for the leader's present sequence numbers. After it, the last known ones are shown.
@@ -68,7 +67,7 @@ pub struct ShardProgress {
 /// What the task of a shard shares with the requests about it. It outlasts the task, so that a paused shard still has a position.
 pub(super) struct Position {
     /// Held by the task.
-    pub(super) writer: tokio::sync::Mutex<()>,
+    pub(super) writer: Arc<tokio::sync::Mutex<()>>,
     /// The number of the last drain that was requested.
     pub(super) drains: watch::Sender<u64>,
     /// The number of the last that has ended, well or not.
@@ -88,7 +87,7 @@ impl Default for Position {
     fn default() -> Self {
         let progress = ShardProgress { is_copying: true, began_millis: clock::wall_millis(), ..ShardProgress::unknown(0) };
         Self {
-            writer: tokio::sync::Mutex::new(()),
+            writer: Arc::default(),
             drains: watch::Sender::new(0),
             drained: watch::Sender::new(0),
             known: Mutex::new(Known { progress, top: -1, polls: VecDeque::new() }),
@@ -167,23 +166,26 @@ impl ShardProgress {
             };
             return ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis };
         }
+        let (details, lag) = self.numbers();
+        let leader = LeaderContact { is_reachable: self.leader_answered, answered_millis: self.answered_millis, failure, failed_millis };
+        ShardStatus::Syncing { shard_id, details, lag, leader }
+    }
+
+    /// Returns the checkpoints and the lag. An operation counts as replicated once it would be if it were a delete.
+    pub(crate) fn numbers(&self) -> (SyncingDetails, Lag) {
         let leader_checkpoint = self.leader_max_seq_no.max(self.swept);
-        ShardStatus::Syncing {
-            shard_id,
-            details: SyncingDetails { leader_checkpoint, follower_checkpoint: self.swept, seq_no: self.swept + 1 },
-            lag: Lag { operations: leader_checkpoint - self.swept, bytes: 0, seconds: self.delete_lag_millis as f64 / 1_000.0 },
-            leader: LeaderContact { is_reachable: self.leader_answered, answered_millis: self.answered_millis, failure, failed_millis },
-        }
+        let lag = Lag { operations: leader_checkpoint - self.swept, bytes: 0, seconds: self.delete_lag_millis as f64 / 1_000.0 };
+        (SyncingDetails { leader_checkpoint, follower_checkpoint: self.swept, seq_no: self.swept + 1 }, lag)
     }
 }
 
 /// Returns the progress of a shard whose primary is on this node, after it has drained for at most `limit`.
-pub(crate) async fn of_local_shard(services: &CcrServices, index: &str, number: u32, limit: Duration) -> Result<ShardProgress> {
+pub(super) async fn of_local_shard(services: &CcrServices, index: &str, number: u32, limit: Duration) -> Result<ShardProgress> {
     let state = services.cluster.state();
     let entry = crate::api::entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
     let position = services.memory::<Memory>().position(&key);
-    if !limit.is_zero() && entry.state == ReplicationState::Running {
+    if !limit.is_zero() && entry.is_running() {
         position.drain(limit).await;
     }
     let (shard, ..) = services.indices.active(&key).ok_or_else(|| super::not_here(index))?;
@@ -225,7 +227,7 @@ pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit
     let drain = Drain::within(limit);
     loop {
         let shards = collect(services, context, index, drain.left()).await?;
-        let runs = crate::api::entry_of(&services.cluster.state(), index)?.state == ReplicationState::Running;
+        let runs = crate::api::entry_of(&services.cluster.state(), index)?.is_running();
         let is_behind = runs && shards.iter().any(|shard| !shard.is_drained && !shard.is_cut_off());
         // A shard reads its leader only for the time that is left after the pause.
         if !drain.goes_on(is_behind && drain.left() > LOOK_INTERVAL).await {
@@ -240,7 +242,7 @@ async fn collect(services: &CcrServices, context: &Context, index: &str, limit: 
     let (entry, follower) = (crate::api::entry_of(&state, index)?, state.index(index)?);
     let asked = (0..follower.number_of_shards()).map(async |number| {
         let request = GetRestProgress(index.to_owned(), number, limit.as_millis() as u64);
-        let answer = match state.primary(&follower.uuid, number).and_then(|copy| copy.node.as_ref()) {
+        let answer = match state.primary_node(&follower.uuid, number) {
             Some(node) => ask(services, context, node, request, limit + STATS_TIMEOUT).await,
             None => Err(super::not_here(index)),
         };
@@ -263,7 +265,7 @@ async fn collect(services: &CcrServices, context: &Context, index: &str, limit: 
 }
 
 /// Asks the leader for the `max_seq_no` of each shard. That of another history says nothing.
-async fn leader_ends(services: &CcrServices, entry: &ReplicationEntry, shards: usize) -> Vec<Option<i64>> {
+pub(crate) async fn leader_ends(services: &CcrServices, entry: &ReplicationEntry, shards: usize) -> Vec<Option<i64>> {
     let polled = async { poller::poll_index(&Connection::get(services, &entry.leader_alias)?, &entry.leader_index).await };
     let stats = clock::timeout(ASK_LIMIT, polled).await.and_then(Result::ok).unwrap_or_default();
     let end = |number: usize| {
@@ -271,27 +273,6 @@ async fn leader_ends(services: &CcrServices, entry: &ReplicationEntry, shards: u
         (entry.rest.as_ref()?.histories.get(number) == Some(&poll.history)).then_some(poll.max_seq_no)
     };
     (0..shards).map(end).collect()
-}
-
-/// Drains a follower, and returns the report of its promotion so far.
-pub(crate) async fn drain_for_promotion(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Promoted {
-    let shards = drain(services, context, index, limit).await.unwrap_or_default();
-    let reported = |shard: &ShardProgress| PromotedShard {
-        shard_id: format!("[{index}][{}]", shard.shard),
-        leader_checkpoint: shard.leader_max_seq_no.max(shard.swept),
-        follower_checkpoint: shard.swept,
-    };
-    let leader_answered = !shards.is_empty() && shards.iter().all(|shard| shard.leader_answered);
-    Promoted { index: index.to_owned(), leader_answered, shards: shards.iter().map(reported).collect(), ..Promoted::default() }
-}
-
-/// Adds to the report of a promotion what the leader has written since the drain.
-pub(crate) async fn complete_promotion(services: &CcrServices, entry: &ReplicationEntry, promoted: &mut Promoted) {
-    let ends = leader_ends(services, entry, promoted.shards.len()).await;
-    promoted.leader_answered = !ends.is_empty() && ends.iter().all(Option::is_some);
-    for (shard, end) in promoted.shards.iter_mut().zip(ends) {
-        shard.leader_checkpoint = shard.leader_checkpoint.max(end.unwrap_or(-1));
-    }
 }
 
 /// Returns the totals over the shards. Pure.

@@ -117,8 +117,3 @@ pub(super) fn add(buckets: &mut Buckets, interval: i64, number: i64) {
 pub(super) fn cannot_follow(reason: impl Into<String>) -> Error {
     ErrorKind::CannotFollow.because(reason)
 }
-
-/// Whether an error pauses the index. Any other only makes the lag grow.
-pub(super) fn is_fatal(error: &Error) -> bool {
-    matches!(error, Error::IndexNotFound { .. }) || error.is(ErrorKind::CannotFollow)
-}

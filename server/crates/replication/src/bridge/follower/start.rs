@@ -4,7 +4,8 @@ use super::describe::{self, Described};
 use super::poller;
 use super::progress::{ShardProgress, progress};
 use crate::api::{self, StartRequest};
-use crate::bridge::{Connection, backing, is_rest};
+use crate::bridge::{Connection, backing};
+use crate::drain::LOOK_INTERVAL;
 use crate::{CcrServices, analysis, mapping_trial, overrides, roles};
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,39 +16,31 @@ use tandem_state::command::{Command, ResumeReplication, StartReplication, Wanted
 use tandem_state::pause_cause::PauseCause;
 use tandem_state::{IndexMetadata, ReplicationEntry, RestLeader, resolve, settings as index_settings};
 
-/// How long a start waits for the first copy, if it is asked to, and how often it looks.
+/// How long a start waits for the first copy, if it is asked to.
 const COPY_LIMIT: Duration = Duration::from_secs(30);
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Creates a follower. An existing index is refused: it shares no history with a REST leader.
+/// Creates a follower, and returns `false` if the wait for its first copy times out. An existing index is refused: it shares no history
+/// with a REST leader.
 ///
 /// # Errors
 /// As [`start_command`]; the name is taken.
 #[tandem_common::boxed]
-pub(crate) async fn start(services: &CcrServices, context: &Context, request: &StartRequest, alias: &str, leader: &str) -> Result<()> {
-    let command = start_command(services, context, request, alias, leader).await?;
+pub(crate) async fn start(services: &CcrServices, context: &Context, request: &StartRequest) -> Result<bool> {
+    let command = start_command(services, context, request).await?;
     context.warnings.extend(warnings(&request.settings));
     services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
     let is_copied = |shards: &Result<Vec<ShardProgress>>| shards.as_ref().is_ok_and(|shards| shards.iter().all(|shard| !shard.is_copying));
     let observe = || progress(services, context, &request.follower_index);
-    if request.wait_for_restore && !is_copied(&poll_until(LOOK_INTERVAL, COPY_LIMIT, observe, is_copied).await) {
-        return Err(Error::IllegalState { reason: "Timed out when waiting for persistent task after 30s".into() });
-    }
-    Ok(())
+    Ok(!request.wait_for_restore || is_copied(&poll_until(LOOK_INTERVAL, COPY_LIMIT, observe, is_copied).await))
 }
 
-/// Builds the command that creates the follower of the index `leader`.
+/// Builds the command that creates the follower.
 ///
 /// # Errors
 /// The leader does not answer; its index is missing, closed or not active, or cannot be followed; a permission is missing.
 #[tandem_common::boxed]
-pub(crate) async fn start_command(
-    services: &CcrServices,
-    context: &Context,
-    request: &StartRequest,
-    alias: &str,
-    leader: &str,
-) -> Result<StartReplication> {
+pub(crate) async fn start_command(services: &CcrServices, context: &Context, request: &StartRequest) -> Result<StartReplication> {
+    let (alias, leader) = request.leader()?;
     // The leader sees only the node's credentials, so the caller's right to read the index there is checked here.
     roles::require_each(services, context, roles::START, &[leader.to_owned()])?;
     let connection = Connection::get(services, alias)?;
@@ -77,14 +70,6 @@ pub(crate) async fn start_command(
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
     Ok(StartReplication { rest: Some(rest), ..api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index) })
-}
-
-/// Checks that `accept_filtered_source` can be used on the connection `alias`.
-pub(crate) fn check_filtered_source(services: &CcrServices, alias: &str) -> Result<()> {
-    if !is_rest(&services.settings, alias) {
-        return Err(Error::illegal_argument("[accept_filtered_source] needs a connection in [rest] mode"));
-    }
-    Ok(())
 }
 
 async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {

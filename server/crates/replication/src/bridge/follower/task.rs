@@ -1,28 +1,23 @@
 //! The task that follows one shard of a REST leader: it decides when a round runs, and publishes how far it has come.
 
+use super::Memory;
 use super::cursor::Cursor;
 use super::limits::LIMITS;
 use super::poller::{Poller, Tick};
 use super::progress::Position;
 use super::round::{Occasion, Rounds, Sweeping};
-use super::sides::{Poll, is_fatal};
+use super::sides::Poll;
 use super::store::LocalShard;
 use crate::CcrServices;
-use crate::bridge::follower::Memory;
-use crate::follower::auto_pause::{self, Cause};
+use crate::bridge::retries::FOLLOWER;
+use crate::shard_loop::{Retries, ShardWork};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Action, Backoff, Context, Error, Result, log};
-use tandem_state::PersistentTask;
-use tokio::sync::watch;
+use tandem_common::{Backoff, Error, Result, log};
+use tokio::sync::{OwnedMutexGuard, watch};
 
-/// The action name shown in `_tasks`.
-const TASK: Action = Action("cluster:indices/shards/replication[c]");
-/// The backoff after an error.
-const RETRY_FIRST: Duration = Duration::from_millis(100);
-const RETRY_MAX: Duration = Duration::from_secs(5);
-const RETRY_SPREAD: Duration = Duration::from_millis(100);
 /// Sweeps may take one part in this many of the time, by the leader's `took`.
 const SWEEP_SHARE: u32 = 20;
 /// For how long that allowance is saved up, so that one slow sweep does not delay the next.
@@ -36,95 +31,65 @@ const SWEEP_PAUSE_POLLS_MAX: u32 = 5;
 /// The pause between the rounds of a drain that wait for the leader's global checkpoint.
 const DRAIN_PAUSE: Duration = Duration::from_millis(10);
 
-/// Follows a shard until the future is dropped, or the index has to be paused.
-pub(crate) async fn follow(services: CcrServices, index: String, number: u32, epoch: u64) {
-    loop {
-        let context = Context::background(TASK);
-        let listed = services.task_manager.begin_for_cluster(&context, PersistentTask::Shard(&index, number));
-        if let Some(entry) = services.cluster.state().replications.get(&index) {
-            let description = || format!("replication:{}:[{}][{number}] -> [{index}][{number}]", entry.leader_alias, entry.leader_index);
-            services.task_manager.describe(context.task, description);
-        }
-        tokio::select! {
-            biased;
-            // Cancelling a shard task through `_tasks` only restarts it.
-            _ = listed.cancelled() => {}
-            error = follow_copies(&services, &index, number) => {
-                return auto_pause::commit(&services, &index, epoch, Cause::Failed(number, &error)).await;
-            }
-        }
+/// Follows one shard. It begins anew whenever the local copy has been reopened.
+pub(crate) struct ShardTask {
+    services: CcrServices,
+    index: String,
+    number: u32,
+    copy: Option<CopyTask>,
+}
+
+impl ShardTask {
+    pub(crate) fn new(services: CcrServices, index: String, number: u32) -> Self {
+        Self { services, index, number, copy: None }
     }
 }
 
-/// Begins anew whenever the local copy has been reopened. Returns the error that ends it.
 #[tandem_common::boxed]
-async fn follow_copies(services: &CcrServices, index: &str, number: u32) -> Error {
-    let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
-    loop {
-        let error = match LocalShard::open(services, index, number) {
-            Ok(local) => follow_copy(&local).await.err(),
-            Err(error) => Some(error),
-        };
-        match error {
-            Some(error) if is_fatal(&error) => return error,
-            Some(error) => {
-                log::warn!(index, shard = number, %error, "following cannot begin");
-                let uuid = services.cluster.state().indices.get(index).map(|index| index.uuid.clone());
-                if let Some(progress) = uuid.and_then(|uuid| services.follow_progress(&(uuid, number))) {
-                    progress.note_failure(&error);
-                }
-            }
-            None => backoff.reset(),
-        }
-        clock::sleep(backoff.step()).await;
+impl ShardWork for ShardTask {
+    fn retries(&self) -> Retries {
+        FOLLOWER
     }
-}
 
-/// Returns `Ok` once the copy is no longer the primary that it was.
-async fn follow_copy(local: &LocalShard) -> Result<()> {
-    let (memory, number) = (local.services.memory::<Memory>(), local.shard.shard_id().shard);
-    let position = memory.position(&(local.entry.follower_uuid.clone(), number));
-    // The task of an earlier epoch may not have been dropped yet.
-    let _writer = position.writer.lock().await;
-    let history = local.entry.rest.as_ref().and_then(|rest| rest.histories.get(number as usize)).cloned().unwrap_or_default();
-    let mut task = ShardTask {
-        local,
-        position: &position,
-        poller: memory.poller(&local.entry.leader_alias),
-        rounds: Rounds::new(history, Cursor::resume(local.last_origins().await?, LIMITS)),
-        drains: position.drains.subscribe(),
-        tick: 0,
-        round_ended: clock::now(),
-        sweeps_paid: clock::now(),
-        next_sweep: clock::now(),
-    };
-    position.publish(&task.rounds);
-    let (mut backoff, mut has_more) = (Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD), true);
-    while local.is_current() {
-        match task.step(has_more).await {
-            Ok(more) => {
-                has_more = more;
+    async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
+        match &mut self.copy {
+            None => self.copy = Some(CopyTask::begin(LocalShard::open(&self.services, &self.index, self.number)?).await?),
+            Some(copy) if copy.local.is_current() => {
+                let outcome = copy.step().await;
+                if let Some(error) = outcome.as_ref().err().filter(|_| copy.local.progress.failure().is_none()) {
+                    log::warn!(index = self.index, shard = self.number, %error, "following was interrupted");
+                }
+                copy.has_more = outcome?;
+            }
+            Some(_) => {
+                self.copy = None;
                 backoff.reset();
-            }
-            Err(error) if is_fatal(&error) => return Err(error),
-            Err(error) => {
-                if local.progress.failure().is_none() {
-                    log::warn!(index = local.name, shard = number, %error, "following was interrupted");
-                }
-                local.progress.count_failed_read(&error);
-                local.progress.note_failure(&error);
-                position.end_drain(*task.drains.borrow_and_update());
-                clock::timeout(backoff.step(), task.drains.changed()).await;
-                has_more = false;
+                clock::sleep(backoff.step()).await;
             }
         }
+        backoff.reset();
+        Ok(ControlFlow::Continue(()))
     }
-    Ok(())
+
+    async fn wait_to_retry(&mut self, error: &Error, backoff: &mut Backoff) {
+        let Some(copy) = &mut self.copy else {
+            log::warn!(index = self.index, shard = self.number, %error, "following cannot begin");
+            return clock::sleep(backoff.step()).await;
+        };
+        copy.local.progress.count_failed_read(error);
+        copy.position.end_drain(*copy.drains.borrow_and_update());
+        copy.has_more = false;
+        clock::timeout(backoff.step(), copy.drains.changed()).await;
+    }
 }
 
-struct ShardTask<'a> {
-    local: &'a LocalShard,
-    position: &'a Position,
+/// Follows into one copy, for as long as it is the primary that it was.
+struct CopyTask {
+    local: LocalShard,
+    position: Arc<Position>,
+    _writer: OwnedMutexGuard<()>,
+    /// Whether there is more to do at once.
+    has_more: bool,
     poller: Arc<Poller>,
     rounds: Rounds,
     drains: watch::Receiver<u64>,
@@ -137,20 +102,44 @@ struct ShardTask<'a> {
     next_sweep: Instant,
 }
 
-impl ShardTask<'_> {
+impl CopyTask {
+    async fn begin(local: LocalShard) -> Result<Self> {
+        let (memory, number) = (local.services.memory::<Memory>(), local.shard.shard_id().shard);
+        let (position, poller) = (memory.position(&(local.entry.follower_uuid.clone(), number)), memory.poller(&local.entry.leader_alias));
+        // The task of an earlier epoch may not have been dropped yet.
+        let _writer = Arc::clone(&position.writer).lock_owned().await;
+        let history = local.entry.rest.as_ref().and_then(|rest| rest.histories.get(number as usize)).cloned().unwrap_or_default();
+        let rounds = Rounds::new(history, Cursor::resume(local.last_origins().await?, LIMITS));
+        position.publish(&rounds);
+        let (drains, now) = (position.drains.subscribe(), clock::now());
+        Ok(Self {
+            local,
+            position,
+            _writer,
+            has_more: true,
+            poller,
+            rounds,
+            drains,
+            tick: 0,
+            round_ended: now,
+            sweeps_paid: now,
+            next_sweep: now,
+        })
+    }
+
     /// Waits for the next occasion, and acts on it. Returns whether there is more to do at once.
     #[tandem_common::boxed]
-    async fn step(&mut self, has_more: bool) -> Result<bool> {
+    async fn step(&mut self) -> Result<bool> {
         let requested = *self.drains.borrow_and_update();
         if self.position.awaits_drain(requested) {
             self.drain().await?;
             self.position.end_drain(requested);
             return Ok(false);
         }
-        if has_more {
+        if self.has_more {
             return self.round(None, Occasion::Sequel).await;
         }
-        let (local, leader) = (self.local, &self.local.leader);
+        let (local, leader) = (&self.local, &self.local.leader);
         let tick = tokio::select! {
             tick = self.poller.next(&local.services, &leader.connection, self.tick) => tick,
             _ = self.drains.changed() => return Ok(false),
@@ -193,7 +182,7 @@ impl ShardTask<'_> {
 
     #[tandem_common::boxed]
     async fn round(&mut self, shared: Option<Poll>, occasion: Occasion) -> Result<bool> {
-        let local = self.local;
+        let local = &self.local;
         let _turn = self.poller.turns.acquire().await;
         let may_sweep = clock::now() + SWEEP_SAVINGS >= self.sweeps_paid && clock::now() >= self.next_sweep;
         let sweeping = if may_sweep { Sweeping::Allowed } else { Sweeping::Deferred };

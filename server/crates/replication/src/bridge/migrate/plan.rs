@@ -2,8 +2,8 @@
 
 use super::{definitions, inventory};
 use crate::CcrServices;
+use crate::bridge::Connection;
 use crate::bridge::translate::{Note, Product, Verdict, refusals, verdict_of};
-use crate::bridge::{Connection, follower};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_action::Services;
@@ -97,9 +97,6 @@ impl Plan {
 
 pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
     let connection = &Connection::get(services, alias)?;
-    if selection.accepts_filtered_source {
-        follower::check_filtered_source(services, connection.alias())?;
-    }
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
     for listed in inventory::list(services, connection, &selection.indices).await?.values() {

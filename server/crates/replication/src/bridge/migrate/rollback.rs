@@ -4,9 +4,9 @@ use super::cutover::{for_each, was_blocked};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::{Plan, inventory};
 use crate::CcrServices;
-use crate::bridge::changes::{Start, ask_primaries, primary};
 use crate::bridge::push::{self, PushRequest, target};
 use crate::bridge::{Method, backing, encode};
+use crate::changes::{Start, ask_primaries};
 use crate::drain::{Drain, finish_writes};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -33,7 +33,7 @@ tandem_action::requests! {
 
     /// Makes the writes of a primary wait until its index is blocked, or a few seconds have passed.
     HoldWrites(uuid: IndexUuid, number: u32) -> (), "Migration/Hold" => "Migration/Held" {
-        let primary = primary(services, &uuid, number).await?;
+        let primary = services.primary_here(&uuid, number).await?;
         let busy = || Error::IllegalState { reason: format!("{} has writes that do not end", primary.shard_id()) };
         let held = clock::timeout(HOLD_LIMIT, primary.hold_writes()).await.ok_or_else(busy)?;
         let (cluster, waiting) = (services.cluster.clone(), Context::with_timeout(Subject::Node, context.action, HOLD_LIMIT));

@@ -1,8 +1,8 @@
 //! Sends changes as `_bulk`, and decides by each item of the answer whether its change is settled.
 
 use super::target::{refused, stops_other_writers};
-use crate::bridge::changes::Change;
 use crate::bridge::{Body, Connection, Method, encode};
+use crate::changes::Change;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tandem_common::{Error, Result, planted};

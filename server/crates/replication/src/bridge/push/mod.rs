@@ -9,17 +9,17 @@ pub(super) mod target;
 mod task;
 
 pub use target::stops_other_writers;
-pub use task::start;
+pub(crate) use task::start;
 
 use super::Connection;
-use super::changes::{self, BeginFeed, EndFeed, Start, ask_primaries, primary, shard};
 use crate::CcrServices;
+use crate::changes::{self, BeginFeed, EndFeed, PUSH_LEASE as LEASE, Start, ask_primaries, shard};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Context, Error, IndexUuid, Result, log, planted};
+use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_indices::ShardKey;
 use tandem_security::access;
 use tandem_state::command::{ChangePush, Command};
@@ -29,8 +29,6 @@ use target::Target;
 
 /// The cluster permission to write to another cluster, which happens with the node's credentials.
 const WRITE_THERE: &str = "cluster:admin/plugins/replication/push";
-/// The id of a push's retention lease.
-pub(crate) const LEASE: &str = "push";
 /// The reason of a push that is put and has not begun.
 const NOT_BEGUN: &str = "it waits for the promotion of the index";
 
@@ -69,7 +67,7 @@ tandem_action::requests! {
 
     /// How far the push of a primary has come.
     GetShardPush(uuid: IndexUuid, number: u32, push: Push) -> ShardPush, "Push/Status" => "Push/Status" {
-        let primary = primary(services, &uuid, number).await?;
+        let primary = services.primary_here(&uuid, number).await?;
         let position = task::position(&primary, &push, number);
         // An acknowledged write may be above the global checkpoint for a moment.
         let pending = shard::pending(position, primary.max_seq_no());
@@ -77,7 +75,7 @@ tandem_action::requests! {
     }
     /// A version that no document of a primary exceeds.
     GetHighestVersion(uuid: IndexUuid, number: u32) -> i64, "Push/HighestVersion" => "Push/HighestVersion" {
-        let primary = primary(services, &uuid, number).await?;
+        let primary = services.primary_here(&uuid, number).await?;
         primary.refresh().await?;
         primary.highest_version()
     }
@@ -112,14 +110,6 @@ pub async fn put(services: &CcrServices, context: &Context, index: &str, request
     begun
 }
 
-/// Refuses to push back to a leader that is not behind a connection in `rest` mode.
-pub(crate) fn check_back(services: &CcrServices, alias: &str) -> Result<()> {
-    if super::is_rest(&services.settings, alias) {
-        return Ok(());
-    }
-    Err(Error::illegal_argument("[push_back] needs a connection in [rest] mode; a Tandem cluster follows back with [_rejoin]"))
-}
-
 /// Puts a push of a follower to its leader index, which waits for [`begin`]. It retains every write from the promotion on.
 ///
 /// # Errors
@@ -133,7 +123,7 @@ pub(crate) async fn prepare_back(
     keeps_versions: bool,
 ) -> Result<()> {
     let entry = crate::api::entry_of(before, index)?;
-    check_back(services, &entry.leader_alias)?;
+    services.source(&entry.leader_alias).sink()?;
     // An earlier attempt may have come this far.
     if push_of(&services.cluster.state(), index).is_ok_and(|(_, push)| push.is_back && push.paused.is_some()) {
         remove(services, context, index).await?;
@@ -146,28 +136,6 @@ pub(crate) async fn prepare_back(
         fences: true,
     };
     prepare(services, context, index, &request, Some(&entry.leader_uuid)).await
-}
-
-/// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.
-///
-/// # Errors
-/// As [`prepare_back`], and the index still follows.
-#[tandem_common::boxed]
-pub(crate) async fn open_and_push_back(services: &CcrServices, context: &Context, index: &str, keeps_versions: bool) -> Result<()> {
-    let before = services.cluster.state();
-    planted!(PushLeaseAfterOpen, crate::api::open(services, context, index).await?);
-    prepare_back(services, context, &before, index, keeps_versions).await?;
-    if services.cluster.state().replications.contains_key(index) {
-        crate::api::open(services, context, index).await?;
-    }
-    begin_or_warn(services, context, index).await;
-    Ok(())
-}
-
-/// Lets the push of a promoted index begin. The promotion stands if that fails.
-pub(crate) async fn begin_or_warn(services: &CcrServices, context: &Context, index: &str) {
-    let failure = begin(services, context, index).await.err();
-    context.warnings.extend(failure.map(|error| format!("the push of [{index}] is paused: {error}")));
 }
 
 /// Takes the leases and stores the push, paused. `leader` is the UUID of the target if the index follows it.

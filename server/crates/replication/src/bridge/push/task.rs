@@ -5,15 +5,19 @@ use super::target::{self, refused};
 use super::{LEASE, change, mapping};
 use crate::CcrServices;
 use crate::bridge::Connection;
-use crate::bridge::changes::shard::{self, Limits};
 use crate::bridge::push::PushMemory;
+use crate::bridge::retries::PUSH;
+use crate::changes::shard::{self, Limits};
+use crate::shard_loop::{self, Retries, ShardWork};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, ErrorKind, Reconciler, Result, SeqNo, log, planted};
+use tandem_common::{Action, Context, Error, Reconciler, Result, SeqNo, log, planted};
 use tandem_indices::ShardKey;
 use tandem_shard::IndexShard;
+use tandem_state::ClusterState;
 use tandem_state::push::{FeedPosition, Push};
 
 const ACTION: Action = Action("internal:replication/push");
@@ -22,18 +26,13 @@ const BULK: Limits = Limits { count: 1_000, bytes: 4 << 20 };
 const IDLE_INTERVAL: Duration = Duration::from_secs(10);
 /// The pause of a task that has caught up. It lets writes gather into one bulk.
 const GATHER: Duration = Duration::from_millis(50);
-/// The shortest and the longest pause after a failure.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(5));
 
 /// Starts the loop that runs a task for each local primary of an index whose push is not paused.
-pub fn start(services: &CcrServices) {
+pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("pushes", async move {
         let mut running = Reconciler::new(&services.tasks, "push");
-        let (mut states, mut copies) = (services.cluster.watch(), services.indices.changes());
-        loop {
-            let state = Arc::clone(&states.borrow_and_update());
-            copies.borrow_and_update();
+        let look = |state: &ClusterState| {
             let mut wanted = Vec::new();
             for (uuid, push) in state.pushes.iter().filter(|(_, push)| push.paused.is_none()) {
                 for key in (0..).take(push.starts.len()).map(|number| (uuid.clone(), number)) {
@@ -43,15 +42,23 @@ pub fn start(services: &CcrServices) {
                 }
             }
             services.memory::<PushMemory>().0.lock().retain(|key, _| wanted.iter().any(|((wanted, _), _)| wanted == key));
-            running.reconcile(wanted, |(key, _), push| {
-                Task { services: services.clone(), key: key.clone(), push, mapping_version: None, unsettled: None }.run()
-            });
-            tokio::select! {
-                changed = states.changed() => if changed.is_err() { return },
-                changed = copies.changed() => if changed.is_err() { return },
-            }
-        }
+            running.reconcile(wanted, |(key, _), push| push_shard(services.clone(), key.clone(), push));
+            Duration::ZERO
+        };
+        services.for_each_change(look).await;
     });
+}
+
+async fn push_shard(services: CcrServices, key: ShardKey, push: Arc<Push>) {
+    let mut task = Task { services: services.clone(), key: key.clone(), push: Arc::clone(&push), mapping_version: None, unsettled: None };
+    let (services, key, push) = (&services, &key, &*push);
+    let note = |error: &Error| drop(services.memory::<PushMemory>().0.lock().insert(key.clone(), error.to_string()));
+    let pause = |error: Error| async move {
+        let paused = Push { paused: Some(error.to_string()), ..push.clone() };
+        let changed = change(services, &Context::background(ACTION), &key.0, Some(push.epoch), Some(paused)).await;
+        changed.inspect(|()| log::warn!(index = push.target, alias = push.alias, %error, "a push is paused")).is_ok()
+    };
+    shard_loop::run(&mut task, note, pause).await;
 }
 
 /// Returns where the push of a shard stands. A new primary may not have been told of the lease; it then begins again, which is safe.
@@ -73,27 +80,21 @@ struct Task {
     unsettled: Option<(Batch, FeedPosition)>,
 }
 
-impl Task {
-    async fn run(mut self) {
-        let mut backoff = Backoff::new(PAUSES.0, PAUSES.1, PAUSES.0);
-        loop {
-            let Err(error) = Box::pin(self.round()).await else {
-                self.services.memory::<PushMemory>().0.lock().remove(&self.key);
-                backoff.reset();
-                continue;
-            };
-            self.services.memory::<PushMemory>().0.lock().insert(self.key.clone(), error.to_string());
-            if is_lasting(&error) {
-                let paused = Push { paused: Some(error.to_string()), ..Push::clone(&self.push) };
-                if change(&self.services, &Context::background(ACTION), &self.key.0, Some(self.push.epoch), Some(paused)).await.is_ok() {
-                    log::warn!(index = self.push.target, alias = self.push.alias, %error, "a push is paused");
-                    return;
-                }
-            }
-            clock::sleep(backoff.step()).await;
-        }
+#[tandem_common::boxed]
+impl ShardWork for Task {
+    fn retries(&self) -> Retries {
+        PUSH
     }
 
+    async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
+        Box::pin(self.round()).await?;
+        self.services.memory::<PushMemory>().0.lock().remove(&self.key);
+        backoff.reset();
+        Ok(ControlFlow::Continue(()))
+    }
+}
+
+impl Task {
     /// Sends one batch, or waits for one.
     async fn round(&mut self) -> Result<()> {
         let (primary, _) = self.services.indices.active_primary(&self.key)?;
@@ -141,11 +142,4 @@ impl Task {
             _ => Ok(()),
         }
     }
-}
-
-/// Whether trying again cannot help. Credentials and rights may be mended on the other side, and a missing connection by a restart of
-/// this node, so those failures are retried.
-fn is_lasting(error: &Error) -> bool {
-    let is_refused = error.is_status() && matches!(error.status(), 400 | 404 | 405 | 413);
-    is_refused || error.is_missing_index() || error.is(ErrorKind::PushRefused) || error.is(ErrorKind::ChangesGone)
 }

@@ -2,9 +2,9 @@
 //!
 //! The feed reads a stream. About one batch is queued while the previous one is applied.
 
-use super::{CALL_LIMIT, ShardTask};
+use super::ShardTask;
+use crate::calls::{CALL_LIMIT, shard_ref};
 use crate::follow_progress::FollowProgress;
-use crate::status::shard_ref;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;

@@ -1,8 +1,8 @@
 //! The planted bug `ConfirmedAfterPromotion`. It is compiled only with debug assertions.
 
-use super::{CALL_LIMIT, feed};
+use super::feed;
 use crate::CcrServices;
-use crate::status::shard_ref;
+use crate::calls::{CALL_LIMIT, shard_ref};
 use futures::StreamExt as _;
 use std::sync::Arc;
 use tandem_common::env::clock;

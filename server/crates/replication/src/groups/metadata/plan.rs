@@ -6,13 +6,13 @@ use super::watch::LeaderState;
 use super::{replacements, streams};
 use crate::api::{self, StartRequest};
 use crate::resync::{self, Leader};
+use crate::retired::highest_op_terms;
 use crate::{CcrServices, analysis, mapping_trial, overrides, roles, standby};
 use std::time::Duration;
 use tandem_action::admin::create_index;
-use tandem_action::requests::copy_stats;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, IndexUuid, PrimaryTerm, Result, Settings};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_state::definitions::Definitions;
@@ -131,12 +131,8 @@ pub(super) async fn plan(
 
 /// Adds to each index the highest op term that its copies have.
 pub(crate) async fn removals(services: &CcrServices, context: &Context, indices: Vec<(IndexUuid, Option<RetiredReason>)>) -> Vec<Removal> {
-    let copies = copy_stats(services, context, indices.iter().map(|(uuid, _)| uuid.clone()).collect()).await;
-    let removal = |(uuid, reason): (IndexUuid, _)| {
-        let op_terms = copies.values().filter(|copy| copy.uuid == uuid).filter_map(|copy| copy.last_op_term);
-        Removal { highest_op_term: op_terms.max().unwrap_or(PrimaryTerm(0)), uuid, reason }
-    };
-    indices.into_iter().map(removal).collect()
+    let op_terms = highest_op_terms(services, context, indices.iter().map(|(uuid, _)| uuid.clone()).collect()).await;
+    indices.into_iter().map(|(uuid, reason)| Removal { highest_op_term: op_terms[&uuid], uuid, reason }).collect()
 }
 
 impl Plan {

@@ -5,7 +5,8 @@ mod model;
 use super::cursor::Cursor;
 use super::limits::Limits;
 use super::round::{Occasion, Rounds, Sweeping};
-use super::sides::{Leader as _, is_fatal};
+use super::sides::Leader as _;
+use crate::bridge::retries::FOLLOWER;
 use futures::FutureExt as _;
 use model::{Model, World};
 use std::cell::RefCell;
@@ -40,7 +41,7 @@ impl Run {
         let outcome = self.rounds.run((&self.model, &self.model), shared, (occasion, sweeping)).now_or_never().unwrap();
         self.has_more = outcome.as_ref().is_ok_and(|outcome| outcome.has_more);
         self.model.0.borrow_mut().check_through(self.rounds.checkpoint());
-        outcome.err().filter(is_fatal).map_or(Ok(()), Err)
+        outcome.err().filter(|error| FOLLOWER.lasts(error)).map_or(Ok(()), Err)
     }
 
     /// Follows under writes, faults, pauses and crashes.

@@ -1,0 +1,79 @@
+//! The loop that keeps one shard in step with another cluster, and the rule for which of its errors last.
+//!
+//! An error that may pass is noted and retried with backoff. One that lasts pauses the work, with the error as the reason.
+
+use std::ops::ControlFlow;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Backoff, Error, Result};
+
+/// How one kind of work is retried.
+#[derive(Clone, Copy)]
+pub struct Retries {
+    /// The first pause after an error. It doubles on each retry.
+    pub first: Duration,
+    /// The longest pause.
+    pub longest: Duration,
+    /// The maximum jitter added to each pause.
+    pub spread: Duration,
+    /// The exceptions to the rule of [`Self::lasts`]: errors that are retried all the same.
+    pub may_pass: fn(&Error) -> bool,
+}
+
+impl Retries {
+    /// Returns the pauses.
+    pub fn backoff(self) -> Backoff {
+        Backoff::new(self.first, self.longest, self.spread)
+    }
+
+    /// Whether trying again cannot help: the request is refused for another reason than load, or the histories have parted.
+    pub fn lasts(self, error: &Error) -> bool {
+        let is_refused = error.status() < 500 && error.status() != 429;
+        let has_parted = matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. });
+        !error.is_retryable() && (is_refused || has_parted) && !(self.may_pass)(error)
+    }
+}
+
+/// The work on one shard.
+#[tandem_common::boxed]
+pub trait ShardWork: Send {
+    /// How it is retried.
+    fn retries(&self) -> Retries;
+
+    /// Makes one attempt, and resets `backoff` whenever it gets on. Breaks once the work is no longer this task's.
+    async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>>;
+
+    /// Removes the cause of an error, so that the next attempt can follow at once. Otherwise returns the error that stands.
+    async fn recover(&mut self, error: Error) -> Result<()> {
+        Err(error)
+    }
+
+    /// Whether something else deals with this error at present, so that it is retried even if it lasts.
+    fn is_excused(&self, _error: &Error) -> bool {
+        false
+    }
+
+    /// Waits for the next attempt after an error.
+    async fn wait_to_retry(&mut self, _error: &Error, backoff: &mut Backoff) {
+        clock::sleep(backoff.step()).await;
+    }
+}
+
+/// Runs `work` until it breaks or is paused. `note` gets every failure, and `pause` a lasting one; it returns whether it has succeeded.
+pub async fn run<F: Future<Output = bool>>(work: &mut dyn ShardWork, note: impl Fn(&Error), pause: impl Fn(Error) -> F) {
+    let retries = work.retries();
+    let mut backoff = retries.backoff();
+    loop {
+        let error = match work.attempt(&mut backoff).await {
+            Ok(ControlFlow::Continue(())) => continue,
+            Ok(ControlFlow::Break(())) => return,
+            Err(error) => error,
+        };
+        note(&error);
+        let Err(error) = work.recover(error).await else { continue };
+        if retries.lasts(&error) && !work.is_excused(&error) && pause(error.clone()).await {
+            return;
+        }
+        work.wait_to_retry(&error, &mut backoff).await;
+    }
+}
