@@ -101,18 +101,20 @@ impl ClusterState {
 
     /// Refuses to restore an index under a name by which it would join a followed stream. `leader` is the connection and the index that it
     /// has followed. While a rule covers that index, its stream counts as followed even without followers: the leader may make it anew.
+    /// A paused rule does not count for a stream that is led here, as after a switchover.
     pub(crate) fn refuse_followed_stream(&self, index: &str, leader: Option<&(String, String)>) -> Result<()> {
         let Some((name, _)) = split_backing_name(index).filter(|_| self.feature_level >= feature_level::FOLLOWED_STREAMS) else {
             return Ok(());
         };
         let has_follower = |stream: &Arc<DataStream>| self.backing_indices(stream).any(|backing| !self.is_leader_index(backing));
+        let stream = self.data_streams.get(name);
         let has_rule = |(connection, followed): &(String, String)| {
-            let rules = self.follow_rules.values().filter(|rule| rule.leader_alias == *connection);
+            let rules = self.follow_rules.values().filter(|rule| rule.leader_alias == *connection && !(rule.paused && stream.is_some()));
             rules
                 .filter_map(|rule| rule.follower_of(followed))
                 .any(|follower| split_backing_name(&follower).is_some_and(|(stream, _)| stream == name))
         };
-        if !(self.data_streams.get(name).is_some_and(has_follower) || leader.is_some_and(has_rule)) {
+        if !(stream.is_some_and(has_follower) || leader.is_some_and(has_rule)) {
             return Ok(());
         }
         Err(Error::illegal_argument(format!(
@@ -149,6 +151,19 @@ impl ClusterState {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::FollowRule;
+
+    #[test]
+    fn only_a_paused_rule_lets_a_former_follower_join_a_stream_that_is_led_here() {
+        for (paused, is_led_here, is_allowed) in [(true, true, true), (true, false, false), (false, true, false)] {
+            let mut state = ClusterState { feature_level: feature_level::FOLLOWED_STREAMS, ..ClusterState::default() };
+            let rule = FollowRule { leader_alias: "east".into(), pattern: "logs".into(), paused, ..FollowRule::default() };
+            state.follow_rules.insert("all".into(), Arc::new(rule));
+            state.data_streams.extend(is_led_here.then(|| ("logs".to_owned(), Arc::new(DataStream::default()))));
+            let index = backing_index_name("logs", 1);
+            assert_eq!(state.refuse_followed_stream(&index, Some(&("east".into(), index.clone()))).is_ok(), is_allowed);
+        }
+    }
 
     #[test]
     fn a_backing_name_tells_its_stream_and_generation() {
