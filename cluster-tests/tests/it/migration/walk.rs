@@ -144,6 +144,24 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+fn a_rollback_opens_the_old_cluster_despite_a_refusal_and_moves_the_alias_of_a_deleted_index() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    old.node.must(200, "PUT", "/logs-1", Some(&json!({"aliases": {"logs": {"is_write_index": true}}})));
+    migrate(&node, 0, &["start", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    node.must(200, "POST", "/logs/_rollover/logs-2", None);
+    node.must(200, "DELETE", "/logs-1", None);
+    old.intercept(|request| (request.target == "/_aliases").then_some((500, Value::Null)));
+    node.must(200, "POST", &format!("{MIGRATION}/_rollback?wait_for_completion=false"), None);
+    let written = || old.node.client().json("POST", "/logs/_doc", Some(&json!({}))).unwrap().1["_index"].take();
+    eventually(LIMIT, "the old cluster takes writes", || written() == "logs-1");
+    old.intercept(|_| None);
+    eventually(LIMIT, "the alias has moved", || written() == "logs-2");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_what_is_not_stopped() {
     let old = Old::start();
     let node = node_beside(&old, "");

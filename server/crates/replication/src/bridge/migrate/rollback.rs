@@ -5,7 +5,7 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::{Plan, inventory};
 use crate::CcrServices;
 use crate::bridge::push::{self, PushRequest, target};
-use crate::bridge::{Method, backing, encode};
+use crate::bridge::{Method, Reply, backing, encode};
 use crate::changes::{Start, ask_primaries};
 use crate::drain::{Drain, finish_writes};
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ use tandem_common::{Context, Error, IndexUuid, Result, Subject};
 use tandem_state::command::{Command, DeleteIndex};
 use tandem_state::migration::{MigratedIndex, Migration, Phase};
 use tandem_state::resolve::IndexNames;
-use tandem_state::{ClusterState, IndexMetadata};
+use tandem_state::{AliasMetadata, ClusterState, IndexMetadata};
 
 /// The longest that writes are made to wait.
 const HOLD_LIMIT: Duration = Duration::from_secs(5);
@@ -174,7 +174,7 @@ pub(super) async fn reopen(work: &Work<'_>) -> Result<Attempt> {
 pub(super) async fn restore(work: &Work<'_>) -> Result<Attempt> {
     let (services, context, connection, indices) = (work.services, &work.context, &work.connection, &work.migration.indices);
     let moved = match move_aliases(work).await {
-        Err(error) if !is_lasting(&error) => return Err(error),
+        Err(error) if !is_lasting(&error) && !Reply::is_refusal(&error) => return Err(error),
         moved => moved,
     };
     for_each(work.names(), |name| async move {
@@ -199,23 +199,30 @@ pub(super) async fn restore(work: &Work<'_>) -> Result<Attempt> {
 async fn move_aliases(work: &Work<'_>) -> Result<()> {
     let state = work.services.cluster.state();
     let mut indices = Vec::new();
-    for name in present(&state, work.migration) {
-        match work.connection.fetch(&format!("/{}/_alias", encode(&name))).await {
-            Ok(there) => indices.push((&state.indices[&name], there[&name]["aliases"].clone())),
+    for name in work.migration.indices.keys() {
+        let here = state.indices.get(name).filter(|index| work.migration.has(index));
+        match work.connection.fetch(&format!("/{}/_alias", encode(name))).await {
+            Ok(there) => indices.push((name, here, there[name]["aliases"].clone())),
             Err(Error::IndexNotFound { .. }) => {}
             Err(error) => return Err(error),
         }
     }
-    let grown: BTreeSet<&String> =
-        indices.iter().flat_map(|(index, there)| index.aliases.keys().filter(|alias| there.get(*alias).is_none())).collect();
+    let mut grown: BTreeSet<&String> = BTreeSet::new();
+    for (_, here, there) in &indices {
+        grown.extend(here.iter().flat_map(|index| index.aliases.keys()).filter(|alias| there.get(*alias).is_none()));
+    }
     let mut actions: Vec<Value> = Vec::new();
-    for (index, there) in &indices {
+    for (name, here, there) in &indices {
         for alias in &grown {
-            if let Some(mut body) = index.aliases.get(*alias).map(|metadata| metadata.to_json()) {
-                (body["index"], body["alias"]) = (json!(index.name), json!(alias));
+            let wanted = match here {
+                Some(index) => index.aliases.get(*alias).map(AliasMetadata::to_json),
+                None => there.get(*alias).and_then(after_rollover),
+            };
+            if let Some(mut body) = wanted {
+                (body["index"], body["alias"]) = (json!(name), json!(alias));
                 actions.push(json!({"add": body}));
             } else if there.get(*alias).is_some() {
-                actions.push(json!({"remove": {"index": index.name, "alias": alias}}));
+                actions.push(json!({"remove": {"index": name, "alias": alias}}));
             }
         }
     }
@@ -224,6 +231,14 @@ async fn move_aliases(work: &Work<'_>) -> Result<()> {
     }
     let body = json!({"actions": actions});
     work.connection.json(Method::POST, "/_aliases", Some(&body)).await.map(drop)
+}
+
+/// Returns what a rollover leaves of an alias on the old index: one with a write flag has it turned off, and another is removed. An index
+/// that was deleted here must not stay the write index there.
+fn after_rollover(alias: &Value) -> Option<Value> {
+    let mut alias = alias.clone();
+    *alias.get_mut("is_write_index")? = false.into();
+    Some(alias)
 }
 
 /// Ends the pushes, and leaves the old indices blocked. The old cluster may be gone already, so its failure is only noted.
