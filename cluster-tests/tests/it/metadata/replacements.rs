@@ -177,7 +177,7 @@ fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
     let report = west.must(200, "POST", &format!("{GROUP}/_promote"), None);
     assert!(report["not_promoted"]["shop-small"].is_string(), "{report}");
     let source = &report["indices"]["shop-big"];
-    assert!(source["leader"] == "reachable" && source["warning"].is_string(), "{report}");
+    assert!(source["leader"] == "unreachable" && source["warning"].is_string(), "{report}");
 }
 
 /// West follows by a rule, and has taken the deletion of `shop-big` while it copies `shop-small`.

@@ -7,6 +7,7 @@ use super::leader::describe_request;
 pub use super::reports::{Promoted, PromotedShard};
 use super::status::{ShardStatus, of_shards};
 use super::{CcrServices, api, names, roles};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, join_in_batches, planted};
@@ -17,6 +18,8 @@ use tandem_state::{ClusterState, ReplicationEntry, resolve};
 
 /// How many indices are promoted at once.
 const AT_ONCE: usize = 8;
+/// About how many indices the leader is asked at once.
+const DESCRIBED_AT_ONCE: usize = 64;
 /// How long an index may take to become writable.
 pub(crate) const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
@@ -56,7 +59,15 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     }
     let chosen = chosen?;
     roles::require_each(services, context, PROMOTE, &chosen)?;
-    Ok(join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await)
+    let opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await;
+    // Only when all are open, so that none waits for a leader that is silent.
+    let described = opened.into_iter().map(|(mut promoted, before)| async move {
+        if let Some(before) = before {
+            describe(services, &before, &mut promoted).await;
+        }
+        promoted
+    });
+    Ok(join_in_batches(DESCRIBED_AT_ONCE, described).await)
 }
 
 fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
@@ -85,12 +96,18 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
     }
 }
 
-async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest) -> Promoted {
+/// Drains and opens an index. Unless that is refused, also returns a cluster state in which it still followed.
+async fn promote_one(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    request: &PromoteRequest,
+) -> (Promoted, Option<Arc<ClusterState>>) {
     let before = services.cluster.state();
     let allowed = api::refuse_member(&before, context, index, "_promote").and_then(|()| services.failover.check_promote(&before, index));
     let source = match allowed.and_then(|()| api::entry_of(&before, index)) {
         Ok(entry) => services.source_of(entry),
-        Err(refusal) => return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() },
+        Err(refusal) => return (Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() }, None),
     };
     let mut promoted = source.drain(services, context, index, request.drain_timeout).await;
     let opening = context.within(OPEN_LIMIT);
@@ -98,8 +115,8 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
         true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
         false => api::open(services, &opening, index).await.err(),
     };
-    complete(services, context, &before, &mut promoted).await;
-    promoted
+    count_missing(services, context, &before, &mut promoted).await;
+    (promoted, Some(before))
 }
 
 /// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.
@@ -133,24 +150,28 @@ pub(crate) fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
 
 /// Completes the report of an index after its promotion. `before` is a cluster state in which it still followed.
 pub(crate) async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+    count_missing(services, context, before, promoted).await;
+    describe(services, before, promoted).await;
+}
+
+async fn count_missing(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
     let mut is_promoted = promoted.failure.is_none();
     planted!(LossUnderstated, is_promoted = false);
     if let Some(entry) = before.replications.get(&promoted.index).filter(|_| is_promoted) {
         services.source_of(entry).complete_promotion(services, context, before, promoted).await;
     }
-    describe(services, before, promoted).await;
 }
 
 /// Adds what an index lacks in this cluster, and whether its leader waited for it.
 pub(crate) async fn describe(services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
     let described = describe_leader(services, before, entry).await;
-    promoted.is_leader_reachable = promoted.leader_answered || matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })));
+    let is_leader_reachable = matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })));
     let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
     let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
     services.failover.add_note(services, before, promoted);
-    if promoted.is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
+    if is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
         promoted.put_in_doubt("the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable");
     }
 }

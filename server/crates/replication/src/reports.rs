@@ -186,8 +186,6 @@ pub struct Promoted {
     pub failure: Option<Error>,
     /// Whether the leader reported its checkpoint for every shard.
     pub leader_answered: bool,
-    /// Whether the leader cluster answered at all. It may not have the index any more.
-    pub is_leader_reachable: bool,
     /// The shards whose checkpoints are known.
     pub shards: Vec<PromotedShard>,
     /// What the index needs and this cluster does not have.
