@@ -198,10 +198,20 @@ fn shrunk_under_a_rule() -> [TestNode; 2] {
 
 #[test]
 fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
-    let [_east, west] = shrunk_under_a_rule();
+    let [east, west] = shrunk_under_a_rule();
     set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
     becomes(["shop-small"], || indices(&west));
     assert_eq!((holders(&west, "big"), count(&west, "big")), (vec!["shop-small".to_owned()], Some(DOCUMENTS)));
+
+    // A sibling in the alias replaces nothing, however far it lags.
+    put(&east, "/shop-next", &json!({"settings": {"number_of_replicas": 0}, "aliases": {"big": {}}}));
+    becomes(["shop-next", "shop-small"], || indices(&west));
+    becomes("SYNCING", || replication_status(&west, "shop-next")["status"].clone());
+    west.must(200, "POST", &format!("{CCR}/shop-next/_pause"), Some(&json!({})));
+    fill(&east, "shop-next");
+    east.must(200, "DELETE", "/shop-small", None);
+    becomes(["shop-next"], || indices(&west));
+    assert_eq!(holders(&west, "big"), ["shop-next"]);
 }
 
 #[test]

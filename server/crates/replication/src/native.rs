@@ -153,8 +153,15 @@ impl Source for Native {
     }
 
     async fn drain(&self, services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Promoted {
+        let drain = Drain::within(limit);
+        // The copy tells whether the leader answers, because the leader index of a source may be gone.
+        let state = services.cluster.state();
+        if let Some(copy) = state.copy_awaiting_aliases(index) {
+            let is_due = |seen: &Promoted| seen.leader_answered && services.cluster.state().copy_awaiting_aliases(index).is_some();
+            drain.run(|| promote::observe(services, context, copy), is_due).await;
+        }
         let is_behind = |seen: &Promoted| promote::is_draining(&services.cluster.state(), seen);
-        Drain::within(limit).run(|| promote::observe(services, context, index), is_behind).await
+        drain.run(|| promote::observe(services, context, index), is_behind).await
     }
 
     /// Both sides may have advanced since the last poll, so only the fork shows exactly what was replicated. Values that cannot be fetched

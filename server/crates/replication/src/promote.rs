@@ -18,7 +18,7 @@ use tandem_state::{ClusterState, ReplicationEntry, resolve};
 
 /// How many indices are promoted at once.
 const AT_ONCE: usize = 8;
-/// About how many indices the leader is asked at once.
+/// How many promoted indices the leader is asked to describe at once.
 const DESCRIBED_AT_ONCE: usize = 64;
 /// How long an index may take to become writable.
 pub(crate) const OPEN_LIMIT: Duration = Duration::from_secs(30);

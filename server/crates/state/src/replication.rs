@@ -58,6 +58,9 @@ pub struct ReplicationEntry {
     /// Outside a group: the aliases of the leader index, while a replacement gives the follower others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
+    /// Those of `aliases_due` that a source has kept when it was stopped, each with that source.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aliases_withheld: BTreeMap<String, IndexUuid>,
     /// Present if the leader index was made with its documents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filled_from: Option<FilledFrom>,

@@ -27,6 +27,13 @@ pub(super) async fn sync_from_leader(
     if !super::replacements::lost_aliases(index, leader).is_empty() {
         super::sources::keep_aliases(services, follower, entry).await?;
     }
+    for alias in leader.aliases.keys() {
+        if !index.aliases.contains_key(alias)
+            && let Err(error) = super::sources::before_gain(services, &state, alias).await
+        {
+            log::debug!(index = follower, alias, %error, "cannot tell whether an alias has left another index");
+        }
+    }
     let command = SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings);
     if command.reopen {
         crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;

@@ -72,6 +72,20 @@ pub(super) async fn keep_aliases(services: &CcrServices, index: &str, entry: &Re
     note(services, entry, NoteReplacements { follower_index: index.to_owned(), epoch: entry.epoch, replacements, is_deleted: false }).await
 }
 
+/// Before a follower gains an alias, lets the only follower that has it keep it. Afterwards the two would look like siblings in the alias.
+///
+/// # Errors
+/// As [`keep_aliases`].
+pub(super) async fn before_gain(services: &CcrServices, state: &ClusterState, alias: &str) -> Result<()> {
+    let [holder] = state.alias(alias)[..] else { return Ok(()) };
+    match state.replications.get(&holder.name) {
+        Some(entry) if entry.state == ReplicationState::Running && !state.holds_back(holder) => {
+            keep_aliases(services, &holder.name, entry).await
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Commits `command`, unless it changes nothing.
 pub(super) async fn note(services: &CcrServices, entry: &ReplicationEntry, command: NoteReplacements) -> Result<()> {
     if command.is_empty_for(entry) {
@@ -87,7 +101,7 @@ pub(super) async fn note(services: &CcrServices, entry: &ReplicationEntry, comma
 #[tandem_common::boxed]
 pub(super) async fn unfinished(services: &CcrServices, entry: &ReplicationEntry, there: &wire::WatchIndicesResponse) -> Replacements {
     let state = services.cluster.state();
-    let (copied, copying): (Vec<_>, Vec<_>) = replacements(&state, entry, there).into_iter().partition(|(_, one)| is_copied(&state, one));
+    let (copied, copying): (Vec<_>, Vec<_>) = replacements(&state, entry, there).into_iter().partition(|(_, one)| state.has_copied(one));
     let mut unfinished = lagging(services, &Context::background(ACTION), &copied).await;
     unfinished.extend(copying.into_iter().map(|(leader, one)| (leader, Replacement { awaited: None, ..one })));
     unfinished
@@ -116,22 +130,27 @@ fn replacements(state: &ClusterState, entry: &ReplicationEntry, there: &wire::Wa
         let gained: Vec<&String> = listed.aliases.iter().filter(is_lost).collect();
         let is_resized = resized_from == entry.leader_uuid || entry.replaced_by.contains_key(&resized_from);
         let earlier = entry.replaced_by.get(&leader);
-        if leader == entry.leader_uuid || (gained.is_empty() && !is_resized && earlier.is_none()) {
+        if leader == entry.leader_uuid || (earlier.is_none() && (!listed.is_open || (gained.is_empty() && !is_resized))) {
             return None;
         }
         // If the copy was stopped, the source stays until a person decides.
         let index = follower_of(state, entry, listed).or_else(|| earlier.map(|_| String::new()))?;
-        let is_whole = state.indices.get(&index).is_some_and(|copy| copy.all_shards_have_started());
+        let mut replacement = earlier.cloned().unwrap_or_default();
+        replacement.is_filled |= is_resized;
         // The write index of an alias does not replace an earlier index of it that retention deletes.
         let is_retention = |alias: &&String| {
             let was_earlier = source.aliases.get(*alias).is_some_and(|alias| alias.is_write_index == Some(false));
             own.is_none() && was_earlier && listed.write_aliases.contains(alias)
         };
-        if is_whole && earlier.is_none() && gained.iter().all(is_retention) {
-            return None;
+        if let Some(copy) = state.indices.get(&index).filter(|copy| earlier.is_none() && copy.all_shards_have_started()) {
+            // Nor does a sibling in the alias.
+            if gained.iter().all(|alias| is_retention(alias) || (!is_resized && copy.aliases.contains_key(*alias))) {
+                return None;
+            }
+            replacement.own_aliases = copy.aliases.keys().cloned().collect();
         }
         let (aliases, sources) = (listed.aliases.iter().cloned().collect(), [(uuid.clone(), source.clone())].into());
-        Some((leader, Replacement { index, aliases, sources, ..earlier.cloned().unwrap_or_default() }))
+        Some((leader, Replacement { index, aliases, sources, ..replacement }))
     };
     there.indices.iter().filter_map(replacement_by).collect()
 }
@@ -145,13 +164,4 @@ fn follower_of(state: &ClusterState, source: &ReplicationEntry, listed: &wire::W
     let is_wanted = names::is_visible(listed) && !state.lifecycle.was_deleted(&IndexUuid(listed.uuid.clone()));
     let rules = state.follow_rules.values().filter(|rule| is_wanted && rule.leader_alias == source.leader_alias);
     rules.filter_map(|rule| rule.follower_of(&listed.name)).find(|name| !state.indices.contains_key(name))
-}
-
-/// Whether a copy has its files, and has heard of the aliases that it takes from its sources. Pure.
-fn is_copied(state: &ClusterState, replacement: &Replacement) -> bool {
-    let Some((copy, entry)) = state.indices.get(&replacement.index).zip(state.replications.get(&replacement.index)) else { return false };
-    let heard = entry.aliases_due.as_ref().unwrap_or(&copy.aliases);
-    let mut moved =
-        replacement.sources.values().flat_map(|source| source.aliases.keys()).filter(|alias| replacement.aliases.contains(*alias));
-    copy.all_shards_have_started() && moved.all(|alias| heard.contains_key(alias))
 }

@@ -103,6 +103,9 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
         if let Some(lack) = lack(leader, entry, index, is_delayed, &|shard| confirmed(index, shard)) {
             return Ok(Attempt::Waiting(format!("[{}] {lack}", index.name)));
         }
+        if let Some(copy) = state.copy_awaiting_aliases(&index.name) {
+            return Ok(Attempt::Waiting(format!("[{copy}] does not have its aliases yet")));
+        }
         write_indices.extend(leader.write_aliases.iter().filter(|_| group.is_none()).map(|alias| (alias.clone(), index.name.clone())));
     }
     if let Some(replacement) = group.and_then(|group| group.replacements.values().next()) {

@@ -282,7 +282,7 @@ impl Command {
     fn dispatch(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         match self {
             Command::CreateIndex(command) => command.apply(state, facts),
-            Command::DeleteIndex(command) => command.apply(state),
+            Command::DeleteIndex(command) => command.apply(state).map(|()| sources::place_aliases(state)),
             Command::NodeJoined(command) => command.apply(state, facts),
             Command::NodeLeft(command) => command.apply(state, facts),
             Command::Reroute(command) => command.apply(state, facts),
@@ -293,7 +293,7 @@ impl Command {
             Command::UpdateClusterSettings(command) => command.apply(state, facts),
             Command::Configure(command) => command.apply(state, facts),
             Command::UpdateIndexSettings(command) => command.apply(state, facts),
-            Command::UpdateAliases(command) => command.apply(state),
+            Command::UpdateAliases(command) => command.apply(state).map(|()| sources::release_aliases(state)),
             Command::ChangeVotingExclusions(command) => command.apply(state),
             Command::UpdateDisks(command) => command.apply(state, facts),
             Command::PutTemplate(command) => command.apply(state),
@@ -302,7 +302,7 @@ impl Command {
             Command::StartReplication(command) => command.apply(state, facts).map(|()| sources::place_aliases(state)),
             Command::PauseReplication(command) => command.apply(state, facts),
             Command::ResumeReplication(command) => command.apply(state),
-            Command::StopReplication(command) => command.give_up(state),
+            Command::StopReplication(command) => sources::stop(state, command),
             Command::FollowAgain(command) => command.apply(state, facts),
             Command::FinishDelta(command) => command.apply(state, facts),
             Command::FollowFork(command) => command.apply(state),

@@ -198,6 +198,7 @@ impl StartReplication {
             contact,
             replaced_by: Default::default(),
             aliases_due: None,
+            aliases_withheld: Default::default(),
             filled_from: self.filled_from.clone(),
             taken: None,
             rest: self.rest.clone(),

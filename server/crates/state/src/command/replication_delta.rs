@@ -116,6 +116,7 @@ impl FollowAgain {
             contact: crate::lineage::Contact::at(state, self.leader_position.as_ref()),
             replaced_by: Default::default(),
             aliases_due: None,
+            aliases_withheld: Default::default(),
             filled_from: None,
             taken: None,
             rest: None,

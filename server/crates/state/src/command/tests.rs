@@ -137,7 +137,7 @@ fn start_replication(name: &str) -> Command {
     Command::StartReplication(Box::new(following(index, "l", IndexUuid("lu".into()))))
 }
 
-fn stop_replication(name: &str) -> Command {
+pub(super) fn stop_replication(name: &str) -> Command {
     Command::StopReplication(StopReplication {
         follower_index: name.into(),
         histories: vec![HistoryId("new".into())],

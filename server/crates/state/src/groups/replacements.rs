@@ -1,7 +1,8 @@
 //! Indices that a follower cluster has yet to copy, and that take the place of others.
 
 use super::Group;
-use crate::{AliasMetadata, ClusterState, IndexMetadata};
+use crate::pause_cause::PauseCause;
+use crate::{AliasMetadata, ClusterState, IndexMetadata, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::IndexUuid;
@@ -17,6 +18,9 @@ pub struct Replacement {
     pub index: String,
     /// Its aliases on the leader.
     pub aliases: BTreeSet<String>,
+    /// The aliases that its follower already had, with all its files, when it became a replacement. It keeps them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub own_aliases: BTreeSet<String>,
     /// The followers that it was resized from, or whose name or aliases it has taken, by their own UUIDs.
     pub sources: BTreeMap<IndexUuid, Source>,
     /// Whether it was resized or restored, so that its files have all that its sources had.
@@ -54,6 +58,27 @@ impl Group {
 }
 
 impl ClusterState {
+    /// Outside a group: whether a copy has its files, and has heard of the aliases that it takes from its sources.
+    pub fn has_copied(&self, replacement: &Replacement) -> bool {
+        let Some((copy, entry)) = self.indices.get(&replacement.index).zip(self.replications.get(&replacement.index)) else { return false };
+        let heard = entry.aliases_due.as_ref().unwrap_or(&copy.aliases);
+        let mut moved =
+            replacement.sources.values().flat_map(|source| source.aliases.keys()).filter(|alias| replacement.aliases.contains(*alias));
+        copy.all_shards_have_started() && moved.all(|alias| heard.contains_key(alias))
+    }
+
+    /// Outside a group: returns an unfinished copy that is `index` or replaces it, and that will get its aliases without a person's help.
+    pub fn copy_awaiting_aliases(&self, index: &str) -> Option<&str> {
+        let runs = |name: &str| self.replications.get(name).is_some_and(|entry| entry.state == ReplicationState::Running);
+        let sources = self.replications.iter().filter(|(_, entry)| !entry.replaced_by.is_empty() && entry.taken.is_none());
+        sources.filter(|(name, entry)| runs(name) || PauseCause::of(&entry.reason) == PauseCause::LeaderMissing).find_map(
+            |(source, entry)| {
+                let mut copies = entry.replaced_by.values().map(|replacement| replacement.index.as_str());
+                copies.find(|copy| (source == index || *copy == index) && runs(copy))
+            },
+        )
+    }
+
     /// Returns the member of a followed group that follows a leader index.
     pub fn member_following(&self, group: &Group, leader: &IndexUuid) -> Option<&IndexMetadata> {
         let (_, entry) = self.replications.iter().find(|(name, entry)| entry.leader_uuid == *leader && group.would_start(name, entry))?;

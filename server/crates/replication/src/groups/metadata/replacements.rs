@@ -164,6 +164,9 @@ impl<'a> View<'a> {
         }
         let index = self.group.rule.follower_of(&listed.name)?;
         let mut replacement = Replacement { index, aliases: self.aliases_of(listed), ..earlier.cloned().unwrap_or_default() };
+        if let Some(copy) = self.whole.get(&listed.uuid).filter(|_| earlier.is_none()) {
+            replacement.own_aliases = copy.aliases.keys().cloned().collect();
+        }
         let resized = listed.metadata.as_ref().map(|leader| IndexUuid(RESIZE_SOURCE_UUID.text(&leader.settings).to_owned()));
         let resized = resized.filter(|uuid| !uuid.as_str().is_empty());
         replacement.is_filled |= resized.is_some() || listed.metadata.as_ref().is_some_and(|leader| leader.is_restored());

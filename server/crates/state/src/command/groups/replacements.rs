@@ -41,7 +41,8 @@ pub(super) fn impose(state: &mut ClusterState, group: &Group, taken: &[TakenInde
     }
 }
 
-/// Gives each source the aliases that it had, except those that were removed or have gone to a third index, and takes them from the copies.
+/// Gives each source the aliases that it had, except those that were removed or have gone to a third index, and takes them from the copies
+/// that did not have them before.
 pub(in crate::command) fn keep_aliases(state: &mut ClusterState, replacements: &Replacements) {
     let sources: BTreeSet<&IndexUuid> = replacements.values().flat_map(|replacement| replacement.sources.keys()).collect();
     for replacement in replacements.values() {
@@ -61,7 +62,7 @@ pub(in crate::command) fn keep_aliases(state: &mut ClusterState, replacements: &
             continue;
         };
         let (uuid, mut aliases) = (copy.uuid.clone(), copy.aliases.clone());
-        aliases.retain(|name, _| !kept.contains(name));
+        aliases.retain(|name, _| !kept.contains(name) || replacement.own_aliases.contains(name));
         set_aliases(state, &uuid, aliases);
     }
 }
