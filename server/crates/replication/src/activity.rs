@@ -1,7 +1,6 @@
 //! Tells whether anything was written in the cluster between two times, at a cost that does not grow with the number of shards.
 
 use super::CcrServices;
-use crate::requests::GetActivity;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Duration;
 use tandem_action::ask::ask;
@@ -11,6 +10,16 @@ use tandem_state::ClusterState;
 const ACTION: Action = Action("internal:replication/activity");
 /// The timeout for asking a node. It is short, because callers can do without the answer.
 const ASK_LIMIT: Duration = Duration::from_millis(200);
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// A fingerprint of the writes on the node.
+    GetActivity -> u64, "Activity" => "Activity" {
+        let session = services.cluster.local_node().session.0;
+        Ok(fingerprint((session, services.indices.events().checkpoints(), services.history.confirmations.waits())))
+    }
+}
 
 /// Returns a fingerprint of `state` and of the activity of its data nodes. Between two calls with the same result, the cluster state was
 /// the same, no global checkpoint of a primary has advanced, and no write has waited for a follower.
@@ -25,11 +34,6 @@ pub(crate) async fn of_cluster(services: &CcrServices, state: &ClusterState) -> 
     }
     let of_nodes = futures::future::try_join_all(asked).await.ok()?;
     Some(fingerprint((state.version, of_nodes)))
-}
-
-/// Returns a fingerprint of the activity of this process.
-pub(crate) fn of_node(services: &CcrServices) -> u64 {
-    fingerprint((services.cluster.local_node().session.0, services.indices.events().checkpoints(), services.history.confirmations.waits()))
 }
 
 fn fingerprint(value: impl Hash) -> u64 {

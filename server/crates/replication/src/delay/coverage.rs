@@ -3,10 +3,7 @@
 //! A moment stands for the time until the next one only if the leader was heard meanwhile. Otherwise it may lack any number of acknowledged
 //! writes, and a promotion to such a time is refused.
 
-use crate::{CcrServices, groups};
 use std::sync::Arc;
-use std::time::Duration;
-use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
 use tandem_state::command::groups::NewMoment;
@@ -16,10 +13,6 @@ use tandem_state::groups::{Group, Moment};
 const GRACE_MILLIS: i64 = 2_000;
 /// A shorter silence is not recorded as a gap. In a chain, moments are two seconds apart now and then.
 const SILENCE_MILLIS: i64 = 3_000;
-/// How long a request for a recent time waits for the next moment, and for the operations of its own.
-const MOMENT_WAIT: Duration = Duration::from_secs(5);
-/// How often it asks the cluster manager meanwhile.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Returns the time from which on the newest moment of `group` may not have been the leader's state, if `new` follows a silence in which
 /// the leader changed. `heard_millis` is when the leader was last known to be at the newest moment. Pure.
@@ -31,36 +24,13 @@ pub(crate) fn gap_before(group: &Group, new: &NewMoment, heard_millis: Option<i6
 
 /// What is known of the leader around a requested time.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Contact {
+pub struct Contact {
     /// The requested time, or the present if that is earlier.
-    wanted_millis: i64,
+    pub(crate) wanted_millis: i64,
     /// When the leader was last known to be at the newest moment.
-    heard_millis: Option<i64>,
+    pub(crate) heard_millis: Option<i64>,
     /// Why the last moment was not taken.
-    pub(super) failure: Option<Error>,
-}
-
-/// Waits until a group has heard its leader after `at_millis` and has received the moment for that time, unless that cannot happen soon.
-pub(super) async fn wait_for_time(services: &CcrServices, name: &str, at_millis: i64) -> Contact {
-    let deadline = clock::now() + MOMENT_WAIT;
-    let mut wanted_millis = at_millis;
-    loop {
-        let progress = groups::progress(services).await.remove(name).unwrap_or_default();
-        if let Some((until_millis, ago)) = progress.heard {
-            wanted_millis = wanted_millis.min(until_millis.saturating_add(i64::try_from(ago.as_millis()).unwrap_or(i64::MAX)));
-        }
-        let (heard_millis, failure) = (progress.heard.map(|(until_millis, _)| until_millis), progress.failure.map(|(error, _)| error));
-        let is_unreachable = failure.as_ref().is_some_and(|error| matches!(error, Error::ConnectTransport { .. }));
-        let is_awaited = services.cluster.state().groups.get(name).is_some_and(|group| {
-            let is_heard = heard_millis.max(group.moments.newest().map(|newest| newest.at_millis)) >= Some(wanted_millis);
-            let has_arrived = up_to(group, wanted_millis).last().map(|moment| moment.id) <= group.moments.common;
-            group.is_delayed() && !group.is_paused() && !(is_heard && has_arrived)
-        });
-        if !is_awaited || is_unreachable || clock::now() >= deadline {
-            return Contact { wanted_millis, heard_millis, failure };
-        }
-        clock::sleep(LOOK_INTERVAL).await;
-    }
+    pub(crate) failure: Option<Error>,
 }
 
 /// Returns the moments of a group up to a time.
@@ -75,6 +45,14 @@ pub(super) fn label(moment: &Moment) -> String {
 }
 
 impl Contact {
+    /// Whether a group may soon hear its leader after the wanted time, or receive the moment for that time. Pure.
+    pub(crate) fn is_awaited(&self, group: &Group) -> bool {
+        let is_unreachable = matches!(self.failure, Some(Error::ConnectTransport { .. }));
+        let is_heard = self.heard_millis.max(group.moments.newest().map(|newest| newest.at_millis)) >= Some(self.wanted_millis);
+        let has_arrived = up_to(group, self.wanted_millis).last().map(|moment| moment.id) <= group.moments.common;
+        group.is_delayed() && !(group.is_paused() || is_unreachable || (is_heard && has_arrived))
+    }
+
     /// Checks that `moment`, the last one up to `at_millis`, stands for that time. Returns a warning if the leader has not been heard since
     /// just before it. Pure.
     ///
@@ -110,6 +88,7 @@ impl Contact {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
     use tandem_common::IndexUuid;
 
     /// A delayed group with moments at these seconds, each with the second from which a gap follows it.

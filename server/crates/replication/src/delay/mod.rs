@@ -10,6 +10,7 @@ mod rollback_plan;
 mod status;
 
 pub use contact_clock::{DelayMemory, contact_millis_since};
+pub use coverage::Contact;
 pub(crate) use coverage::gap_before;
 pub use release::start;
 pub use rollback_plan::{IndexCut, Plan, ShardCut, Target, plan};

@@ -87,7 +87,7 @@ pub async fn plan(
     services: &CcrServices,
     context: &Context,
     group: &str,
-    target: &Target,
+    (target, contact): (&Target, Contact),
     indices: &[String],
     primary_wait: Duration,
 ) -> Result<Plan> {
@@ -98,12 +98,6 @@ pub async fn plan(
             deletion.is_some_and(|deletion| deletion.is_none_or(|deletion| deletion.is_superseded))
         };
         services.cluster.wait_for(&waiting, |state| (!is_open(state)).then_some(())).await;
-    }
-    let mut contact = Contact::default();
-    if let Target::At(millis) = target {
-        contact = coverage::wait_for_time(services, group, *millis).await;
-        // The cluster manager may have stored a moment that this node has not applied yet.
-        services.cluster.read_index(context).await?;
     }
     let attempt = || async {
         let state = services.cluster.state();

@@ -1,6 +1,6 @@
 //! Restores a deleted definition, and says who may.
 
-use crate::operations::{RestoreOnLeader, call};
+use crate::peers::calls::{RestoreOnLeader, call};
 use crate::{CcrServices, roles};
 use serde_json::Value;
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! Creates, changes and deletes groups. Putting a group on a former leader is the failback: its indices follow by delta resync.
 
-use super::leader_calls::{Purpose, tell};
-use super::{alone_after, metadata, publish, require_whole, submit};
+use crate::groups::leader_calls::{Purpose, tell};
+use crate::groups::{UPDATE, alone_after, metadata, publish, require_whole, submit};
 use crate::rules::{self, RuleRequest};
-use crate::{CcrServices, Source, lead, overrides, roles, standby};
+use crate::{CcrServices, Source, lead, overrides, readiness, roles, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -19,8 +19,6 @@ const DELAY_MIN: Duration = Duration::from_secs(1);
 const DELAY_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);
 /// How long deleting a group waits for the leader, if the leader's writes do not depend on the group.
 const WITHDRAW_LIMIT: Duration = Duration::from_secs(2);
-/// The permission to change how an index is replicated.
-pub(super) const UPDATE: &str = "indices:admin/plugins/replication/index/update";
 
 /// The parsed body of `PUT _group/{name}`.
 #[derive(Clone, Debug, Default)]
@@ -79,6 +77,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
     if !keeps_failover {
+        refuse_empty_leader(services, context, &group).await?;
         lead::check(services, context, &group).await?;
     }
     let followed = before.filter(|before| before.is_followed());
@@ -171,6 +170,25 @@ fn check_direction(before: Option<&Group>, group: &Group, leader: &TakeMomentRes
         )));
     }
     Ok(())
+}
+
+/// Refuses to point a followed group at a new cluster that has none of its indices: all members would be retired.
+#[tandem_common::boxed]
+async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: &Group) -> Result<()> {
+    let state = services.cluster.state();
+    let is_moved = |before: &&Arc<Group>| before.peer.uuid != wanted.peer.uuid && !state.followers_of(before).is_empty();
+    if state.followed_group(&wanted.name).ok().filter(is_moved).is_none() {
+        return Ok(());
+    }
+    let listed = readiness::list_leader(services, context, (&wanted.rule.leader_alias, &wanted.peer), wanted.rule.roles.as_ref()).await?;
+    if listed.iter().any(|index| wanted.covers_name(&index.name)) {
+        return Ok(());
+    }
+    let (name, there) = (&wanted.name, &wanted.peer.name);
+    Err(Error::illegal_argument(format!(
+        "cluster [{there}] is not the one that replication group [{name}] has followed, and has none of its indices. If it was rebuilt, \
+         promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there"
+    )))
 }
 
 /// Deletes a group. Its indices remain, and followers continue to replicate individually.

@@ -1,39 +1,15 @@
-//! The definitions and the status of groups, as far as the caller may see them.
+//! The status of a group, from its members, its moments and its lead.
 
-use super::requests::GetProgress;
-use super::{require_whole, take};
+use crate::groups::progress::{age, progress};
+use crate::groups::{GroupProgress, get};
 use crate::lead::{self, LeadStatus};
 use crate::sections::DelayStatus;
 use crate::status::{FollowerState, ReplicationStatus, of_each};
-use crate::{CcrServices, delay, roles, synchronous};
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use crate::{CcrServices, delay, synchronous};
 use std::sync::Arc;
-use std::time::Duration;
-use tandem_action::ask::ask;
-use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, IndexPosition};
-
-/// The timeout for asking the cluster manager. Without its response, ages are computed from the timestamps of the moments.
-const ASK_LIMIT: Duration = Duration::from_secs(1);
-
-/// The progress of a followed group, as the cluster manager has observed it.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct GroupProgress {
-    /// How long ago the leader was last known to be at the common checkpoint. It stays small while the leader is idle.
-    pub age: Option<Duration>,
-    /// The leader indices that hold the common checkpoint back.
-    pub waiting_for: Vec<String>,
-    /// Why the last moment was not taken, and when, in epoch milliseconds.
-    pub failure: Option<(Error, i64)>,
-    /// The follower indices that could not be started, each with the error.
-    pub not_followed: BTreeMap<String, Error>,
-    /// The last time at which the leader was known to be at the newest moment, in epoch milliseconds of its clock, and how long ago that is.
-    pub heard: Option<(i64, Duration)>,
-}
 
 /// What a group is doing in this cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,27 +57,6 @@ pub struct GroupStatus {
     pub delay: Option<DelayStatus>,
     /// `tandem.lead`.
     pub lead: Option<LeadStatus>,
-}
-
-/// Returns the groups whose patterns the caller may ask about, by name, each with the names of its members.
-pub fn list(services: &CcrServices, context: &Context) -> Vec<(Arc<Group>, Vec<String>)> {
-    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
-    let with_members = |group: &Arc<Group>| {
-        let members = state.members_of(group).into_iter().map(|index| index.name.clone());
-        (Arc::clone(group), members.filter(|name| is_shown(name)).collect())
-    };
-    state.groups.values().filter(|group| is_shown(&group.local_pattern())).map(with_members).collect()
-}
-
-/// Returns a group and the names of its members.
-///
-/// # Errors
-/// The group is unknown, or the caller lacks the permission of its request on the group's pattern.
-pub fn get(services: &CcrServices, context: &Context, name: &str) -> Result<(Arc<Group>, Vec<String>)> {
-    let state = services.cluster.state();
-    let group = state.group(name)?;
-    require_whole(services, context, &state, group, context.action.0)?;
-    Ok((Arc::clone(group), state.members_of(group).into_iter().map(|index| index.name.clone()).collect()))
 }
 
 /// Returns the status of a group, on either side.
@@ -174,41 +129,4 @@ fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &Gr
     } else {
         GroupState::Syncing
     }
-}
-
-/// Returns the age of the common checkpoint of each followed group that has one and that the caller may see.
-#[tandem_common::boxed]
-pub async fn moment_ages(services: &CcrServices, context: &Context) -> Vec<(String, Duration)> {
-    let groups = list(services, context);
-    let all = progress(services).await;
-    groups.iter().filter_map(|(group, _)| Some((group.name.clone(), age(group, all.get(&group.name))?))).collect()
-}
-
-/// Returns the age in milliseconds of a followed group's moment with the timestamp `at_millis`.
-pub(super) async fn age_millis(services: &CcrServices, name: &str, at_millis: i64) -> u64 {
-    let seen = progress(services).await.remove(name).and_then(|progress| progress.age);
-    let is_common = services
-        .cluster
-        .state()
-        .groups
-        .get(name)
-        .and_then(|group| group.moments.common())
-        .is_some_and(|common| common.at_millis == at_millis);
-    u64::try_from(seen.filter(|_| is_common).unwrap_or_else(|| since(at_millis)).as_millis()).unwrap_or(u64::MAX)
-}
-
-fn age(group: &Group, progress: Option<&GroupProgress>) -> Option<Duration> {
-    let common = group.moments.common()?;
-    Some(progress.and_then(|progress| progress.age).unwrap_or_else(|| since(common.at_millis)))
-}
-
-fn since(at_millis: i64) -> Duration {
-    Duration::from_millis(u64::try_from(clock::wall_millis().saturating_sub(at_millis)).unwrap_or(0))
-}
-
-/// Asks the cluster manager for the progress of the followed groups.
-pub(crate) async fn progress(services: &CcrServices) -> BTreeMap<String, GroupProgress> {
-    let follows_any = services.cluster.state().groups.values().any(|group| group.is_followed());
-    let Some(manager) = services.cluster.manager().filter(|_| follows_any) else { return BTreeMap::new() };
-    ask(services, &take::context(), &manager.id, GetProgress, ASK_LIMIT).await.unwrap_or_default()
 }

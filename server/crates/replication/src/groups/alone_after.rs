@@ -3,9 +3,8 @@
 //! A follower's value reaches the leader when it announces its group, and again with each request for the metadata, in case that failed.
 //! The leader's comes with each response, so a follower that was away has it before it counts again.
 
-use super::define::UPDATE;
 use super::leader_calls::{Purpose, tell};
-use super::{publish, require_whole, submit};
+use super::{UPDATE, publish, require_whole, submit};
 use crate::{CcrServices, synchronous};
 use bytes::Bytes;
 use std::time::Duration;
@@ -97,7 +96,7 @@ fn read(offered: &[u8]) -> Result<AloneAfter> {
 ///
 /// # Errors
 /// A cluster is below feature level 11. The wish repeats a limit that the leader has changed since; its value is stored here then.
-pub(super) async fn of_definition(
+pub(crate) async fn of_definition(
     services: &CcrServices,
     state: &ClusterState,
     group: &Group,

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_proto::region as wire;
-pub(super) use tandem_proto::region::take_moment_request::Purpose;
+pub(crate) use tandem_proto::region::take_moment_request::Purpose;
 use tandem_state::groups::{Group, IndexPosition, Peer};
 use tandem_state::{ClusterState, IndexMetadata, LeaderVersions};
 
@@ -30,7 +30,7 @@ pub(super) struct LeaderMoment {
 }
 
 /// Checks a group with its leader, announces it or withdraws it.
-pub(super) async fn tell(services: &CcrServices, context: &Context, group: &Group, purpose: Purpose) -> Result<wire::TakeMomentResponse> {
+pub(crate) async fn tell(services: &CcrServices, context: &Context, group: &Group, purpose: Purpose) -> Result<wire::TakeMomentResponse> {
     let state = services.cluster.state();
     let request = wire::TakeMomentRequest { user: roles::user_of(context)?, ..request(&state, group, purpose)? };
     services.remotes.get(&state, &group.rule.leader_alias)?.take_moment(request, TELL_LIMIT).await

@@ -4,7 +4,7 @@
 //! A moment lists every index. So after one that brought nothing new, the task only asks whether anything has happened on the leader.
 
 use super::leader_calls::{self, LeaderMoment, Purpose};
-use super::status::GroupProgress;
+use super::progress::GroupProgress;
 use super::{common, submit};
 use crate::groups::GroupMemory;
 use crate::{CcrServices, delay};

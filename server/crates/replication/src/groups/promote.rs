@@ -2,19 +2,18 @@
 //! moment.
 
 use super::drain::{await_replacements, drain, refuse_fallback, unknown_while_paused};
-use super::{require_whole, submit};
+use super::{progress, require_whole, submit};
 use crate::delay::{self, Target};
 use crate::promote::{OPEN_LIMIT, PROMOTE, Promoted};
-use crate::{CcrServices, Sink, api, lead, promote as single, synchronous};
+use crate::{CcrServices, Sink, api, promote as single, synchronous};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
 use tandem_common::{Context, Error, PrimaryTerm, Result, join_in_batches, log, planted};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
-use tandem_state::groups::Group;
 use tandem_state::retired::RetiredReason;
-use tandem_state::{ClusterState, IndexMetadata, ReplicationState, resolve};
+use tandem_state::{ClusterState, IndexMetadata, resolve};
 
 /// The maximum attempts to plan a promotion, if the group keeps changing before the commit.
 const ATTEMPTS: usize = 3;
@@ -36,6 +35,8 @@ pub struct GroupPromotion {
     pub target: Option<Target>,
     /// Whether to promote a group with automatic failover without asking its voters.
     pub accept_two_leaders: bool,
+    /// Whether a claim on the lead that exists already is its own, as when an operation goes on under a new cluster manager.
+    pub takes_up_claim: bool,
     /// Whether each member is pushed to its leader index from then on.
     pub pushes_back: bool,
     /// Whether that push keeps the documents' versions.
@@ -62,57 +63,30 @@ struct Planned {
     way_back: Option<delay::Plan>,
 }
 
-/// Promotes a group, or some of its members. Works without the leader.
-///
-/// # Errors
-/// The group is unknown or led here; the target is not available; the voters refuse; a member cannot be pushed back.
-/// Nothing is promoted in these cases.
-#[tandem_common::boxed]
-pub async fn promote(services: &CcrServices, context: &Context, name: &str, request: GroupPromotion) -> Result<PromotedGroup> {
-    let state = services.cluster.state();
-    require_whole(services, context, &state, state.followed_group(name)?, PROMOTE)?;
-    resolve::refuse_read_only(&state)?;
+/// Checks that the caller may promote a group in this way.
+pub(crate) fn check(services: &CcrServices, context: &Context, state: &ClusterState, name: &str, request: &GroupPromotion) -> Result<()> {
+    require_whole(services, context, state, state.followed_group(name)?, PROMOTE)?;
+    resolve::refuse_read_only(state)?;
     if request.pushes_back {
-        sink_of(services, &state, name)?;
+        sink_of(services, state, name)?;
     }
-    // Asked first, because the voters do not judge a cluster that is being promoted by hand.
-    let doubt = lead::status(services, context, name).await.and_then(|status| status.doubt);
-    let group = state.followed_group(name)?;
-    let doubt = doubt.or_else(|| doubt_of_synchronous(&state, group));
-    let with_doubt = |mut promoted: PromotedGroup| {
-        if let Some(why) = doubt {
-            // The leader may be gone by the time that a dry run is carried out.
-            let doubt = if request.dry_run { Promoted::put_in_doubt } else { Promoted::doubt_last_contact };
-            promoted.indices.iter_mut().for_each(|one| doubt(one, why));
-        }
-        promoted
-    };
-    if request.dry_run || !request.indices.is_empty() {
-        if !request.indices.is_empty() {
-            state.leads.refuse_while_on(name, "be promoted in part")?;
-        }
-        return drain_and_open(services, context, name, &request).await.map(with_doubt);
-    }
-    // Validate the request before the leader is told to stop.
-    plan(services, context, name, &request).await?;
+    Ok(())
+}
+
+/// Does what has to come before the leader is told to stop: validates the request, and lets unfinished copies finish.
+#[tandem_common::boxed]
+pub(crate) async fn prepare(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    name: &str,
+    request: &GroupPromotion,
+) -> Result<()> {
+    plan(services, context, name, request).await?;
     if request.target.is_none() && !request.drain_timeout.is_zero() && state.seat(name).is_some() {
         await_replacements(services, context, name, request.drain_timeout).await?;
     }
-    lead::promote_through_votes(services, context, name, request.accept_two_leaders, drain_and_open(services, context, name, &request))
-        .await
-        .map(with_doubt)
-}
-
-/// Returns why the last contact of a synchronous group does not show that it has every acknowledged write. Pure.
-fn doubt_of_synchronous(state: &ClusterState, group: &Group) -> Option<&'static str> {
-    if !group.options.synchronous {
-        return None;
-    }
-    if state.seat(&group.name).is_some_and(|seat| seat.record().is_automatic() && !seat.record().heirs.contains(seat.me)) {
-        return Some("this cluster may lack acknowledged writes: the voters do not count it as an heir");
-    }
-    let is_paused = group.is_paused() || state.followers_of(group).iter().any(|(_, entry)| entry.state == ReplicationState::Paused);
-    is_paused.then_some(synchronous::PAUSED_DOUBT)
+    Ok(())
 }
 
 /// Promotes a group for an automatic failover: without a drain, a report or a call to its leader. Returns once that is committed.
@@ -120,8 +94,8 @@ fn doubt_of_synchronous(state: &ClusterState, group: &Group) -> Option<&'static 
 /// # Errors
 /// The group is unknown or led here, or the command is not committed.
 #[tandem_common::boxed]
-pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<()> {
-    let (planned, after) = commit(services, context, name, request).await?;
+pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
+    let (planned, after) = commit(services, context, name, &GroupPromotion::default()).await?;
     let (services, context) = (services.clone(), Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT));
     // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
@@ -138,8 +112,14 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, 
     Ok(())
 }
 
+/// Lets the members catch up, opens them unless it is a dry run, and reports on each.
 #[tandem_common::boxed]
-async fn drain_and_open(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<PromotedGroup> {
+pub(crate) async fn drain_and_open(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: &GroupPromotion,
+) -> Result<PromotedGroup> {
     let waits = request.target.is_none() && !request.dry_run;
     let (seen, mut unfollowed) =
         drain(services, context, name, &request.indices, if waits { request.drain_timeout } else { Duration::ZERO }).await;
@@ -233,7 +213,8 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         (target, _) => {
             let target = target.as_ref().unwrap_or(&Target::Received);
             let limit = if request.dry_run { Duration::ZERO } else { PRIMARY_WAIT_MAX.min(context.remaining()) };
-            Some(delay::plan(services, context, name, target, &request.indices, limit).await?)
+            let contact = progress::contact_for(services, context, name, target).await?;
+            Some(delay::plan(services, context, name, (target, contact), &request.indices, limit).await?)
         }
     };
     let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(before.can_be_promoted(index), |cut| cut.indices.contains(&index.name));

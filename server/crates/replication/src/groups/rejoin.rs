@@ -2,7 +2,7 @@
 
 use super::leader_calls::{Purpose, tell};
 use super::{metadata, submit};
-use crate::{CcrServices, roles, standby};
+use crate::{CcrServices, peers, roles, standby};
 use std::sync::Arc;
 use tandem_common::security::{User, UserKind};
 use tandem_common::{Context, Error, Result};
@@ -68,11 +68,7 @@ pub(crate) async fn try_following(
     let state = services.cluster.state();
     let group = turned_around(state.group(name)?, leader_alias, roles);
     roles::require_start(services, context, group.rule.roles.as_ref(), &group.rule.pattern)?;
-    // Only a call reveals that an idle connection is broken.
-    match tell(services, context, &group, Purpose::Check).await {
-        Err(Error::ConnectTransport { .. }) => tell(services, context, &group, Purpose::Check).await.map(drop),
-        outcome => outcome.map(drop),
-    }
+    peers::retry_once(|| tell(services, context, &group, Purpose::Check)).await.map(drop)
 }
 
 /// Returns a group that this cluster leads as it would follow `leader_alias`. `roles` are for a group that has none of its own.

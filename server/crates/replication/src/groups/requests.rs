@@ -1,6 +1,6 @@
 //! The requests about replication groups that a node handles.
 
-use super::status::GroupProgress;
+use super::progress::GroupProgress;
 use super::{common, moment_task, take};
 use crate::CcrServices;
 use crate::groups::GroupMemory;

@@ -161,7 +161,7 @@ impl<'a> Asked<'a> {
             // Read the current state: a stale one could wrongly report an index as deleted.
             let current = services.cluster.read_index(&take::context()).await?;
             self.relay_upstream_moment(&current, upstream, response)?;
-            response.age_millis = super::status::age_millis(services, &upstream.name, response.at_millis).await;
+            response.age_millis = super::progress::age_millis(services, &upstream.name, response.at_millis).await;
             current
         } else {
             let taken = take::take(services, state, &indices).await?;

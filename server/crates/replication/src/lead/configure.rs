@@ -3,7 +3,7 @@
 
 use super::calls::{self, Call, Configuration};
 use super::{background, commit, submit};
-use crate::{CcrServices, operations, roles};
+use crate::{CcrServices, peers, roles};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
@@ -31,7 +31,6 @@ const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 /// The failover is invalid, a voter cannot be reached or does not agree, or the change is not possible while failover is on.
 #[tandem_common::boxed]
 pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> Result<()> {
-    operations::refuse_empty_leader(services, context, group).await?;
     let (state, name) = (services.cluster.state(), &group.name);
     if let Some((seat, before)) = state.seat(name).zip(state.groups.get(name)) {
         if seat.is_holder() {
@@ -177,8 +176,8 @@ pub(crate) async fn check_here(services: &CcrServices, other: &Peer, witness: &P
     check_consent(&services.cluster.state(), other)?;
     let needed =
         |error: Error| Error::illegal_argument(format!("failover needs connections to the other cluster and the witness: {error}"));
-    calls::connection_to(services, other, CHECK_LIMIT).await.map_err(needed)?;
-    let witness = calls::connection_to(services, witness, CHECK_LIMIT).await.map_err(needed)?;
+    peers::connection_to(services, other, CHECK_LIMIT).await.map_err(needed)?;
+    let witness = peers::connection_to(services, witness, CHECK_LIMIT).await.map_err(needed)?;
     calls::call(&witness, &Call::Probe, CHECK_LIMIT).await?;
     Ok(witness.alias().to_owned())
 }
@@ -200,7 +199,7 @@ async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterStat
     check_consent(state, &group.peer)?;
     let remote = services.remotes.get(state, alias)?;
     let unreachable = |error: Error| Error::illegal_argument(format!("the witness [{alias}] cannot be reached: {error}"));
-    let witness = calls::identify(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
+    let witness = peers::identify(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
     if witness.uuid == state.cluster_uuid || witness.uuid == group.peer.uuid || group.peer.uuid == state.cluster_uuid {
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     }
@@ -260,7 +259,7 @@ async fn ask_peer(
     limit: Duration,
     asking: Asking,
 ) -> Result<Option<Arc<Record>>> {
-    let remote = calls::connection_to(services, &group.peer, CHECK_LIMIT).await?;
+    let remote = peers::connection_to(services, &group.peer, CHECK_LIMIT).await?;
     let user = String::from_utf8_lossy(&roles::user_of(context)?).into_owned();
     let asked = Configuration { group: group.name.clone(), terms, user, is_dry_run: asking == Asking::DryRun, tries_rejoin: false };
     calls::call(&remote, &Call::Configure(Box::new(asked)), limit).await

@@ -3,9 +3,8 @@
 
 use super::status::Report;
 use super::{background, calls, commit, situation, voting};
-use crate::groups::{self, GroupPromotion};
 use crate::lead::LeadMemory;
-use crate::{CcrServices, synchronous};
+use crate::{CcrServices, groups, peers, synchronous};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeMap;
@@ -163,10 +162,9 @@ impl<'a> Task<'a> {
                 let has_caught_up = version.is_some() && synchronous::has_caught_up(services, &state, group).await;
                 Done::Compared(version.filter(|_| has_caught_up))
             }),
-            Step::Promote if self.try_begin(Job::Promote, now) => Box::pin(async move {
-                let promoted = groups::open(services, &background(WORK_LIMIT), group, &GroupPromotion::default()).await;
-                Done::Job(Job::Promote, promoted)
-            }),
+            Step::Promote if self.try_begin(Job::Promote, now) => {
+                Box::pin(async move { Done::Job(Job::Promote, groups::open(services, &background(WORK_LIMIT), group).await) })
+            }
             Step::Rejoin if self.try_begin(Job::Rejoin, now) => {
                 let record = Arc::clone(&seat.vote.record);
                 Box::pin(async move { Done::Job(Job::Rejoin, rejoin(services, &record).await) })
@@ -237,7 +235,7 @@ async fn send(services: &CcrServices, me: &str, request: &Request) -> Result<Rep
 /// Makes the indices of a former leader follow the holder of `record`.
 async fn rejoin(services: &CcrServices, record: &Record) -> Result<()> {
     let me = services.cluster.state().cluster_uuid.clone();
-    let leader = calls::connection_to(services, record.other(&me), record.terms.lease).await?;
+    let leader = peers::connection_to(services, record.other(&me), record.terms.lease).await?;
     groups::follow_again(services, &background(WORK_LIMIT), &record.group, leader.alias(), record.terms.roles.clone()).await
 }
 

@@ -15,11 +15,10 @@ mod situation;
 pub mod status;
 mod voting;
 
-pub(crate) use calls::{connection_to, identify, is_replaced};
 pub(crate) use configure::check_here;
 pub use configure::{check, configure, reconfigure, switch_off};
 pub use copies::{accepted_heirs, describe_clones, describe_objection, keep, objection_type};
-pub use promote::promote_through_votes;
+pub(crate) use promote::{claim, confirm};
 pub(crate) use rejoin_check::check_rejoin;
 pub use serve::{answer_renew, answer_take};
 pub use situation::is_ready;
@@ -45,7 +44,6 @@ const ACTION: Action = Action("internal:replication/lead");
 #[derive(Default)]
 pub struct LeadMemory {
     voters: voting::Voters,
-    connections: calls::Connections,
     /// The ids of the records that have a task.
     running: Mutex<BTreeSet<String>>,
     /// The latest report of each of those tasks, by id.

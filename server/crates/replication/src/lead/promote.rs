@@ -3,8 +3,8 @@
 use super::calls::{self, Call};
 use super::configure::CHANGE_LIMIT;
 use super::{background, commit, copies, status};
-use crate::{CcrServices, operations};
-use futures::future::BoxFuture;
+use crate::groups::GroupPromotion;
+use crate::{CcrServices, peers};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::{Context, Error, Result, log, wait_until};
@@ -15,28 +15,8 @@ use tandem_state::lead::{Change, Phase, Record};
 const OPEN_LIMIT: Duration = Duration::from_secs(20);
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Runs `promotion` once this cluster has won the group's next epoch, and returns when it holds the lead. A leader that can be reached
-/// releases the lead; otherwise its lease has to expire. With `accept_two_leaders` no voter is asked.
-///
-/// # Errors
-/// The errors of `promotion`; 503 if there is no quorum, in which case nothing was promoted.
-pub async fn promote_through_votes<T>(
-    services: &CcrServices,
-    context: &Context,
-    name: &str,
-    accept_two_leaders: bool,
-    promotion: BoxFuture<'_, Result<T>>,
-) -> Result<T> {
-    let claim = claim(services, context, name, accept_two_leaders).await?;
-    let promoted = promotion.await?;
-    if let Some(claim) = claim {
-        finish(claim, name).await?;
-    }
-    Ok(promoted)
-}
-
 /// A request's claim on the lead. If it is dropped before the group is promoted, the lead returns to the old leader.
-struct Claim {
+pub(crate) struct Claim {
     services: CcrServices,
     id: String,
     is_automatic: bool,
@@ -55,21 +35,25 @@ impl Drop for Claim {
     }
 }
 
+/// Returns once this cluster has won the group's next epoch; `None` if the group has no failover. A leader that can be reached releases
+/// the lead; otherwise its lease has to expire. With `accept_two_leaders` no voter is asked.
+///
+/// # Errors
+/// The group is being promoted already; 503 if there is no quorum.
 #[tandem_common::boxed]
-async fn claim(services: &CcrServices, context: &Context, name: &str, accept_two_leaders: bool) -> Result<Option<Claim>> {
+pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<Option<Claim>> {
     let state = services.cluster.state();
     let Some(seat) = state.seat(name) else { return Ok(None) };
     state.followed_group(name)?;
     let (record, id) = (seat.record(), &seat.lead.id);
-    // An operation finds its own claim after the cluster manager has changed.
-    if seat.lead.is_claimed && !accept_two_leaders && context.action != operations::ACTION {
+    if seat.lead.is_claimed && !request.accept_two_leaders && !request.takes_up_claim {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is being promoted already") });
     }
     let claim = Claim { services: services.clone(), id: id.clone(), is_automatic: record.is_automatic() };
     if !claim.is_automatic {
         return Ok(Some(claim));
     }
-    if accept_two_leaders {
+    if request.accept_two_leaders {
         log::warn!(group = name, "the lead is taken without the voters, on request; two clusters may take writes");
         commit(services, context, id, Change::Force).await?;
         return Ok(Some(claim));
@@ -102,7 +86,7 @@ async fn claim(services: &CcrServices, context: &Context, name: &str, accept_two
 }
 
 async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record, me: &str) -> Result<()> {
-    let leader = calls::connection_to(services, record.other(me), record.terms.lease).await?;
+    let leader = peers::connection_to(services, record.other(me), record.terms.lease).await?;
     let released = calls::call(&leader, &Call::Yield(record.group.clone()), context.remaining()).await?;
     match released.filter(|released| released.continues(record)) {
         Some(released) => commit(services, context, &record.id, Change::Learn(released)).await.map(drop),
@@ -110,8 +94,9 @@ async fn ask_to_yield(services: &CcrServices, context: &Context, record: &Record
     }
 }
 
+/// Returns when this cluster holds the lead of a group that it has promoted under `claim`.
 #[tandem_common::boxed]
-async fn finish(claim: Claim, name: &str) -> Result<()> {
+pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
     let (services, context) = (&claim.services, background(OPEN_LIMIT));
     if !claim.is_automatic {
         // Failover was only observing, so the old leader was not stopped. The lead is meaningless now, so switch failover off.

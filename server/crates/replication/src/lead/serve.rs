@@ -3,7 +3,7 @@
 use super::calls::{self, Call, Configuration};
 use super::requests::{RequestVote, ask_manager};
 use super::{background, commit, configure, copies};
-use crate::{CcrServices, groups, roles};
+use crate::{CcrServices, groups, peers, roles};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
@@ -100,7 +100,7 @@ async fn configured(services: &CcrServices, context: &Context, caller: &Peer, as
         if !tries_rejoin {
             return Ok(());
         }
-        let remote = calls::connection_to(services, caller, configure::CHECK_LIMIT).await?;
+        let remote = peers::connection_to(services, caller, configure::CHECK_LIMIT).await?;
         groups::try_following(services, &own, &group, remote.alias(), terms.roles.clone()).await
     };
     let (witness_alias, called_back) = tokio::join!(configure::check_here(services, caller, &terms.witness), calling_back);

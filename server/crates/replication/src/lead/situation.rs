@@ -2,8 +2,8 @@
 
 use super::background;
 use super::configure::DELAY_MAX;
+use crate::CcrServices;
 use crate::groups::requests::GetProgress;
-use crate::{CcrServices, readiness};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::{Request as _, ask};
@@ -61,7 +61,7 @@ pub fn is_ready(state: &ClusterState, group: &Group) -> bool {
         |index: &&Arc<IndexMetadata>| index.state != IndexState::Open || active_primaries(state, index).all(|is_active| is_active);
     unfitness(state, group).is_none()
         && state.members_of(group).iter().all(is_active)
-        && (!group.is_followed() || readiness::unfollowed(state, group).is_empty())
+        && (!group.is_followed() || state.unfollowed_indices(group).is_empty())
 }
 
 fn open_members<'a>(state: &'a ClusterState, group: &Group) -> Vec<&'a IndexMetadata> {

@@ -2,7 +2,7 @@
 
 use super::requests::{GetReport, ask_manager};
 use super::{background, copies, describe_objection};
-use crate::{CcrServices, readiness};
+use crate::CcrServices;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -122,7 +122,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
     let cluster_state = services.cluster.state();
     let seat = cluster_state.seat(name)?;
     // The leader takes an heir's standing away as soon as it hears of such an index. This cluster knows of it first.
-    let unfollowed = cluster_state.followed_group(name).ok().and_then(|group| readiness::unfollowed(&cluster_state, group).pop_first());
+    let unfollowed = cluster_state.followed_group(name).ok().and_then(|group| cluster_state.unfollowed_indices(group).pop_first());
     if let Some((index, why)) = unfollowed.filter(|_| matches!(report.standing, Some(Standing::Heir | Standing::WithinMaxLoss))) {
         (report.standing, report.unfit) = (Some(Standing::Unfit), Some(format!("index [{index}] {why}")));
     }

@@ -1,11 +1,11 @@
 //! The steps that make this cluster a follower, and wait until it can be relied on as one.
 
 use super::Attempt;
-use super::calls::CALL_LIMIT;
 use crate::api::{self, StartRequest};
-use crate::groups::{self, GroupRequest};
+use crate::group_api::{self, GroupRequest};
+use crate::peers::calls::CALL_LIMIT;
 use crate::rules::{self, RuleRequest};
-use crate::{CcrServices, lead, readiness, synchronous};
+use crate::{CcrServices, lead, peers, readiness, synchronous};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
@@ -54,7 +54,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
     options.alone_after.limit = None;
     let keeps_failover = operation.kind == Kind::Handover && voters_keep_failover(&state, definition);
     if let Some((failover, witness)) = options.failover.as_mut().zip(definition.witness.as_ref()).filter(|_| !keeps_failover) {
-        failover.witnesses = vec![lead::connection_to(services, witness, CALL_LIMIT).await?.alias().to_owned()];
+        failover.witnesses = vec![peers::connection_to(services, witness, CALL_LIMIT).await?.alias().to_owned()];
     }
     if operation.kind == Kind::Failback {
         // A delay is for the cluster that stays the follower.
@@ -78,7 +78,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
         kept: rule.kept,
         ..RuleRequest::default()
     };
-    groups::put(services, context, GroupRequest { rule, options, keeps_failover, keeps_alone_after }).await?;
+    group_api::put(services, context, GroupRequest { rule, options, keeps_failover, keeps_alone_after }).await?;
     Ok(Attempt::Done(None))
 }
 

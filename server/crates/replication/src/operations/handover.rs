@@ -1,8 +1,8 @@
 //! The old leader's half of a switch: whether it agrees to one, and its steps.
 
-use super::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
 use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
-use crate::{CcrServices, drain, lead, names, readiness, write_aliases};
+use crate::peers::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
+use crate::{CcrServices, drain, names, peers, readiness, write_aliases};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
@@ -86,8 +86,8 @@ async fn check_witness(services: &CcrServices, state: &ClusterState, scope: &Sco
             state.cluster_name, witness.name
         ))
     };
-    let remote = lead::connection_to(services, witness, IDENTIFY_LIMIT).await.map_err(refused)?;
-    lead::identify(services, &remote, IDENTIFY_LIMIT).await.map(drop).map_err(refused)
+    let remote = peers::connection_to(services, witness, IDENTIFY_LIMIT).await.map_err(refused)?;
+    peers::identify(services, &remote, IDENTIFY_LIMIT).await.map(drop).map_err(refused)
 }
 
 /// Checks that this cluster leads the indices, and leads them for the caller alone. Pure.
@@ -124,7 +124,7 @@ fn members<'a>(state: &'a ClusterState, scope: &Scope) -> Vec<&'a Arc<IndexMetad
 async fn connection(services: &CcrServices, state: &ClusterState, caller: &Peer, given: Option<&str>) -> Result<String> {
     let found = match given {
         Some(alias) => (plan::identify(services, state, alias).await?.uuid == caller.uuid).then(|| alias.to_owned()),
-        None => lead::connection_to(services, caller, IDENTIFY_LIMIT).await.ok().map(|remote| remote.alias().to_owned()),
+        None => peers::connection_to(services, caller, IDENTIFY_LIMIT).await.ok().map(|remote| remote.alias().to_owned()),
     };
     found.ok_or_else(|| missing_connection(state, caller))
 }

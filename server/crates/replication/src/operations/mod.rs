@@ -1,14 +1,13 @@
 //! Switchover, failback and rejoin, each as one operation that is stored in the cluster state.
 //!
 //! A request is checked against both clusters and turned into steps (`plan`), which run as a workflow (`steps`). The cluster that is to
-//! lead runs `follow` and `switch`; it calls the leader (`calls`, `serve`), which runs its own half of a switch (`handover`), or makes room
+//! lead runs `follow` and `switch`; it calls the leader (`serve`), which runs its own half of a switch (`handover`), or makes room
 //! for a rebuilt cluster (`rebuilt`).
 //!
 //! No acknowledged write is lost: the leader's fence holds from before the last write is counted until the leader follows. The leader
 //! lifts it by itself only before it has agreed to the promotion, and afterwards only when it is told that none will happen.
 
 mod api;
-mod calls;
 mod follow;
 mod full_disk;
 mod handover;
@@ -20,9 +19,7 @@ mod steps;
 mod switch;
 
 pub use api::{allow, cancel, get, list, submit_request};
-pub(crate) use calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, RestoreOnLeader, call};
 pub use plan::{OperationRequest, Selection};
-pub(crate) use rebuilt::refuse_empty_leader;
 pub use serve::answer_operate;
 
 use crate::{CcrServices, workflow};
@@ -35,7 +32,7 @@ use tandem_state::command::operations::{OperationCommand, Progress};
 use tandem_state::operations::{Operation, Report};
 
 /// The action of the steps.
-pub(crate) const ACTION: Action = Action("indices:admin/plugins/replication/index/promote[operation]");
+const ACTION: Action = Action("indices:admin/plugins/replication/index/promote[operation]");
 /// The permission to put a group, or to pause a rule.
 const DEFINE: &str = "cluster:admin/plugins/replication/autofollow/update";
 

@@ -1,8 +1,8 @@
 //! Turns a request into the steps that are left to do, and checks them against both clusters. Changes nothing.
 
-use super::calls::{self, CALL_LIMIT, Describe, GroupView};
 use super::{api, full_disk, plan_indices, rebuilt, switch};
-use crate::{CcrServices, lead, names, readiness, roles};
+use crate::peers::calls::{self, CALL_LIMIT, Describe, GroupView};
+use crate::{CcrServices, lead, names, peers, readiness, roles};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -160,7 +160,7 @@ fn steps(kind: Kind, found: &Found) -> Result<Vec<Step>> {
 
 /// Asks which cluster a connection reaches.
 pub(super) async fn identify(services: &CcrServices, state: &ClusterState, alias: &str) -> Result<Peer> {
-    let peer = lead::identify(services, &services.remotes.get(state, alias)?, CALL_LIMIT).await?;
+    let peer = peers::identify(services, &services.remotes.get(state, alias)?, CALL_LIMIT).await?;
     if peer.uuid == state.cluster_uuid {
         return Err(Error::illegal_argument(format!("[{alias}] leads to this cluster")));
     }
@@ -181,7 +181,7 @@ async fn find_group(
     let alias = match (&request.leader_alias, own) {
         (Some(alias), _) => alias.clone(),
         (None, Some(own)) if own.is_followed() => own.rule.leader_alias.clone(),
-        (None, Some(own)) => lead::connection_to(services, &own.peer, CALL_LIMIT).await?.alias().to_owned(),
+        (None, Some(own)) => peers::connection_to(services, &own.peer, CALL_LIMIT).await?.alias().to_owned(),
         (None, None) => {
             let reason = format!("replication group [{name}] does not exist here; name the cluster that leads it in [leader_alias]");
             return Err(Error::ResourceNotFound { reason });

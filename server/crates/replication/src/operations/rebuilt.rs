@@ -3,9 +3,9 @@
 //! Followers leave their definitions with the leader, which gives them back. If the leader's writes depend on the lost cluster, it puts
 //! the new one in its place, but only on evidence of its own that the old one is gone. The caller's word is none.
 
-use super::calls::{self, CALL_LIMIT, Credentials, GroupView, Remember, Replace, Replacement};
 use super::{ACTION, handover, submit};
-use crate::{CcrServices, lead, names, readiness, roles, synchronous};
+use crate::peers::calls::{self, CALL_LIMIT, Credentials, GroupView, Remember, Replace, Replacement};
+use crate::{CcrServices, lead, names, peers, roles, synchronous};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::json::to_bytes;
@@ -142,7 +142,7 @@ pub(super) async fn check_replace(
         return Err(Error::Forbidden { reason });
     }
     let remotes = services.remotes.list(state);
-    let reached = tandem_common::join_all(remotes.iter().map(|remote| lead::identify(services, remote, IDENTIFY_LIMIT))).await;
+    let reached = tandem_common::join_all(remotes.iter().map(|remote| peers::identify(services, remote, IDENTIFY_LIMIT))).await;
     let reached: Vec<(&str, Option<Peer>)> = remotes.iter().map(|remote| remote.alias()).zip(reached.into_iter().map(Result::ok)).collect();
     let is_lead_lost = state.seat(name).is_some_and(|seat| !seat.is_holder() || services.cluster.lead_left(seat).is_err());
     let doubt = if is_lead_lost && state.seat(name).is_some_and(|seat| state.enforces_lead(seat)) {
@@ -201,28 +201,6 @@ pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller
         .await?;
     log::warn!(group = name, lost = lost.uuid, by = caller.uuid, name = caller.name, "a rebuilt cluster replaces the follower of a group");
     Ok(())
-}
-
-/// Refuses to point a followed group at a new cluster that has none of its indices: all members would be retired.
-///
-/// # Errors
-/// `illegal_argument_exception`.
-#[tandem_common::boxed]
-pub(crate) async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: &Group) -> Result<()> {
-    let state = services.cluster.state();
-    let is_moved = |before: &&Arc<Group>| before.peer.uuid != wanted.peer.uuid && !state.followers_of(before).is_empty();
-    if state.followed_group(&wanted.name).ok().filter(is_moved).is_none() {
-        return Ok(());
-    }
-    let listed = readiness::list_leader(services, context, (&wanted.rule.leader_alias, &wanted.peer), wanted.rule.roles.as_ref()).await?;
-    if listed.iter().any(|index| wanted.covers_name(&index.name)) {
-        return Ok(());
-    }
-    let (name, there) = (&wanted.name, &wanted.peer.name);
-    Err(Error::illegal_argument(format!(
-        "cluster [{there}] is not the one that replication group [{name}] has followed, and has none of its indices. If it was rebuilt, \
-         promote the group here, and send POST /_plugins/_replication/_group/{name}/_rejoin there"
-    )))
 }
 
 #[cfg(test)]

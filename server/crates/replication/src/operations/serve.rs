@@ -1,7 +1,7 @@
 //! Serves `Region.Operate`.
 
-use super::calls::{self, Call, Replacement, Request as _, Status};
 use super::{change, full_disk, handover, rebuilt, switch};
+use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::{CcrServices, deleted, standby};
 use bytes::Bytes;
 use std::sync::Arc;

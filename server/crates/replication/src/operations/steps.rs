@@ -1,8 +1,8 @@
 //! Operations as a workflow: what each step does, how long it may wait, and which errors end it.
 
-use super::calls::{self, Abandon};
 use super::{ACTION, Attempt, change, follow, handover, rebuilt, switch};
 use crate::CcrServices;
+use crate::peers::calls::{self, Abandon};
 use crate::workflow::{ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
 use futures::future::BoxFuture;
 use std::sync::Arc;

@@ -1,11 +1,11 @@
 //! The steps by which a follower takes the lead from a leader that answers.
 
-use super::calls::{self, BeginHandover, Credentials, GetStatus, GetStopped, Handover, Release, Status, Stopped};
 use super::{ACTION, Attempt, follow, full_disk, handover};
 use crate::drain::{has_versions, is_copied};
-use crate::groups::{self, GroupPromotion};
+use crate::groups::GroupPromotion;
+use crate::peers::calls::{self, BeginHandover, Credentials, GetStatus, GetStopped, Handover, Release, Status, Stopped};
 use crate::promote::PromoteRequest;
-use crate::{CcrServices, promote as single, write_aliases};
+use crate::{CcrServices, group_api, promote as single, write_aliases};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::requests::copy_stats;
@@ -151,8 +151,8 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
     let indices = match &operation.scope {
         Scope::Group(_) if is_promoted(&state, operation) => return Ok(Attempt::Done(None)),
         Scope::Group(definition) => {
-            let request = GroupPromotion { drain_timeout: operation.drain_timeout, ..GroupPromotion::default() };
-            return groups::promote(services, context, &definition.group.name, request).await.map(|_| Attempt::Done(None));
+            let request = GroupPromotion { drain_timeout: operation.drain_timeout, takes_up_claim: true, ..GroupPromotion::default() };
+            return group_api::promote(services, context, &definition.group.name, request).await.map(|_| Attempt::Done(None));
         }
         Scope::Indices(indices) => indices,
     };

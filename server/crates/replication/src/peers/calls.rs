@@ -1,5 +1,6 @@
 //! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change between releases.
 
+use super::retry_once;
 use crate::{CcrServices, roles};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -16,7 +17,7 @@ use tandem_state::operations::{Definition, Operation, Outcome, Scope};
 use tandem_state::{LeaderVersions, UseRoles};
 
 /// The timeout of a call that waits for nothing but a commit.
-pub(super) const CALL_LIMIT: Duration = Duration::from_secs(10);
+pub(crate) const CALL_LIMIT: Duration = Duration::from_secs(10);
 
 /// A request from one cluster to another.
 pub(crate) trait Request: Into<Call> {
@@ -85,20 +86,20 @@ calls! {
 /// The body of [`Replace`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Replacement {
-    pub(super) group: String,
-    pub(super) credentials: Credentials,
-    pub(super) is_dry_run: bool,
+    pub(crate) group: String,
+    pub(crate) credentials: Credentials,
+    pub(crate) is_dry_run: bool,
 }
 
 /// The `leader_cluster_role` of a call, and the user who asks, as JSON. Both are empty without security.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Credentials {
-    pub(super) role: String,
-    pub(super) user: String,
+    pub(crate) role: String,
+    pub(crate) user: String,
 }
 
 impl Credentials {
-    pub(super) fn of(context: &Context, use_roles: Option<&UseRoles>) -> Result<Self> {
+    pub(crate) fn of(context: &Context, use_roles: Option<&UseRoles>) -> Result<Self> {
         Ok(Self { role: roles::leader_role(use_roles), user: String::from_utf8_lossy(&roles::user_of(context)?).into_owned() })
     }
 }
@@ -107,53 +108,53 @@ impl Credentials {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Handover {
     /// The id of the operation; empty for a dry run.
-    pub(super) id: String,
+    pub(crate) id: String,
     /// The indices, as the called cluster names them.
-    pub(super) scope: Scope,
+    pub(crate) scope: Scope,
     /// Its connection to the caller, if the user has named one.
-    pub(super) alias: Option<String>,
-    pub(super) drain_timeout: Duration,
-    pub(super) catch_up_timeout: Duration,
-    pub(super) credentials: Credentials,
+    pub(crate) alias: Option<String>,
+    pub(crate) drain_timeout: Duration,
+    pub(crate) catch_up_timeout: Duration,
+    pub(crate) credentials: Credentials,
 }
 
 /// What a cluster knows of a group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct GroupView {
     /// The cluster that it follows the group from, if it does.
-    pub(super) leader: Option<Peer>,
+    pub(crate) leader: Option<Peer>,
     /// The follower that its writes depend on, if there is one.
-    pub(super) bound_to: Option<Peer>,
-    pub(super) promotions: u64,
+    pub(crate) bound_to: Option<Peer>,
+    pub(crate) promotions: u64,
     /// The definition for the caller.
-    pub(super) definition: Option<Definition>,
+    pub(crate) definition: Option<Definition>,
 }
 
 /// An index of the leader after its last write.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Stopped {
-    pub(super) name: String,
-    pub(super) uuid: IndexUuid,
+    pub(crate) name: String,
+    pub(crate) uuid: IndexUuid,
     /// The highest sequence number of each shard; `None` if its stores are closed.
-    pub(super) max_seq_nos: Option<Vec<i64>>,
-    pub(super) versions: LeaderVersions,
-    pub(super) mapping_version: u64,
+    pub(crate) max_seq_nos: Option<Vec<i64>>,
+    pub(crate) versions: LeaderVersions,
+    pub(crate) mapping_version: u64,
     /// The aliases that it is the write index of.
-    pub(super) write_aliases: Vec<String>,
+    pub(crate) write_aliases: Vec<String>,
 }
 
 /// How far one cluster's half of a switch is.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Status {
-    pub(super) outcome: Option<Outcome>,
-    pub(super) detail: String,
+    pub(crate) outcome: Option<Outcome>,
+    pub(crate) detail: String,
     /// For a handover: whether writes have stopped. For the other half: whether it is promoted.
-    pub(super) is_ready: bool,
+    pub(crate) is_ready: bool,
     /// Whether it has ended before any index was promoted.
-    pub(super) is_abandoned: bool,
+    pub(crate) is_abandoned: bool,
 }
 
-/// Calls the cluster `peer`, which must be the one that the connection reaches.
+/// Calls the cluster `peer`, which must be the one that the connection reaches. All calls are idempotent.
 pub(crate) async fn call<R: Request>(
     services: &CcrServices,
     (alias, peer): (&str, &Peer),
@@ -162,17 +163,13 @@ pub(crate) async fn call<R: Request>(
 ) -> Result<R::Reply> {
     let remote = services.remotes.get(&services.cluster.state(), alias)?;
     let request = wire::OperateRequest { cluster_uuid: peer.uuid.clone(), call: to_bytes::<Call>(&request.into())? };
-    // All calls are idempotent, and only a call reveals that an idle connection is broken.
-    let response = match remote.operate(request.clone(), limit).await {
-        Err(Error::ConnectTransport { .. }) => remote.operate(request, limit).await,
-        outcome => outcome,
-    }?;
+    let response = retry_once(|| remote.operate(request.clone(), limit)).await?;
     serde_json::from_slice(&response.reply)
         .map_err(|_| Error::illegal_argument(format!("the reply of cluster [{}] cannot be read", peer.name)))
 }
 
 /// Calls the other cluster of an operation.
-pub(super) async fn call_peer<R: Request>(services: &CcrServices, operation: &Operation, request: R) -> Result<R::Reply> {
+pub(crate) async fn call_peer<R: Request>(services: &CcrServices, operation: &Operation, request: R) -> Result<R::Reply> {
     call(services, (&operation.alias, &operation.peer), request, CALL_LIMIT).await
 }
 

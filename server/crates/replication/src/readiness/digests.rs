@@ -1,7 +1,7 @@
 //! Compares the definitions of this cluster with its leader's, by name and digest. No contents leave a cluster.
 
 use super::ASK_LIMIT;
-use crate::operations::{GetDigests, GetStandbyDigests, GetTemplateDigests, call};
+use crate::peers::calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, call};
 use crate::{CcrServices, lineage, standby};
 use std::collections::BTreeMap;
 use tandem_common::Result;

@@ -2,9 +2,8 @@
 //!
 //! One task looks at a fixed pace, and only while the node is being scraped, so that an unwatched node costs its leaders nothing.
 
-use super::{Survey, digests, leaders_of, survey};
+use super::{ACTION, Survey, digests, leaders_of, survey};
 use crate::CcrServices;
-use crate::operations::ACTION;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::monitor::remote_info::{self, RemoteInfo};

@@ -1,6 +1,6 @@
 //! Compares the followers in this cluster with the indices of their leader.
 
-use crate::operations::ACTION;
+use super::ACTION;
 use crate::stats::FollowerStats;
 use crate::status::{self, Lag, ShardStatus};
 use crate::{CcrServices, roles, synchronous};
@@ -68,7 +68,7 @@ impl Members {
         for replacement in group.replacements.values() {
             members.not_followed.entry(replacement.index.clone()).or_insert_with(|| "does not have its aliases yet".into());
         }
-        members.not_followed.extend(unfollowed(state, group));
+        members.not_followed.extend(state.unfollowed_indices(group));
         members
     }
 
@@ -171,16 +171,6 @@ pub(crate) fn refuse_halted(group: &Group) -> Result<()> {
         return Err(Error::illegal_argument(format!("replication group [{}] is paused: {}; resume it first", group.name, group.reason)));
     }
     Ok(())
-}
-
-/// Returns the indices that the leader of a group was last known to have and that this cluster does not follow, with the reasons. Pure.
-pub(crate) fn unfollowed(state: &ClusterState, group: &Group) -> BTreeMap<String, String> {
-    if group.takes_metadata() {
-        return group.unfollowed.iter().map(|(name, why)| (name.clone(), format!("cannot be followed: {why}"))).collect();
-    }
-    let followed: BTreeSet<_> = state.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid).collect();
-    let known = group.moments.newest().into_iter().flat_map(|moment| &moment.indices).filter(|(uuid, _)| !followed.contains(uuid));
-    known.filter_map(|(_, position)| Some((group.rule.follower_of(&position.name)?, "has no follower yet".to_owned()))).collect()
 }
 
 /// Whether a group should follow an index of its leader.

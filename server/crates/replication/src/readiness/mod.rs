@@ -9,20 +9,21 @@ mod placement;
 
 pub use digests::Differences;
 pub use last_seen::{remotes_as_last_seen, start};
-pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, unfollowed};
+pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index};
 
 use super::status::Lag;
 use super::{CcrServices, groups, lead, roles, stats, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Action, Context, Error, Result};
 use tandem_proto::history::WatchedIndex;
 use tandem_security::access;
 use tandem_state::definitions::{Lacks, Needed};
 use tandem_state::groups::{Group, Peer};
 use tandem_state::{ClusterState, UseRoles};
 
+const ACTION: Action = Action("internal:replication/readiness");
 /// The lag that is no problem, unless a request says otherwise.
 pub const LAG_MAX: Duration = Duration::from_secs(30);
 /// The timeout of a call to the leader. A client waits for it, so it is short.

@@ -3,7 +3,7 @@
 use super::follower::{is_unproven, noted};
 use super::requests::{Goal, reports};
 use crate::sections::{SynchronousState, SynchronousStatus};
-use crate::{CcrServices, lead, readiness};
+use crate::{CcrServices, peers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -123,7 +123,7 @@ pub(crate) fn incomplete_followers(state: &ClusterState, group: &Group) -> BTree
     };
     let is_deleted = |entry: &ReplicationEntry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted);
     let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !is_deleted(entry));
-    members.map(|(name, _)| name.clone()).chain(readiness::unfollowed(state, group).into_keys()).collect()
+    members.map(|(name, _)| name.clone()).chain(state.unfollowed_indices(group).into_keys()).collect()
 }
 
 /// Whether the follower of a led group is connected to a primary.
@@ -161,7 +161,7 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
         false => each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| (*name).to_owned()).collect(),
     };
     let is_connected = members.iter().filter_map(|index| led_part(index)).all(|status| status.is_connected);
-    let is_replaced = !is_connected && lead::is_replaced(services, &group.peer).await;
+    let is_replaced = !is_connected && peers::is_replaced(services, &group.peer).await;
     if is_replaced {
         incomplete.extend(members.iter().map(|index| index.name.clone()));
     }

@@ -292,6 +292,16 @@ impl ClusterState {
         self.indices.values().filter(|index| self.group_of(index).is_some_and(|found| found.name == group.name)).collect()
     }
 
+    /// Returns the indices that the leader of a group was last known to have and that this cluster does not follow, with the reasons.
+    pub fn unfollowed_indices(&self, group: &Group) -> BTreeMap<String, String> {
+        if group.takes_metadata() {
+            return group.unfollowed.iter().map(|(name, why)| (name.clone(), format!("cannot be followed: {why}"))).collect();
+        }
+        let followed: BTreeSet<_> = self.followers_of(group).into_iter().map(|(_, entry)| &entry.leader_uuid).collect();
+        let known = group.moments.newest().into_iter().flat_map(|moment| &moment.indices).filter(|(uuid, _)| !followed.contains(uuid));
+        known.filter_map(|(_, position)| Some((group.rule.follower_of(&position.name)?, "has no follower yet".to_owned()))).collect()
+    }
+
     /// Whether a promotion can open a follower: every shard has a copy, or those without one have no acknowledged write.
     pub fn can_be_promoted(&self, index: &IndexMetadata) -> bool {
         index.all_shards_have_started()

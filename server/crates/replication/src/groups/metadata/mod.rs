@@ -15,4 +15,5 @@ mod watch;
 
 pub(crate) use plan::removals;
 pub use serve::answer_watch_group;
-pub(super) use task::{first_plan, run, take_now};
+pub(crate) use task::first_plan;
+pub(super) use task::{run, take_now};

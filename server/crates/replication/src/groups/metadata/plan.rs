@@ -31,16 +31,16 @@ const CHAIN_LIMIT: Duration = Duration::from_secs(10);
 
 /// A command, and what has to happen around it.
 #[derive(Default)]
-pub(in crate::groups) struct Plan {
-    pub(in crate::groups) command: TakeMetadata,
+pub(crate) struct Plan {
+    pub(crate) command: TakeMetadata,
     /// Why an existing index cannot follow. It stays as it is.
-    pub(in crate::groups) refusals: Vec<Error>,
+    pub(crate) refusals: Vec<Error>,
     /// The leader indices whose writes wait for a copy that will not be there, each with the UUID of that copy.
     pub(super) given_up: Vec<(wire::ShardRef, String)>,
     /// Whether new indices are left for the next command.
     pub(super) is_partial: bool,
     /// What becomes of the definitions of a standby. The changes are in the command.
-    pub(in crate::groups) standby: Taking,
+    pub(crate) standby: Taking,
 }
 
 struct Planner<'a> {

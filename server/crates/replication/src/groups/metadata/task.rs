@@ -210,7 +210,7 @@ pub(in crate::groups) async fn take_now(services: &CcrServices, name: &str) -> R
 /// # Errors
 /// The leader does not answer or refuses.
 #[tandem_common::boxed]
-pub(in crate::groups) async fn first_plan(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<Plan> {
+pub(crate) async fn first_plan(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Result<Plan> {
     standby::check_request(services, context, group)?;
     let there = list(services, state, group).await?;
     let plan = plan(services, context, (state, group), &there, true).await?;

@@ -11,7 +11,7 @@ use crate::{App, Call};
 use http::Method;
 use render::{GroupJson, GroupPromotionJson, GroupStatusJson, GroupVerifiedJson, GroupsJson, JoinedJson, MomentsJson, ResumedJson};
 use tandem_common::{Action, Result};
-use tandem_replication::groups;
+use tandem_replication::{group_api, groups};
 
 const PATH: &str = "/_plugins/_replication/_group/{name}";
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
@@ -69,7 +69,7 @@ async fn put(app: App, call: Call) -> Result<Json<JoinedJson>> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
-    let joined = groups::put(&app.services, &call.context, request).await?;
+    let joined = group_api::put(&app.services, &call.context, request).await?;
     Json::ok(&JoinedJson::of(joined))
 }
 
@@ -85,7 +85,7 @@ async fn list(app: App, call: Call) -> Result<Json<GroupsJson>> {
 
 async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     let accept_data_loss = call.params.bool("accept_data_loss", false)?;
-    groups::delete(&app.services, &call.context, call.value("name"), accept_data_loss).await?;
+    group_api::delete(&app.services, &call.context, call.value("name"), accept_data_loss).await?;
     Json::acknowledged()
 }
 
@@ -123,7 +123,7 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
         Err(error) => return unread(error),
     };
     let (name, dry_run) = (call.value("name"), request.dry_run);
-    let body = GroupPromotionJson::of(name, &groups::promote(&app.services, &call.context, name, request).await?);
+    let body = GroupPromotionJson::of(name, &group_api::promote(&app.services, &call.context, name, request).await?);
     Json::ok(&if dry_run { body.into_dry_run() } else { body })
 }
 
@@ -135,7 +135,7 @@ async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
 
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
     let verbose = call.params.bool("verbose", false)?;
-    Json::ok(&GroupStatusJson::of(&groups::status(&app.services, &call.context, call.value("name")).await?, verbose))
+    Json::ok(&GroupStatusJson::of(&group_api::status(&app.services, &call.context, call.value("name")).await?, verbose))
 }
 
 async fn moments(app: App, call: Call) -> Result<Json<MomentsJson>> {

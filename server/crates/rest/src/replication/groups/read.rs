@@ -13,7 +13,8 @@ use tandem_common::units::parse_time;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{DateFormat, Rounding};
 use tandem_replication::delay::Target;
-use tandem_replication::groups::{GroupPromotion, GroupRequest};
+use tandem_replication::group_api::GroupRequest;
+use tandem_replication::groups::GroupPromotion;
 
 /// Reads the definition of a group.
 pub(super) fn group(call: &Call) -> Result<GroupRequest> {

@@ -14,7 +14,8 @@ use tandem_common::Result;
 use tandem_common::units::iso_time;
 use tandem_replication::api::ReplicationStatus;
 use tandem_replication::delay::{IndexCut, Plan, ShardCut};
-use tandem_replication::groups::{GroupStatus, Joined, PromotedGroup};
+use tandem_replication::group_api::{GroupStatus, Joined};
+use tandem_replication::groups::PromotedGroup;
 use tandem_replication::verify::VerifiedShard;
 use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};
 

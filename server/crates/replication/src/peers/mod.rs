@@ -1,0 +1,16 @@
+//! The other clusters of groups and operations: which connection reaches each (`connections`), and what they ask of each other (`calls`).
+
+pub(crate) mod calls;
+mod connections;
+
+pub(crate) use connections::{connection_to, forget, identify, is_replaced};
+
+use tandem_common::{Error, Result};
+
+/// Makes an idempotent call, and repeats it once after a connection error: only a call reveals that an idle connection is broken.
+pub(crate) async fn retry_once<T, F: Future<Output = Result<T>>>(call: impl Fn() -> F) -> Result<T> {
+    match call().await {
+        Err(Error::ConnectTransport { .. }) => call().await,
+        outcome => outcome,
+    }
+}
