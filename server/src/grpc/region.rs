@@ -29,12 +29,12 @@ impl Region for RegionHandlers {
 
     async fn renew(&self, request: Request<wire::RenewRequest>) -> RpcResult<wire::RenewResponse> {
         let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
-        answer(lead::answer_renew(&self.services, &context, request.into_inner()).await)
+        answer(lead::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::RenewResponse { reply }))
     }
 
     async fn take(&self, request: Request<wire::TakeRequest>) -> RpcResult<wire::TakeResponse> {
         let context = context_of(&request, Action("cluster:admin/plugins/replication/lead/vote"))?;
-        answer(lead::answer_take(&self.services, &context, request.into_inner()).await)
+        answer(lead::answer(&self.services, &context, &request.get_ref().call).await.map(|reply| wire::TakeResponse { reply }))
     }
 
     async fn forward(&self, request: Request<wire::ForwardRequest>) -> RpcResult<wire::ForwardResponse> {

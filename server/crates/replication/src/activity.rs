@@ -28,10 +28,7 @@ tandem_action::requests! {
 #[tandem_common::boxed]
 pub(crate) async fn of_cluster(services: &CcrServices, state: &ClusterState) -> Option<u64> {
     let context = Context::with_timeout(Subject::Node, ACTION, ASK_LIMIT);
-    let mut asked = Vec::new();
-    for node in state.nodes.values().filter(|node| node.is_data()) {
-        asked.push(ask(services, &context, &node.id, GetActivity, ASK_LIMIT));
-    }
+    let asked = state.nodes.values().filter(|node| node.is_data()).map(|node| ask(services, &context, &node.id, GetActivity, ASK_LIMIT));
     let of_nodes = futures::future::try_join_all(asked).await.ok()?;
     Some(fingerprint((state.version, of_nodes)))
 }

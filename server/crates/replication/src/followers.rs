@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::requests::{CopyStats, copy_stats};
+use tandem_action::requests::{CopyStats, primary_stats};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::RETENTION_LEASE_PERIOD;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, log};
@@ -130,14 +130,10 @@ fn add_part(followers: &mut Vec<Follower>, status: PartStatus) {
 
 async fn of(services: &Services, context: &Context, indices: &[Arc<IndexMetadata>]) -> BTreeMap<String, Vec<Follower>> {
     let uuids: Vec<IndexUuid> = indices.iter().map(|index| index.uuid.clone()).collect();
-    let stats = copy_stats(services, context, uuids).await;
-    let state = services.cluster.state();
+    let stats = primary_stats(services, context, &services.cluster.state(), uuids).await;
     let mut found = BTreeMap::new();
     for index in indices {
-        let primaries = (0..index.number_of_shards()).filter_map(|shard| {
-            let node = state.primary(&index.uuid, shard)?.node.clone()?;
-            stats.get(&(node, (index.uuid.clone(), shard)))
-        });
+        let primaries = (0..index.number_of_shards()).filter_map(|shard| stats.get(&(index.uuid.clone(), shard)));
         let followers = followers_of(index, primaries, clock::wall_millis());
         if !followers.is_empty() {
             found.insert(index.name.clone(), followers);

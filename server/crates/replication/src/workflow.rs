@@ -168,7 +168,7 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
     while is_current(&state) {
         let seen = find::<W>(&state, id)?;
         let (mut record, Position { detail, since_millis, timeout, .. }) = ((*seen).clone(), W::position(&seen));
-        let waited = || since_millis.map_or_else(|| began.elapsed(), time_since);
+        let waited = || since_millis.map_or_else(|| began.elapsed(), clock::wall_since);
         let moved = || Error::IllegalState { reason: format!("the {} has gone on", W::NAME) };
         let attempt = workflow.attempt(id, &mut record, waited());
         let attempted = cluster.while_holds(attempt, |now| !W::INTERRUPTS || is_current(now), moved).await;
@@ -188,10 +188,6 @@ async fn run_step<W: Workflow>(workflow: &W, id: &str, mut state: Arc<ClusterSta
         state = confirmed_state(cluster).await?;
     }
     Some(state)
-}
-
-fn time_since(epoch_millis: i64) -> Duration {
-    Duration::from_millis(u64::try_from(clock::wall_millis() - epoch_millis).unwrap_or(0))
 }
 
 /// Returns what to commit after an attempt. Pure.

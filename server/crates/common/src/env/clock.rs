@@ -36,6 +36,11 @@ pub fn wall_millis() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
 }
 
+/// The time on the wall clock since a timestamp in epoch milliseconds; zero if that is in the future.
+pub fn wall_since(epoch_millis: i64) -> Duration {
+    Duration::from_millis(u64::try_from(wall_millis().saturating_sub(epoch_millis)).unwrap_or(0))
+}
+
 /// Waits. Cancel-safe.
 pub async fn sleep(duration: Duration) {
     tokio::time::sleep(duration).await;

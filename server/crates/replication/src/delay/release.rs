@@ -10,7 +10,7 @@ use tandem_common::{Action, Context, Result, SeqNo, Subject, log};
 use tandem_state::command::Command;
 use tandem_state::command::delay::{DelayCommand, LevelCeilings, ReleaseMoment};
 use tandem_state::groups::{Group, Moment};
-use tandem_state::{ClusterState, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, ReplicationEntry};
 
 const ACTION: Action = Action("cluster:admin/plugins/replication/group/release");
 /// How often to check whether this node is the cluster manager, and the pause after a failure.
@@ -56,7 +56,7 @@ fn single_commands(state: &ClusterState) -> Vec<DelayCommand> {
     let command = |uuid| {
         let index = state.index_by_uuid(uuid)?;
         let entry = state.replications.get(&index.name)?;
-        if entry.state == ReplicationState::Running && state.groups.values().all(|group| !group.has_follower(&index.name, entry)) {
+        if entry.is_running() && state.groups.values().all(|group| !group.has_follower(&index.name, entry)) {
             return Some(DelayCommand::Lift(index.uuid.clone()));
         }
         (entry.taken_over.settings == 0).then(|| DelayCommand::TakeOverrides(index.uuid.clone()))

@@ -13,7 +13,7 @@ use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, poll_until};
 use tandem_shard::ShardStats;
 use tandem_state::command::delay::PromotionTarget;
 use tandem_state::groups::{Group, Moment};
-use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// How often primaries that did not answer are asked again.
 const PRIMARY_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -92,7 +92,7 @@ pub async fn plan(
     primary_wait: Duration,
 ) -> Result<Plan> {
     if let Target::BeforeDeletionOf(index) = target {
-        let waiting = Context::with_timeout(context.subject.clone(), context.action, DELETION_WAIT);
+        let waiting = context.within(DELETION_WAIT);
         let is_open = |state: &ClusterState| {
             let deletion = state.groups.get(group).filter(|found| found.is_delayed()).map(|found| deletion_of(state, found, index));
             deletion.is_some_and(|deletion| deletion.is_none_or(|deletion| deletion.is_superseded))
@@ -233,7 +233,7 @@ impl<'a> Planner<'a> {
         let none = || Error::illegal_argument(format!("replication group [{name}] has no moment up to that time; {}", self.range()));
         let last = moments.last().ok_or_else(none)?;
         let warning = self.contact.check(self.group, last, millis)?;
-        let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.state == ReplicationState::Running);
+        let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.is_running());
         let mut plan = if is_running && self.contact.failure.is_some() { self.at_last_of(moments) } else { self.at_moment(last) }?;
         plan.warnings.extend(warning);
         Ok(plan)
@@ -308,7 +308,7 @@ impl<'a> Planner<'a> {
 
     fn why_not_received(&self, entry: &ReplicationEntry, shard: u32, received: SeqNo, cut_at: SeqNo) -> String {
         let mut why = format!("shard [{shard}] has received the operations up to [{received}], not [{cut_at}]");
-        if entry.state != ReplicationState::Running {
+        if !entry.is_running() {
             why += &format!(", and is paused ({})", entry.reason);
         }
         if let Some(common) = self.group.moments.common() {

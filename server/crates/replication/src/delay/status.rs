@@ -5,7 +5,7 @@ use crate::CcrServices;
 use crate::sections::DelayStatus;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_action::requests::copy_stats;
+use tandem_action::requests::primary_stats;
 use tandem_common::{Context, IndexUuid};
 use tandem_shard::ShardStats;
 use tandem_state::ClusterState;
@@ -16,13 +16,8 @@ pub(super) type Primaries = BTreeMap<(IndexUuid, u32), ShardStats>;
 
 /// Asks the started primaries of these indices for their statistics. Those that do not answer are left out.
 pub(super) async fn primaries(services: &CcrServices, context: &Context, state: &ClusterState, uuids: Vec<IndexUuid>) -> Primaries {
-    let mut found = Primaries::new();
-    for ((node, key), copy) in copy_stats(services, context, uuids).await {
-        if state.primary(&key.0, key.1).is_some_and(|primary| primary.is_started() && primary.node.as_ref() == Some(&node)) {
-            found.insert(key, copy.stats);
-        }
-    }
-    found
+    let all = primary_stats(services, context, state, uuids).await.into_iter();
+    all.filter(|((uuid, shard), _)| state.is_primary_started(uuid, *shard)).map(|(key, copy)| (key, copy.stats)).collect()
 }
 
 /// Returns what a group holds back; `None` if it has no delay.

@@ -110,10 +110,8 @@ fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error
 /// Returns the overall state of a group, which is the worst state of its components. Pure.
 fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress, awaits_moment: bool) -> GroupState {
     let any = |wanted: &[FollowerState]| indices.iter().any(|(_, index)| wanted.contains(&index.status));
-    let is_resyncing = indices
-        .iter()
-        .filter_map(|(_, index)| index.details.as_ref())
-        .any(|index| index.deltas.values().any(|delta| delta.wanted().is_some()));
+    let mut deltas = indices.iter().filter_map(|(_, index)| index.details.as_ref()).flat_map(|index| index.deltas.values());
+    let is_resyncing = deltas.any(|delta| delta.wanted().is_some());
     if !group.is_followed() {
         GroupState::Leading
     } else if group.is_paused() {

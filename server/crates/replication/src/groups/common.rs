@@ -24,22 +24,16 @@ pub(super) async fn confirmed(services: &CcrServices, context: &Context, state: 
         leaders.insert(&entry.follower_uuid, &entry.leader_uuid);
         let shards = state.index_by_uuid(&entry.follower_uuid).map_or(0, |index| index.number_of_shards());
         for number in (0..shards).filter(|number| !resync::waits(entry, *number)) {
-            if let Some(node) = state.primary(&entry.follower_uuid, number).and_then(|copy| copy.node.as_ref()) {
+            if let Some(node) = state.primary_node(&entry.follower_uuid, number) {
                 by_node.entry(node).or_default().push((entry.follower_uuid.clone(), number));
             }
         }
     }
-    let mut asked = Vec::new();
-    for (node, shards) in by_node {
-        asked.push(ask(services, context, node, GetConfirmed(shards), ASK_LIMIT));
-    }
+    let asked = by_node.into_iter().map(|(node, shards)| ask(services, context, node, GetConfirmed(shards), ASK_LIMIT));
     let mut confirmed = Confirmed::new();
-    for response in tandem_common::join_all(asked).await {
-        let Ok(shards) = response else { continue };
-        for ((follower, number), checkpoint) in shards {
-            if let Some(leader) = leaders.get(&follower) {
-                confirmed.entry(IndexUuid::clone(leader)).or_default().insert(number, checkpoint);
-            }
+    for ((follower, number), checkpoint) in tandem_common::join_all(asked).await.into_iter().flatten().flatten() {
+        if let Some(leader) = leaders.get(&follower) {
+            confirmed.entry(IndexUuid::clone(leader)).or_default().insert(number, checkpoint);
         }
     }
     confirmed

@@ -190,15 +190,11 @@ fn current_until(moment: &LeaderMoment, asked_millis: i64) -> i64 {
 fn difference(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Option<NewMoment> {
     let before = group.moments.newest().map(|newest| &newest.indices);
     let is_changed = |uuid: &IndexUuid| before.and_then(|before| before.get(uuid)).map(Arc::as_ref) != moment.indices.get(uuid);
+    let changed = moment.indices.iter().filter(|(uuid, _)| is_changed(uuid));
     let new = NewMoment {
         at_millis: moment.at_millis,
         elapsed_millis: 0,
-        changed: moment
-            .indices
-            .iter()
-            .filter(|(uuid, _)| is_changed(uuid))
-            .map(|(uuid, position)| (uuid.clone(), position.clone()))
-            .collect(),
+        changed: changed.map(|(uuid, position)| (uuid.clone(), position.clone())).collect(),
         gone: before.into_iter().flat_map(BTreeMap::keys).filter(|uuid| !moment.indices.contains_key(*uuid)).cloned().collect(),
         metadata: moment.metadata.clone(),
         gap_from_millis: None,

@@ -46,24 +46,15 @@ pub async fn moment_ages(services: &CcrServices, context: &Context) -> Vec<(Stri
 /// Returns the age in milliseconds of a followed group's moment with the timestamp `at_millis`.
 pub(super) async fn age_millis(services: &CcrServices, name: &str, at_millis: i64) -> u64 {
     let seen = progress(services).await.remove(name).and_then(|progress| progress.age);
-    let is_common = services
-        .cluster
-        .state()
-        .groups
-        .get(name)
-        .and_then(|group| group.moments.common())
-        .is_some_and(|common| common.at_millis == at_millis);
-    u64::try_from(seen.filter(|_| is_common).unwrap_or_else(|| since(at_millis)).as_millis()).unwrap_or(u64::MAX)
+    let state = services.cluster.state();
+    let is_common = state.groups.get(name).and_then(|group| group.moments.common()).is_some_and(|common| common.at_millis == at_millis);
+    u64::try_from(seen.filter(|_| is_common).unwrap_or_else(|| clock::wall_since(at_millis)).as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Returns the age of a group's common checkpoint, if it has one.
 pub(crate) fn age(group: &Group, progress: Option<&GroupProgress>) -> Option<Duration> {
     let common = group.moments.common()?;
-    Some(progress.and_then(|progress| progress.age).unwrap_or_else(|| since(common.at_millis)))
-}
-
-fn since(at_millis: i64) -> Duration {
-    Duration::from_millis(u64::try_from(clock::wall_millis().saturating_sub(at_millis)).unwrap_or(0))
+    Some(progress.and_then(|progress| progress.age).unwrap_or_else(|| clock::wall_since(common.at_millis)))
 }
 
 /// Asks the cluster manager for the progress of the followed groups.

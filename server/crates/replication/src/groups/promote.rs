@@ -96,7 +96,7 @@ pub(crate) async fn prepare(
 #[tandem_common::boxed]
 pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
     let (planned, after) = commit(services, context, name, &GroupPromotion::default()).await?;
-    let (services, context) = (services.clone(), Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT));
+    let (services, context) = (services.clone(), context.within(OPEN_LIMIT));
     // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
         // A leader that stays silent loses these leases with its resync. Releasing them later could hit the leases of a failback.
@@ -129,7 +129,7 @@ pub(crate) async fn drain_and_open(
     if request.target.is_none() && request.indices.is_empty() {
         unfollowed.extend(unknown_while_paused(services, name).await);
     }
-    let context = &Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+    let context = &context.within(OPEN_LIMIT);
     let (planned, after) = if request.dry_run {
         (plan(services, context, name, request).await?, None)
     } else {
@@ -195,7 +195,7 @@ async fn prepare_pushes(services: &CcrServices, context: &Context, planned: &Pla
         prepared.extend(some.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_ok()).map(|(index, _)| index.name.clone()));
         if let Some(error) = outcomes.into_iter().find_map(Result::err) {
             // The failure may have used up the time of the request.
-            let context = Context::with_timeout(context.subject.clone(), context.action, OPEN_LIMIT);
+            let context = context.within(OPEN_LIMIT);
             for name in &prepared {
                 sink.remove(services, &context, name).await?;
             }
@@ -223,7 +223,7 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
     let is_deleted = |index: &IndexMetadata| {
         cut.is_none()
             && !unfinished.values().any(|replacement| replacement.sources.contains_key(&index.uuid))
-            && before.replications.get(&index.name).is_some_and(|entry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted))
+            && before.replications.get(&index.name).is_some_and(|entry| entry.is_marked_deleted())
     };
     let (deleted, mut opened): (Vec<Arc<IndexMetadata>>, Vec<_>) =
         before.members_of(group).into_iter().cloned().partition(|index| is_deleted(index));

@@ -14,7 +14,7 @@ use tandem_proto::region as wire;
 use tandem_proto::region::take_moment_request::Purpose;
 use tandem_state::command::groups::{AdoptGroup, GroupCommand, WithdrawGroup};
 use tandem_state::groups::{Group, Peer};
-use tandem_state::{ClusterState, FollowRule, IndexMetadata, LeaderVersions, ReplicationState};
+use tandem_state::{ClusterState, FollowRule, IndexMetadata, LeaderVersions};
 
 /// The largest definition of a group that a leader reads.
 pub(super) const DEFINITION_BYTES_MAX: usize = 64 * 1024;
@@ -43,7 +43,7 @@ pub async fn answer_take_moment(
         cluster_name: state.cluster_name.clone(),
         promotions: own.map_or(0, |own| own.promotions),
         leader_level: state.feature_level,
-        follows_caller: own.is_some_and(|own| own.is_followed() && own.peer.uuid == group.peer.uuid && own.peer.uuid != state.cluster_uuid),
+        follows_caller: follows_caller(&state, &group),
         ..wire::TakeMomentResponse::default()
     };
     if request.purpose == i32::from(Purpose::Check) {
@@ -98,8 +98,14 @@ fn ages_while_idle(cluster: &ClusterService, state: &ClusterState, group: &Group
         || seats.any(|seat| seat.other() != group.peer.uuid && cluster.lead_left(seat).is_err())
 }
 
+/// Whether this cluster follows the group of a request from the cluster that has sent it.
+pub(super) fn follows_caller(state: &ClusterState, asked: &Group) -> bool {
+    let is_other = asked.peer.uuid != state.cluster_uuid;
+    is_other && state.groups.get(&asked.name).is_some_and(|own| own.is_followed() && own.peer.uuid == asked.peer.uuid)
+}
+
 fn constrains_leader(group: &Group) -> bool {
-    group.options.synchronous || group.options.failover.is_some() || group.options.standby
+    group.options.binds_leader() || group.options.standby
 }
 
 /// Reads the group of a request. Its peer is the caller, whatever the request says.
@@ -240,7 +246,7 @@ fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Res
     for index in indices {
         let group = state.group_of_follower(&index.name);
         match state.replications.get(&index.name).filter(|_| group.is_none()) {
-            Some(entry) if entry.state == ReplicationState::Running => {
+            Some(entry) if entry.is_running() => {
                 let name = &index.name;
                 return Err(Error::illegal_argument(format!("[{name}] follows another cluster outside a group, so it has no moments")));
             }

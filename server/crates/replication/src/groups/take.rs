@@ -119,7 +119,7 @@ fn primaries(state: &ClusterState, indices: &[&Arc<IndexMetadata>]) -> Result<Pr
     let mut by_node = Primaries::new();
     for index in indices.iter().filter(|index| index.state == IndexState::Open) {
         for (number, _) in (0u32..).zip(&index.shards).filter(|(_, shard)| !shard.in_sync.is_empty()) {
-            let node = state.primary(&index.uuid, number).and_then(|copy| copy.node.clone());
+            let node = state.primary_node(&index.uuid, number).cloned();
             let inactive = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
             by_node.entry(node.ok_or_else(inactive)?).or_default().push((index.uuid.clone(), number));
         }

@@ -3,6 +3,7 @@
 
 use super::calls::{self, Call, Configuration};
 use super::{background, commit, submit};
+use crate::promote::PROMOTE;
 use crate::{CcrServices, peers, roles};
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,8 +23,6 @@ const CALL_LIMIT: Duration = Duration::from_secs(30);
 pub(super) const CHECK_LIMIT: Duration = Duration::from_secs(10);
 /// The maximum apply delay with which a follower can still be promoted quickly enough to take over.
 pub(super) const DELAY_MAX: Duration = Duration::from_secs(60);
-/// The permission that failover needs on the pattern of the group: it promotes the indices.
-const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 
 /// Checks a group that is about to be stored as a follower. Its `options.failover` is what the user asks for.
 ///
@@ -45,6 +44,7 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     } else if group.options.failover.is_none() {
         return Ok(());
     }
+    // Failover promotes the indices.
     roles::require_each(services, context, PROMOTE, &[group.local_pattern()])?;
     let Some(wish) = &group.options.failover else { return Ok(()) };
     let terms = terms_of(services, context, &state, group, wish).await?;

@@ -2,8 +2,8 @@
 //! the steps that it returns.
 
 use super::status::Report;
-use super::{background, calls, commit, situation, voting};
-use crate::lead::LeadMemory;
+use super::voting::Voters;
+use super::{Reports, background, calls, commit, situation, voting};
 use crate::{CcrServices, groups, peers, synchronous};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -113,8 +113,8 @@ impl<'a> Task<'a> {
 
     fn poll(&mut self, seat: Seat<'_>) {
         let (services, group, record, now) = (self.services, self.group, seat.record(), clock::lease_now());
-        self.situation.is_free = services.memory::<LeadMemory>().voters.is_free_for(self.term, seat.me, record);
-        self.situation.hears_other = services.memory::<LeadMemory>().voters.hears_other(self.term, seat);
+        self.situation.is_free = services.memory::<Voters>().is_free_for(self.term, seat.me, record);
+        self.situation.hears_other = services.memory::<Voters>().hears_other(self.term, seat);
         self.situation.lag = self.lag.map(|(asked, lag)| lag + now.saturating_duration_since(asked));
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
@@ -136,7 +136,7 @@ impl<'a> Task<'a> {
         self.report.objections = record.voters().filter_map(objection).collect();
         self.report.clones = self.contender.clones(record);
         (self.report.is_copy, self.report.is_stranger) = (self.situation.is_copy, self.contender.is_stranger(seat));
-        services.memory::<LeadMemory>().reports.lock().insert(self.id.to_owned(), self.report.clone());
+        services.memory::<Reports>().0.lock().insert(self.id.to_owned(), self.report.clone());
     }
 
     fn start(&mut self, step: Step, seat: Seat<'_>, now: Instant) {

@@ -20,19 +20,19 @@ pub use configure::{check, configure, reconfigure, switch_off};
 pub use copies::{accepted_heirs, describe_clones, describe_objection, keep, objection_type};
 pub(crate) use promote::{claim, confirm};
 pub(crate) use rejoin_check::check_rejoin;
-pub use serve::{answer_renew, answer_take};
+pub use serve::answer;
 pub use situation::is_ready;
 pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
 pub use tandem_cluster::lead::Clones;
 
 use super::CcrServices;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Result, Subject};
+use tandem_common::{Action, Context, Reconciler, Result, Subject};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::lead::LeadCommand;
@@ -40,42 +40,31 @@ use tandem_state::lead::Change;
 
 const ACTION: Action = Action("internal:replication/lead");
 
-/// What this node keeps in memory about automatic failover.
+/// The latest report of each contender's task, by the id of its record.
 #[derive(Default)]
-pub struct LeadMemory {
-    voters: voting::Voters,
-    /// The ids of the records that have a task.
-    running: Mutex<BTreeSet<String>>,
-    /// The latest report of each of those tasks, by id.
-    reports: Mutex<BTreeMap<String, Report>>,
-}
+struct Reports(Mutex<BTreeMap<String, Report>>);
 
 /// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
 pub fn start(services: &CcrServices) {
-    let services = services.clone();
+    let (services, mut contenders) = (services.clone(), Reconciler::restarting(&services.tasks, "lead"));
     services.tasks.clone().spawn("leads", async move {
         let look = |state: &ClusterState| {
-            if let Some(term) = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty()) {
-                services.memory::<LeadMemory>().voters.observe(&services, term);
-                start_contenders(&services, state);
+            let term = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty());
+            if let Some(term) = term {
+                services.memory::<voting::Voters>().observe(&services, term);
             }
+            let wanted = state.leads.groups.iter().filter(|_| term.is_some()).map(|(group, lead)| (lead.id.clone(), group.clone()));
+            contenders.reconcile(wanted, |id, group| run_contender(services.clone(), group, id.clone()));
+            services.memory::<Reports>().0.lock().retain(|id, _| contenders.keys().any(|wanted| wanted == id));
             if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }
         };
         services.cluster.for_each_state(look).await;
     });
 }
 
-fn start_contenders(services: &CcrServices, state: &ClusterState) {
-    for (group, lead) in &state.leads.groups {
-        if services.memory::<LeadMemory>().running.lock().insert(lead.id.clone()) {
-            let (services, group, id) = (services.clone(), group.clone(), lead.id.clone());
-            services.tasks.clone().spawn("lead", async move {
-                contend::run(&services, &group, &id).await;
-                services.memory::<LeadMemory>().reports.lock().remove(&id);
-                services.memory::<LeadMemory>().running.lock().remove(&id);
-            });
-        }
-    }
+async fn run_contender(services: CcrServices, group: String, id: String) {
+    contend::run(&services, &group, &id).await;
+    services.memory::<Reports>().0.lock().remove(&id);
 }
 
 fn background(limit: Duration) -> Context {

@@ -10,31 +10,16 @@ use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
 use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_indices::history::guard::{Follower, VALIDATE};
-use tandem_proto::region as wire;
 use tandem_state::ClusterState;
 use tandem_state::groups::Peer;
 use tandem_state::lead::{Change, Mode, Phase, Record};
 
-/// Serves `Region.Renew`.
+/// Serves `Region.Renew` and `Region.Take`, and returns the reply.
 ///
 /// # Errors
-/// The caller is not a participant in the group; this cluster has no cluster manager.
+/// The caller is not a participant in the group; this cluster has no cluster manager; a configuration that this cluster cannot apply.
 #[tandem_common::boxed]
-pub async fn answer_renew(services: &CcrServices, context: &Context, request: wire::RenewRequest) -> Result<wire::RenewResponse> {
-    Ok(wire::RenewResponse { reply: answer(services, context, &request.call).await? })
-}
-
-/// Serves `Region.Take`.
-///
-/// # Errors
-/// As [`answer_renew`]; a configuration that this cluster cannot apply.
-#[tandem_common::boxed]
-pub async fn answer_take(services: &CcrServices, context: &Context, request: wire::TakeRequest) -> Result<wire::TakeResponse> {
-    Ok(wire::TakeResponse { reply: answer(services, context, &request.call).await? })
-}
-
-#[tandem_common::boxed]
-async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> Result<Bytes> {
+pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> Result<Bytes> {
     let Subject::RemoteCluster { uuid, name } = &context.subject else {
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     };

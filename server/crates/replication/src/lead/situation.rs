@@ -12,7 +12,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::poll_until;
 use tandem_state::groups::Group;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 /// The timeout of a request to another node.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -38,9 +38,9 @@ pub(super) fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
         if !state.can_be_promoted(index) && !state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.state.holds_writes()) {
             return None;
         }
-        let problem = if entry.state != ReplicationState::Running {
+        let problem = if !entry.is_running() {
             "is paused"
-        } else if entry.deltas.values().any(|delta| delta.wanted().is_some()) {
+        } else if entry.is_resyncing() {
             "is being resynced"
         } else if state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.is_given_up) {
             "is about to be copied anew"
@@ -65,16 +65,12 @@ pub fn is_ready(state: &ClusterState, group: &Group) -> bool {
 }
 
 fn open_members<'a>(state: &'a ClusterState, group: &Group) -> Vec<&'a IndexMetadata> {
-    state
-        .members_of(group)
-        .into_iter()
-        .filter(|index| index.state == IndexState::Open && index.all_shards_have_started())
-        .map(|index| &**index)
-        .collect()
+    let members = state.members_of(group).into_iter().map(|index| &**index);
+    members.filter(|index| index.state == IndexState::Open && index.all_shards_have_started()).collect()
 }
 
 fn active_primaries<'a>(state: &'a ClusterState, index: &'a IndexMetadata) -> impl Iterator<Item = bool> + 'a {
-    (0..index.number_of_shards()).map(move |shard| state.primary(&index.uuid, shard).is_some_and(|copy| copy.is_started()))
+    (0..index.number_of_shards()).map(move |shard| state.is_primary_started(&index.uuid, shard))
 }
 
 /// Waits until no node can acknowledge a write to the group without having applied the present cluster state.
@@ -92,10 +88,7 @@ async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {
     if !state.groups.get(group).is_some_and(|group| open_members(&state, group).into_iter().all(is_active)) {
         return false;
     }
-    let mut asked = Vec::new();
-    for node in state.nodes.keys() {
-        asked.push(ask::<AwaitApplied>(services, &context, node, AwaitApplied(state.version), ASK_LIMIT));
-    }
+    let asked = state.nodes.keys().map(|node| ask::<AwaitApplied>(services, &context, node, AwaitApplied(state.version), ASK_LIMIT));
     tandem_common::join_all(asked).await.iter().all(|response| matches!(response, Ok(true)))
 }
 

@@ -152,16 +152,8 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
             && access::sees(&services.access, context, index)
     };
     let not_following = cluster_state.indices.keys().filter(is_stray).cloned().collect();
-    Some(LeadStatus {
-        state,
-        record,
-        heirs,
-        doubt,
-        lease_left: left.unwrap_or_default(),
-        is_forced: seat.lead.is_forced,
-        not_following,
-        report,
-    })
+    let (lease_left, is_forced) = (left.unwrap_or_default(), seat.lead.is_forced);
+    Some(LeadStatus { state, record, heirs, doubt, lease_left, is_forced, not_following, report })
 }
 
 /// Returns whether this cluster would take a followed group over.

@@ -2,7 +2,6 @@
 
 use super::{background, commit};
 use crate::CcrServices;
-use crate::lead::LeadMemory;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use tandem_cluster::lead::{Decision, Reply, Request, Voter};
@@ -72,7 +71,7 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
         let arrived = clock::lease_now();
         let term = clock::timeout(context.remaining(), cluster.confirm_manager()).await.ok_or_else(deposed)??;
         // The state is read under the lock, so that no grant is decided from a state older than that of an earlier vote.
-        let decision = services.memory::<LeadMemory>().voters.with(term, |voters| {
+        let decision = services.memory::<Voters>().with(term, |voters| {
             let state = cluster.state();
             let vote = state.leads.votes.get(id);
             Voter::check(&state.cluster_uuid, vote, caller, request)?;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::{Context, Error, Result, Settings, join_in_batches};
 use tandem_state::lead::Record;
-use tandem_state::operations::{Definition, Kind, Operation, Pairs, Report, Scope, Start, Step};
+use tandem_state::operations::{Definition, Kind, Operation, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta, node_filters};
 
 /// A follower that is at most this many seconds behind is close enough to stop the writes for the rest.
@@ -92,22 +92,17 @@ pub(super) fn voters_keep_failover(state: &ClusterState, definition: &Definition
 
 async fn start_indices(services: &CcrServices, context: &Context, operation: &Operation, indices: &Pairs) -> Result<()> {
     let state = services.cluster.state();
-    let mut requests = Vec::new();
-    for pair in &indices.pairs {
-        if !state
-            .replications
-            .get(&pair.here)
-            .is_some_and(|entry| entry.leader_alias == operation.alias && entry.leader_index == pair.there)
-        {
-            requests.push(StartRequest {
-                follower_index: pair.here.clone(),
-                leader_alias: Some(operation.alias.clone()),
-                leader_index: Some(pair.there.clone()),
-                roles: indices.roles.clone(),
-                ..StartRequest::default()
-            });
-        }
-    }
+    let follows = |pair: &Pair| {
+        state.replications.get(&pair.here).is_some_and(|entry| entry.leader_alias == operation.alias && entry.leader_index == pair.there)
+    };
+    let requests = indices.pairs.iter().filter(|pair| !follows(pair)).map(|pair| StartRequest {
+        follower_index: pair.here.clone(),
+        leader_alias: Some(operation.alias.clone()),
+        leader_index: Some(pair.there.clone()),
+        roles: indices.roles.clone(),
+        ..StartRequest::default()
+    });
+    let requests: Vec<StartRequest> = requests.collect();
     let started = join_in_batches(AT_ONCE, requests.into_iter().map(|request| api::start(services, context, request))).await;
     started.into_iter().find_map(Result::err).map_or(Ok(()), Err)?;
     if indices.with_rules && operation.kind != Kind::Failback {

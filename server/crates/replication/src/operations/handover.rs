@@ -5,7 +5,7 @@ use crate::peers::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped
 use crate::{CcrServices, drain, names, peers, readiness, write_aliases};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::copy_stats;
+use tandem_action::requests::primary_stats;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
@@ -95,10 +95,9 @@ fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()
     let here = &state.cluster_name;
     let refuse = |problem: String| Err(Error::illegal_argument(format!("cluster [{here}] cannot hand over: {problem}")));
     if let Some(group) = asked.scope.group().and_then(|name| state.groups.get(name)) {
-        let is_bound = group.options.synchronous || group.options.failover.is_some();
         // A plan may first put the caller in the place of a lost follower, which is checked by itself.
         let may_replace = group.peer.name == caller.name || !state.may_hold_writes(&group.peer.uuid, &group.peer.name);
-        if is_bound && group.peer.uuid != caller.uuid && !(asked.id.is_empty() && may_replace) {
+        if group.options.binds_leader() && group.peer.uuid != caller.uuid && !(asked.id.is_empty() && may_replace) {
             return refuse(format!("it shares replication group [{}] with cluster [{}]", group.name, group.peer.name));
         }
     }
@@ -179,12 +178,12 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
         return Err(given_up(format!("cluster [{}] takes writes again", state.cluster_name)));
     }
     let members = members(state, &operation.scope);
-    let copies = copy_stats(services, &Context::background(ACTION), members.iter().map(|index| index.uuid.clone()).collect()).await;
+    let primaries =
+        primary_stats(services, &Context::background(ACTION), state, members.iter().map(|index| index.uuid.clone()).collect()).await;
     let describe = |index: &&Arc<IndexMetadata>| {
         // The global checkpoint would not do: under `async` durability it is below acknowledged writes.
         let last = |shard| {
-            let node = state.primary(&index.uuid, shard).filter(|copy| copy.is_started()).and_then(|copy| copy.node.clone());
-            let copy = node.and_then(|node| copies.get(&(node, (index.uuid.clone(), shard))));
+            let copy = primaries.get(&(index.uuid.clone(), shard)).filter(|_| state.is_primary_started(&index.uuid, shard));
             let reason = || format!("[{}][{shard}] has no active primary in the leader", index.name);
             copy.map(|copy| copy.stats.max_seq_no).ok_or_else(|| Error::UnavailableShards { reason: reason() })
         };

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result};
 use tandem_proto::history::WatchedIndex;
+use tandem_state::ClusterState;
 use tandem_state::operations::{Kind, Pair, Pairs, Report, Scope, Start, Step};
-use tandem_state::{ClusterState, ReplicationState};
 
 pub(super) async fn find(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Found> {
     let Selection::Indices { patterns, leader_indices, with_rules } = &request.selection else {
@@ -68,7 +68,7 @@ fn pair(
     let index = state.indices.get(here);
     let problem = match (follower, index.and_then(|index| state.group_of(index))) {
         (_, Some(group)) => format!("belongs to replication group [{}]; name only indices outside groups, or use the group", group.name),
-        (Some((_, entry)), _) if entry.state != ReplicationState::Running => {
+        (Some((_, entry)), _) if !entry.is_running() => {
             format!("is {}: {}; get it going first", entry.state.as_str().to_lowercase(), entry.reason)
         }
         (None, _) if state.replications.contains_key(here) => format!("follows another index than [{alias}:{}]", there.name),

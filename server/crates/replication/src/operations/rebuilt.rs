@@ -84,7 +84,7 @@ pub(super) fn describe(services: &CcrServices, context: &Context, state: &Cluste
     if let Some(own) = own.filter(|own| own.peer.uuid != caller.uuid) {
         follower.require(VALIDATE, &own.local_pattern())?;
     }
-    let is_bound = |own: &&Arc<Group>| !own.is_followed() && (own.options.synchronous || own.options.failover.is_some());
+    let is_bound = |own: &&Arc<Group>| !own.is_followed() && own.options.binds_leader();
     Ok(GroupView {
         leader: own.filter(|own| own.is_followed()).map(|own| own.peer.clone()),
         bound_to: own.filter(is_bound).map(|own| own.peer.clone()),

@@ -8,7 +8,7 @@ use crate::promote::PromoteRequest;
 use crate::{CcrServices, group_api, promote as single, write_aliases};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_action::requests::copy_stats;
+use tandem_action::requests::primary_stats;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_state::operations::{Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
@@ -89,12 +89,11 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
     // Under a delay the metadata wait in a journal, which the promotion applies.
     let is_delayed = group.is_some_and(|group| group.may_hold_back());
     let mut followers = followers(&state, &operation.scope);
-    let copies =
-        copy_stats(services, &Context::background(ACTION), followers.values().map(|(_, entry)| entry.follower_uuid.clone()).collect())
-            .await;
+    let uuids = followers.values().map(|(_, entry)| entry.follower_uuid.clone()).collect();
+    let primaries = primary_stats(services, &Context::background(ACTION), &state, uuids).await;
     let confirmed = |index: &IndexMetadata, shard| {
-        let node = state.primary(&index.uuid, shard).filter(|copy| copy.is_started())?.node.clone()?;
-        Some(copies.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed())
+        let copy = primaries.get(&(index.uuid.clone(), shard))?;
+        state.is_primary_started(&index.uuid, shard).then(|| copy.stats.confirmed())
     };
     let mut write_indices = operation.report.write_indices.clone();
     for leader in &stopped {

@@ -64,10 +64,7 @@ async fn look(services: &CcrServices) {
     let (state, context) = (services.cluster.state(), Context::background(ACTION));
     let leaders = leaders_of(&state);
     services.memory::<LastSeen>().seen.send_modify(|seen| seen.surveys.retain(|alias, _| leaders.contains_key(alias)));
-    let mut asked = Vec::new();
-    for (alias, use_roles) in leaders {
-        asked.push(look_at_leader(services, &context, alias, use_roles));
-    }
+    let asked = leaders.into_iter().map(|(alias, use_roles)| look_at_leader(services, &context, alias, use_roles));
     tokio::join!(look_at_remotes(services, &context), tandem_common::join_all(asked));
     services.memory::<LastSeen>().seen.send_modify(|seen| seen.has_looked = true);
 }

@@ -7,7 +7,7 @@ use crate::{CcrServices, roles, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, join_in_batches};
 use tandem_proto::history::{WatchIndicesRequest, WatchIndicesResponse, WatchedIndex};
 use tandem_state::allocation::unplaced;
 use tandem_state::groups::{Group, Peer};
@@ -60,9 +60,8 @@ impl Members {
         let followed: BTreeSet<&str> = followers.iter().map(|(_, entry)| entry.leader_uuid.as_str()).collect();
         for index in listed.iter().filter(|index| is_covered(group, index) && index.leader_cluster != state.cluster_uuid) {
             if !followed.contains(index.uuid.as_str()) {
-                members
-                    .not_followed
-                    .insert(group.rule.follower_of(&index.name).unwrap_or_else(|| index.name.clone()), "has no follower yet".into());
+                let name = group.rule.follower_of(&index.name).unwrap_or_else(|| index.name.clone());
+                members.not_followed.insert(name, "has no follower yet".into());
             }
         }
         for replacement in group.replacements.values() {
@@ -79,13 +78,11 @@ impl Members {
             return Self::last_heard(state, names, stats);
         }
         let (mut members, context) = (Members::default(), Context::background(ACTION));
-        for some in names.chunks(AT_ONCE) {
-            let statuses = tandem_common::join_all(some.iter().map(|name| status::progress(services, &context, name))).await;
-            for (name, status) in some.iter().zip(statuses) {
-                let details = status.details.unwrap_or_default();
-                members.lags.extend(details.lag.map(|lag| (name.clone(), lag)));
-                members.not_followed.extend(obstacle(state, name, &details.shards).map(|why| (name.clone(), why)));
-            }
+        let statuses = join_in_batches(AT_ONCE, names.iter().map(|name| status::progress(services, &context, name))).await;
+        for (name, status) in names.iter().zip(statuses) {
+            let details = status.details.unwrap_or_default();
+            members.lags.extend(details.lag.map(|lag| (name.clone(), lag)));
+            members.not_followed.extend(obstacle(state, name, &details.shards).map(|why| (name.clone(), why)));
         }
         members
     }
@@ -101,7 +98,7 @@ impl Members {
                 Some((entry, None)) => {
                     let operations = known.leader_checkpoint - known.follower_checkpoint;
                     members.lags.push((name.clone(), Lag { operations, bytes: known.bytes_behind, seconds: known.seconds_behind }));
-                    let is_being_copied = !is_whole || entry.deltas.values().any(|delta| delta.wanted().is_some());
+                    let is_being_copied = !is_whole || entry.is_resyncing();
                     let why = if is_being_copied {
                         "is being copied, or has a primary shard that is not active"
                     } else {

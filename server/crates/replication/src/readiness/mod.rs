@@ -134,10 +134,7 @@ pub async fn of_cluster_as_last_heard(services: &CcrServices, context: &Context)
 #[tandem_common::boxed]
 async fn check_leaders(services: &CcrServices, context: &Context, lag_max: Duration, source: Source<'_>) -> Vec<LeaderReadiness> {
     let state = services.cluster.state();
-    let mut asked = Vec::new();
-    for (alias, use_roles) in leaders_of(&state) {
-        asked.push(check_leader(services, context, alias, use_roles, lag_max, source));
-    }
+    let asked = leaders_of(&state).into_iter().map(|(alias, roles)| check_leader(services, context, alias, roles, lag_max, source));
     tandem_common::join_all(asked).await
 }
 
@@ -149,6 +146,11 @@ fn leaders_of(state: &ClusterState) -> BTreeMap<&String, Option<&UseRoles>> {
     of_entries.chain(rules.map(|rule| (&rule.leader_alias, rule.roles.as_ref()))).collect()
 }
 
+/// Returns the groups that are followed over a connection.
+fn groups_from<'a>(state: &'a ClusterState, alias: &str) -> Vec<&'a Arc<Group>> {
+    state.groups.values().filter(|group| group.is_followed() && group.rule.leader_alias == alias).collect()
+}
+
 #[tandem_common::boxed]
 async fn survey(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) -> Result<Survey> {
     // The connection's own permissions show more of what no follower covers than the role of one follower does.
@@ -158,13 +160,10 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     if !access::is_unlimited(&services.access, context) {
         differences.iter_mut().for_each(digests::withhold_security);
     }
-    let (mut followed, mut asked) = (Vec::new(), Vec::new());
-    for group in state.groups.values().filter(|group| group.is_followed() && group.rule.leader_alias == alias) {
-        followed.push(group.name.clone());
-        asked.push(lead::check_rejoin(services, group, ASK_LIMIT));
-    }
-    let outcomes = tandem_common::join_all(asked).await;
-    let rejoin_obstacles = followed.into_iter().zip(outcomes).filter_map(|(name, outcome)| Some((name, outcome.err()?))).collect();
+    let followed = groups_from(&state, alias);
+    let outcomes = tandem_common::join_all(followed.iter().map(|group| lead::check_rejoin(services, group, ASK_LIMIT))).await;
+    let rejoin_obstacles =
+        followed.iter().zip(outcomes).filter_map(|(group, outcome)| Some((group.name.clone(), outcome.err()?))).collect();
     Ok(Survey { peer, indices: listed.indices, differences, rejoin_obstacles })
 }
 
@@ -182,8 +181,7 @@ async fn check_leader(
         Source::LastHeard(_) => last_seen::last_survey(services, context, alias),
     };
     let state = services.cluster.state();
-    let followed: Vec<&Arc<Group>> =
-        state.groups.values().filter(|group| group.is_followed() && group.rule.leader_alias == alias).collect();
+    let followed = groups_from(&state, alias);
     let entries = || state.replications.iter().filter(|(_, entry)| entry.leader_alias == alias);
     let singles: Vec<String> =
         entries().filter(|(name, _)| state.group_of_follower(name).is_none()).map(|(name, _)| name.clone()).collect();
@@ -206,10 +204,8 @@ async fn check_leader(
     }
     findings.add_definitions(&survey, &|_, _| true);
     findings.add_index_filters(&state, singles.iter().filter(|name| is_shown(name)));
-    let (mut groups, mut asked) = (Vec::new(), Vec::new());
-    for group in &followed {
-        asked.push(check_group(services, context, group, &survey, lag_max, source));
-    }
+    let asked = followed.iter().map(|group| check_group(services, context, group, &survey, lag_max, source));
+    let mut groups = Vec::new();
     for (group, checked) in followed.iter().zip(tandem_common::join_all(asked).await) {
         if is_shown(&group.local_pattern()) {
             groups.push(checked);

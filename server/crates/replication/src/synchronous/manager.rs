@@ -4,11 +4,10 @@
 use super::decide::{Case, Decision};
 use super::requests::{Goal, reports};
 use super::{ACTION, command};
-use crate::synchronous::SynchronousMemory;
 use crate::{CcrServices, activity};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, IndexUuid, Result, log};
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::groups::Waited;
@@ -21,6 +20,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(20);
 const IDLE_PAUSE: Duration = Duration::from_secs(2);
 /// The maximum number of changes in one command.
 const CHANGES_MAX: usize = 256;
+
+/// When this node first saw each part in the `Awaited` state, by the part's epoch.
+type AwaitedSince = BTreeMap<u64, Instant>;
 
 /// What a round has found. It says when the next one is needed, which visits every index.
 #[derive(Clone, Copy)]
@@ -37,13 +39,13 @@ enum Found {
 pub fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("synchronous-followers", async move {
-        let mut states = owned.cluster.watch();
+        let (mut states, mut awaited) = (owned.cluster.watch(), AwaitedSince::new());
         let mut last: Option<(u64, Found)> = None;
         loop {
             let state = states.borrow_and_update().clone();
             let before = last.take().filter(|(version, _)| *version == state.version).map_or(Found::Work, |(_, found)| found);
             if owned.cluster.is_manager() {
-                last = Some((state.version, round_if_needed(&owned, &state, before).await));
+                last = Some((state.version, round_if_needed(&owned, &state, before, &mut awaited).await));
             }
             let pause = if matches!(last, None | Some((_, Found::Nothing))) { IDLE_PAUSE } else { clock::until_tick() };
             drop(state);
@@ -57,7 +59,7 @@ pub fn start(services: &CcrServices) {
 }
 
 /// `before` is the result of the last round in the same cluster state.
-async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: Found) -> Found {
+async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: Found, awaited: &mut AwaitedSince) -> Found {
     let activity = match before {
         Found::Nothing => return before,
         Found::NoStalls(known) => match activity::of_cluster(services, state).await {
@@ -66,7 +68,7 @@ async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: F
         },
         Found::Work => None,
     };
-    round(services, state, activity).await.unwrap_or_else(|error| {
+    round(services, state, activity, awaited).await.unwrap_or_else(|error| {
         log::warn!(%error, "the parts of synchronous followers could not be changed");
         Found::Work
     })
@@ -80,7 +82,7 @@ pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a 
 
 /// Takes one step for every part. `activity` is that of the cluster just before.
 #[tandem_common::boxed]
-async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u64>) -> Result<Found> {
+async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u64>, awaited: &mut AwaitedSince) -> Result<Found> {
     let context = Context::background(ACTION);
     if state.obsolete_synchronous() != (Vec::new(), Vec::new()) {
         services.cluster.submit(&context, command(SynchronousCommand::Prune)).await?;
@@ -102,7 +104,7 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
     let goals: Vec<(IndexUuid, Goal)> = goals.into_iter().collect();
     let reports = reports(services, &context, state, &goals).await;
     let mut changes = Vec::new();
-    let mut before = std::mem::take(&mut *services.memory::<SynchronousMemory>().awaited.lock());
+    let mut before = std::mem::take(awaited);
     // One index may be alone while the follower is there. It is away if it has not confirmed the metadata either.
     let away = state.groups.values().filter(|group| group.awaited_metadata().is_some_and(|part| !part.is_awaited));
     let waited: BTreeMap<&String, Waited> = away.map(|group| (&group.name, state.waited_for_follower(group))).collect();
@@ -117,7 +119,7 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         let mut awaited_for = Duration::ZERO;
         if let Some(part) = case.part.filter(|part| part.state == PartState::Awaited) {
             let since = before.remove(&part.epoch).unwrap_or_else(clock::now);
-            services.memory::<SynchronousMemory>().awaited.lock().insert(part.epoch, since);
+            awaited.insert(part.epoch, since);
             awaited_for = clock::now().saturating_duration_since(since);
         }
         let next = match case.decide(reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for) {
@@ -127,12 +129,8 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         };
         if changes.len() < CHANGES_MAX {
             log(index, &key, case.part, next.as_ref().map(|(next, _)| *next));
-            changes.push(SetFollowerPart {
-                index: index.uuid.clone(),
-                cluster: key.clone(),
-                epoch: case.part.map(|part| part.epoch),
-                next,
-            });
+            let epoch = case.part.map(|part| part.epoch);
+            changes.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch, next });
         }
     }
     if !changes.is_empty() {

@@ -25,21 +25,11 @@ pub(crate) use serve::check_group;
 pub use status::{GroupSynchronous, PartStatus};
 pub(crate) use status::{group_status, incomplete_followers, is_peer_connected, noted_state, parts, status_of};
 
-use parking_lot::Mutex;
-use std::collections::BTreeMap;
 use tandem_common::Action;
-use tandem_common::env::clock::Instant;
 use tandem_state::command::Command;
 use tandem_state::command::synchronous::SynchronousCommand;
 
 const ACTION: Action = Action("internal:indices/replication/synchronous");
-
-/// What this node keeps in memory about synchronous followers.
-#[derive(Default)]
-pub struct SynchronousMemory {
-    /// On the cluster manager: when it first saw each part in the `Awaited` state, by the part's epoch.
-    awaited: Mutex<BTreeMap<u64, Instant>>,
-}
 
 fn command(command: SynchronousCommand) -> Command {
     Command::Synchronous(Box::new(command))

@@ -67,25 +67,21 @@ pub(super) type Reports = BTreeMap<IndexUuid, Vec<ShardReport>>;
 /// Asks the primaries that `state` names.
 #[tandem_common::boxed]
 pub(super) async fn reports(services: &CcrServices, context: &Context, state: &ClusterState, goals: &[(IndexUuid, Goal)]) -> Reports {
-    let primary = |uuid: &IndexUuid, shard: u32| state.primary(uuid, shard).and_then(|copy| copy.node.clone());
-    let mut by_node: BTreeMap<NodeId, Vec<(IndexUuid, Goal)>> = BTreeMap::new();
+    let mut by_node: BTreeMap<&NodeId, Vec<(IndexUuid, Goal)>> = BTreeMap::new();
     for goal in goals {
-        for node in (0..state.shards(&goal.0).len() as u32).filter_map(|shard| primary(&goal.0, shard)) {
+        for node in (0..state.shards(&goal.0).len() as u32).filter_map(|shard| state.primary_node(&goal.0, shard)) {
             let asked = by_node.entry(node).or_default();
             if asked.last() != Some(goal) {
                 asked.push(goal.clone());
             }
         }
     }
-    let mut asked = Vec::with_capacity(by_node.len());
-    for (node, goals) in &by_node {
-        asked.push(ask(services, context, node, GetReports(state.version, goals.clone()), STATS_TIMEOUT));
-    }
+    let asked = by_node.iter().map(|(node, goals)| ask(services, context, node, GetReports(state.version, goals.clone()), STATS_TIMEOUT));
     let responses = tandem_common::join_all(asked).await;
     let mut found = Reports::new();
-    for (node, response) in by_node.keys().zip(responses) {
+    for (node, response) in by_node.into_keys().zip(responses) {
         let Ok(reports) = response else { continue };
-        for report in reports.into_iter().filter(|report| primary(&report.index, report.shard).as_ref() == Some(node)) {
+        for report in reports.into_iter().filter(|report| state.primary_node(&report.index, report.shard) == Some(node)) {
             found.entry(report.index.clone()).or_default().push(report);
         }
     }

@@ -7,12 +7,12 @@ use crate::{CcrServices, peers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::requests::copy_stats;
+use tandem_action::requests::primary_stats;
 use tandem_common::{Context, IndexUuid, feature_level};
 use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState};
-use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// The synchronous state of a follower cluster for one index, as the leader sees it.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -105,11 +105,8 @@ fn known_state(state: &ClusterState, index: &str, noted: NotedPart) -> PartState
 pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<SynchronousStatus> {
     let state = services.cluster.state();
     let (noted, index) = (noted_state(&state, index)?, state.indices.get(index)?);
-    let stats = copy_stats(services, context, vec![index.uuid.clone()]).await;
-    let confirmed = |shard| {
-        let node = state.primary(&index.uuid, shard)?.node.clone()?;
-        Some((shard, stats.get(&(node, (index.uuid.clone(), shard)))?.stats.confirmed()))
-    };
+    let stats = primary_stats(services, context, &state, vec![index.uuid.clone()]).await;
+    let confirmed = |shard| Some((shard, stats.get(&(index.uuid.clone(), shard))?.stats.confirmed()));
     Some(SynchronousStatus { noted, confirmed: (0..index.number_of_shards()).filter_map(confirmed).collect() })
 }
 
@@ -117,12 +114,11 @@ pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: 
 /// noted counts only while it runs and needs no resync: otherwise it would not hear that the leader has gone on alone. Pure.
 pub(crate) fn incomplete_followers(state: &ClusterState, group: &Group) -> BTreeSet<String> {
     let is_complete = |name: &str, entry: &ReplicationEntry| {
-        entry.state == ReplicationState::Running
-            && entry.deltas.values().all(|delta| delta.wanted().is_none())
+        entry.is_running()
+            && !entry.is_resyncing()
             && noted(state, name).is_some_and(|(_, noted)| known_state(state, name, noted) == PartState::Complete)
     };
-    let is_deleted = |entry: &ReplicationEntry| entry.taken.as_ref().is_some_and(|taken| taken.is_deleted);
-    let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !is_deleted(entry));
+    let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !entry.is_marked_deleted());
     members.map(|(name, _)| name.clone()).chain(state.unfollowed_indices(group).into_keys()).collect()
 }
 
@@ -132,11 +128,8 @@ pub(crate) async fn is_peer_connected(services: &CcrServices, context: &Context,
     let state = services.cluster.state();
     let goals: Vec<(IndexUuid, Goal)> = state.members_of(group).into_iter().map(|index| (index.uuid.clone(), Goal::Look)).collect();
     let reports = reports(services, context, &state, &goals).await;
-    reports
-        .values()
-        .flatten()
-        .flat_map(|report| &report.links)
-        .any(|link| link.is_connected && link.follower.cluster_uuid == group.peer.uuid)
+    let mut links = reports.values().flatten().flat_map(|report| &report.links);
+    links.any(|link| link.is_connected && link.follower.cluster_uuid == group.peer.uuid)
 }
 
 /// Returns `tandem.synchronous` of a group: the weakest state among its indices, and those that are not complete.

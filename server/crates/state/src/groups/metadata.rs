@@ -2,7 +2,7 @@
 
 use super::Group;
 use crate::definitions::Definitions;
-use crate::{AliasMetadata, ClusterState, IndexMetadata, differing_keys};
+use crate::{AliasMetadata, ClusterState, IndexMetadata, ReplicationEntry, differing_keys};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -40,6 +40,13 @@ pub struct TakenMetadata {
     /// The aliases of the leader index, while a replacement gives the member others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
+}
+
+impl ReplicationEntry {
+    /// Whether this member of a group stays although its leader index is gone.
+    pub fn is_marked_deleted(&self) -> bool {
+        self.taken.as_ref().is_some_and(|taken| taken.is_deleted)
+    }
 }
 
 impl MetadataPart {

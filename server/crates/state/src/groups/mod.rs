@@ -135,6 +135,13 @@ pub enum FailoverMode {
     Automatic,
 }
 
+impl GroupOptions {
+    /// Whether the leader's writes depend on its follower.
+    pub fn binds_leader(&self) -> bool {
+        self.synchronous || self.failover.is_some()
+    }
+}
+
 impl FailoverMode {
     /// Returns the name in the REST API.
     pub fn as_str(self) -> &'static str {

@@ -79,7 +79,7 @@ pub(super) fn compare<'a>(
             (None, Some(_)) if !is_same_cluster && names.contains(&entry.leader_index) => {}
             (None, Some(_)) if !is_same_cluster => remove(Some(RetiredReason::NotOnLeader)),
             (None, Some(index)) if state.holds_back(index) && group.has_follower(name, entry) => {
-                found.deleted.extend(entry.taken.as_ref().is_none_or(|taken| !taken.is_deleted).then(|| index.uuid.clone()));
+                found.deleted.extend((!entry.is_marked_deleted()).then(|| index.uuid.clone()));
             }
             (None, Some(_)) if has_lost_history(entry) => remove(Some(RetiredReason::Deleted)),
             (None, Some(_)) => remove((!DELETE_WITH_LEADER.get(state)).then_some(RetiredReason::Deleted)),

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, IndexUuid, Result, Settings};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, join_in_batches};
 use tandem_proto::history as wire;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_state::definitions::Definitions;
@@ -20,7 +20,7 @@ use tandem_state::groups::Group;
 use tandem_state::pause_cause::LACKS;
 use tandem_state::retired::RetiredReason;
 use tandem_state::standby::Taking;
-use tandem_state::{ClusterState, IndexMetadata, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// How many indices are planned at once.
 const AT_ONCE: usize = 16;
@@ -81,28 +81,27 @@ pub(super) async fn plan(
     }
     let planner = Planner { services, context, state, group, definitions: there.definitions.as_ref() };
     let mut begun = Vec::new();
-    for some in found.wanted.chunks(AT_ONCE) {
-        for (wanted, step) in some.iter().zip(tandem_common::join_all(some.iter().map(|wanted| planner.step(wanted))).await) {
-            match (step, &wanted.here) {
-                (Ok((step, retired)), _) => {
-                    found.removed.extend(retired.map(|(uuid, reason)| (uuid, Some(reason))));
-                    if !matches!(step, TakeStep::Update(_)) && wanted.leader.backed_stream().is_some() {
-                        begun.push(wanted.name.clone());
-                    }
-                    plan.add(group, wanted, step);
+    let steps = join_in_batches(AT_ONCE, found.wanted.iter().map(|wanted| planner.step(wanted))).await;
+    for (wanted, step) in found.wanted.iter().zip(steps) {
+        match (step, &wanted.here) {
+            (Ok((step, retired)), _) => {
+                found.removed.extend(retired.map(|(uuid, reason)| (uuid, Some(reason))));
+                if !matches!(step, TakeStep::Update(_)) && wanted.leader.backed_stream().is_some() {
+                    begun.push(wanted.name.clone());
                 }
-                (Err(error), here) => {
-                    found.unfollowed.insert(wanted.name.clone(), error.to_string());
-                    match here {
-                        Here::Member(index, entry) if entry.state == ReplicationState::Running && !error.is_retryable() => {
-                            plan.command.paused.push((index.uuid.clone(), format!("{LACKS}{error}")));
-                        }
-                        Here::Other(index) => {
-                            found.spared.push(index.uuid.clone());
-                            plan.refusals.push(error);
-                        }
-                        _ => {}
+                plan.add(group, wanted, step);
+            }
+            (Err(error), here) => {
+                found.unfollowed.insert(wanted.name.clone(), error.to_string());
+                match here {
+                    Here::Member(index, entry) if entry.is_running() && !error.is_retryable() => {
+                        plan.command.paused.push((index.uuid.clone(), format!("{LACKS}{error}")));
                     }
+                    Here::Other(index) => {
+                        found.spared.push(index.uuid.clone());
+                        plan.refusals.push(error);
+                    }
+                    _ => {}
                 }
             }
         }

@@ -60,15 +60,11 @@ fn keep_sources(state: &ClusterState, group: &Group, there: &LeaderState, unfini
     for (uuid, reason) in std::mem::take(&mut found.removed) {
         let is_source = unfinished.values().any(|replacement| replacement.sources.contains_key(&uuid));
         match state.index_by_uuid(&uuid).filter(|index| is_source && !is_needed(&index.name)) {
-            Some(index) if state.replications.get(&index.name).is_some_and(|entry| is_marked(entry)) => {}
+            Some(index) if state.replications.get(&index.name).is_some_and(|entry| entry.is_marked_deleted()) => {}
             Some(_) => found.deleted.push(uuid),
             None => found.removed.push((uuid, reason)),
         }
     }
-}
-
-fn is_marked(entry: &ReplicationEntry) -> bool {
-    entry.taken.as_ref().is_some_and(|taken| taken.is_deleted)
 }
 
 /// What the members lose with a response of the leader.
@@ -106,7 +102,7 @@ impl<'a> View<'a> {
             }
             view.whole.insert(&entry.leader_uuid, index);
             let lost: Vec<&String> = match listed.get(&entry.leader_uuid).map(|listed| listed.metadata.as_ref()) {
-                _ if is_marked(entry) => continue,
+                _ if entry.is_marked_deleted() => continue,
                 Some(Some(leader)) if !removed.contains(&index.uuid) => lost_aliases(index, leader),
                 Some(None) => continue,
                 _ => {

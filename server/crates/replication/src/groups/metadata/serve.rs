@@ -1,6 +1,6 @@
 //! Serves `Region.WatchGroup` in the leader cluster.
 
-use super::super::serve::{read_group, visible_indices};
+use super::super::serve::{follows_caller, read_group, visible_indices};
 use super::super::{alone_after, submit};
 use crate::{CcrServices, lineage, standby};
 use bytes::Bytes;
@@ -62,7 +62,11 @@ pub async fn answer_watch_group(
     let (mut states, mut offer) = (services.cluster.watch(), standby::Offer::default());
     loop {
         let state = Arc::clone(&states.borrow_and_update());
-        refuse_cycle(&state, &group)?;
+        // While both clusters follow each other, as for an instant of a planned switch, neither has the group's metadata to offer.
+        if follows_caller(&state, &group) {
+            let (here, name) = (&state.cluster_name, &group.name);
+            return Err(Error::ShardNotReady { reason: format!("cluster [{here}] follows replication group [{name}] of its caller") });
+        }
         let follower = Follower::of(&services.access, context, &request.role, &[])?;
         let indices = visible_indices(&state, &group, &follower, &|index| request.known.contains_key(index.uuid.as_str()))?;
         let closed: Vec<IndexUuid> = indices.iter().filter(|index| !state.is_replicable(index)).map(|index| index.uuid.clone()).collect();
@@ -92,17 +96,6 @@ pub async fn answer_watch_group(
         if !matches!(clock::timeout(deadline.saturating_duration_since(clock::now()), states.changed()).await, Some(Ok(()))) {
             return Ok(response);
         }
-    }
-}
-
-/// While both clusters follow each other, as for an instant of a planned switch, neither has the group's metadata to offer.
-fn refuse_cycle(state: &ClusterState, group: &Group) -> Result<()> {
-    match state.groups.get(&group.name) {
-        Some(own) if own.is_followed() && own.peer.uuid == group.peer.uuid && own.peer.uuid != state.cluster_uuid => {
-            let (here, name) = (&state.cluster_name, &group.name);
-            Err(Error::ShardNotReady { reason: format!("cluster [{here}] follows replication group [{name}] of its caller") })
-        }
-        _ => Ok(()),
     }
 }
 
