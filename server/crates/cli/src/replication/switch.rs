@@ -150,9 +150,9 @@ impl Switch {
         if self.selection.all {
             plan.steps.push(format!("Turn the auto-follow rules between {here} and {there} round."));
         }
-        // The warnings of a plan are plain texts in the API of every release. That of a missing consent is known by the route it names.
-        let warnings = texts(&planned["warnings"]).into_iter().filter(|warning| !(consents && warning.contains("_allow_switchover")));
-        plan.warnings = warnings.map(str::to_owned).collect();
+        let is_settled = |position: usize| consents && planned["warning_types"][position] == "no_consent";
+        let warnings = texts(&planned["warnings"]).into_iter().enumerate().filter(|(position, _)| !is_settled(*position));
+        plan.warnings = warnings.map(|(_, warning)| warning.to_owned()).collect();
         plan
     }
 }

@@ -1,6 +1,6 @@
 //! What clients do with operations: start, read and cancel them, and consent to one of another cluster.
 
-use super::plan::{self, OperationRequest};
+use super::plan::{self, OperationRequest, Submitted};
 use super::{change, submit};
 use crate::promote::PROMOTE;
 use crate::{CcrServices, names, roles, standby, workflow};
@@ -21,24 +21,26 @@ const CONSENT_MILLIS: i64 = 24 * 3_600_000;
 /// # Errors
 /// A check in either cluster fails; another operation has the indices.
 #[tandem_common::boxed]
-pub async fn submit_request(services: &CcrServices, context: &Context, request: OperationRequest) -> Result<Arc<Operation>> {
+pub async fn submit_request(services: &CcrServices, context: &Context, request: OperationRequest) -> Result<Submitted> {
+    let stored = |operation| Submitted { operation, warning_types: Vec::new() };
     let state = services.cluster.read_index(context).await?;
     resolve::refuse_read_only(&state)?;
     if let Some(running) = attached(services, context, &state, &request)? {
-        return Ok(running);
+        return Ok(stored(running));
     }
     let begun = async {
         let planned = plan::plan(services, context, &state, &request).await?;
-        if request.dry_run || planned.steps.is_empty() {
-            return Ok(Arc::new(planned));
+        if request.dry_run || planned.operation.steps.is_empty() {
+            return Ok(planned);
         }
         let id = ids::random_text_id();
-        let state = submit(&services.cluster, OperationCommand::Begin(Arc::new(Operation { id: id.clone(), ..planned }))).await?;
-        state.operations.get(&id).cloned()
+        let operation = Arc::new(Operation { id: id.clone(), ..Arc::unwrap_or_clone(planned.operation) });
+        let state = submit(&services.cluster, OperationCommand::Begin(operation)).await?;
+        state.operations.get(&id).cloned().map(stored)
     };
     match begun.await {
         // The same request may have been sent twice at once.
-        Err(error) => attached(services, context, &services.cluster.state(), &request)?.ok_or(error),
+        Err(error) => attached(services, context, &services.cluster.state(), &request)?.map(stored).ok_or(error),
         begun => begun,
     }
 }

@@ -74,9 +74,18 @@ pub(super) struct Found {
     pub(super) report: Report,
 }
 
+/// The operation that answers a request.
+#[derive(Clone, Debug)]
+pub struct Submitted {
+    /// The operation, or its plan.
+    pub operation: Arc<Operation>,
+    /// For a plan: the type of each warning, in their order. The cluster state keeps only the texts.
+    pub warning_types: Vec<&'static str>,
+}
+
 /// Plans an operation. It has no id, and no steps if nothing is left to do.
 #[tandem_common::boxed]
-pub(super) async fn plan(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Operation> {
+pub(super) async fn plan(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Submitted> {
     let found = match &request.selection {
         Selection::Group(name) => find_group(services, context, state, request, name).await?,
         Selection::Indices { .. } => plan_indices::find(services, context, state, request).await?,
@@ -103,31 +112,33 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
         ended_millis: None,
     };
     if operation.steps.is_empty() {
-        return Ok(operation);
+        return Ok(Submitted { operation: Arc::new(operation), warning_types: Vec::new() });
     }
     api::require_steps(services, context, &operation)?;
     state.operations.refuse_overlap(&operation.scope)?;
     if operation.steps.contains(&Step::ReplacePeer) {
         rebuilt::ask_to_replace(services, context, &operation).await?;
     }
+    let mut warnings = Vec::new();
     if found.may_drop {
-        operation
-            .warnings
-            .push(format!("Writes of {here} that never reached {there} are dropped, and saved in dropped/ of the data folder."));
+        let dropped = format!("Writes of {here} that never reached {there} are dropped, and saved in dropped/ of the data folder.");
+        warnings.push(("dropped_writes", dropped));
         if operation.scope.group().is_some() {
-            operation.warnings.push(format!("Indices of the group that {there} does not have are retired."));
+            warnings.push(("retired_indices", format!("Indices of the group that {there} does not have are retired.")));
         }
     }
     if operation.steps.contains(&Step::Promote) {
         full_disk::refuse_to_lead(state, &operation.scope)?;
         match switch::ask_to_hand_over(services, context, &operation).await {
-            Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => operation.warnings.push(error.to_string()),
-            checked => operation.warnings.extend(checked?.map(|status| status.detail)),
+            Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => warnings.push(("no_consent", error.to_string())),
+            checked => warnings.extend(checked?.map(|status| ("leader", status.detail))),
         }
         let status = if operation.scope.group().is_some() { 503 } else { 403 };
-        operation.warnings.push(format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then."));
+        warnings.push(("writers", format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then.")));
     }
-    Ok(operation)
+    let (warning_types, texts) = warnings.into_iter().unzip();
+    operation.warnings = texts;
+    Ok(Submitted { operation: Arc::new(operation), warning_types })
 }
 
 /// Returns the steps that are left. Pure.

@@ -15,7 +15,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
-use tandem_replication::operations::{self, OperationRequest, Selection};
+use tandem_replication::operations::{self, OperationRequest, Selection, Submitted};
 use tandem_replication::promote::Promoted;
 use tandem_state::DeltaOutcome;
 use tandem_state::groups::Peer;
@@ -70,11 +70,12 @@ async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Json<OperationJson>
     };
     let waits = call.params.bool("wait_for_completion", false)?;
     // `timeout` is about the wait. A short one must not fail the checks.
-    let mut operation = operations::submit_request(&app.services, &within(call, WAIT), request).await?;
+    let Submitted { mut operation, warning_types } = operations::submit_request(&app.services, &within(call, WAIT), request).await?;
     if waits && !operation.id.is_empty() {
         operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
-    Json::ok(&render(app, &operation))
+    let warning_types = operation.id.is_empty().then_some(warning_types);
+    Json::ok(&OperationJson { warning_types, ..render(app, &operation) })
 }
 
 fn within(call: &Call, limit: Duration) -> Context {
@@ -176,6 +177,8 @@ struct OperationJson {
     peer: PeerJson,
     steps: Vec<StepJson>,
     warnings: Vec<String>,
+    /// In a plan: the type of each warning.
+    warning_types: Option<Vec<&'static str>>,
     group: Option<String>,
     pattern: Option<String>,
     indices: Option<Vec<PairJson>>,
@@ -231,6 +234,7 @@ fn render(app: &App, operation: &Operation) -> OperationJson {
         peer: PeerJson::of(&operation.peer),
         steps: operation.steps.iter().enumerate().map(step).collect(),
         warnings: operation.warnings.clone(),
+        warning_types: None,
         group: group.map(|group| group.name.clone()),
         pattern: group.map(|group| group.rule.pattern.clone()),
         indices,
