@@ -79,9 +79,7 @@ pub(super) async fn keep_aliases(services: &CcrServices, index: &str, entry: &Re
 pub(super) async fn before_gain(services: &CcrServices, state: &ClusterState, alias: &str) -> Result<()> {
     let [holder] = state.alias(alias)[..] else { return Ok(()) };
     match state.replications.get(&holder.name) {
-        Some(entry) if entry.state == ReplicationState::Running && !state.holds_back(holder) => {
-            keep_aliases(services, &holder.name, entry).await
-        }
+        Some(entry) if entry.is_running() && !state.holds_back(holder) => keep_aliases(services, &holder.name, entry).await,
         _ => Ok(()),
     }
 }

@@ -1,7 +1,7 @@
 //! The status of a group, from its members, its moments and its lead.
 
 use crate::groups::progress::{age, progress};
-use crate::groups::{GroupProgress, get};
+use crate::groups::{GroupProgress, get, leader_takes_part};
 use crate::lead::{self, LeadStatus};
 use crate::sections::DelayStatus;
 use crate::status::{FollowerState, ReplicationStatus, of_each};
@@ -84,7 +84,7 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     progress.not_followed.extend(group.unfollowed.iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
     progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
     let retired = crate::retired::list(services, context, Some(name)).await;
-    let awaits_moment = group.moments.common.is_none() && super::leader_takes_part(services, &group);
+    let awaits_moment = group.moments.common.is_none() && leader_takes_part(services, &group);
     let status = summary(&group, &indices, &progress, awaits_moment);
     Ok(GroupStatus { group, status, indices, progress, retired, synchronous, delay, lead })
 }

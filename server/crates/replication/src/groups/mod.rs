@@ -57,7 +57,7 @@ pub fn start(services: &CcrServices) {
 }
 
 /// Whether the leader of a group serves its moments and its metadata. Otherwise the group's rule starts the members.
-fn leader_takes_part(services: &CcrServices, group: &Group) -> bool {
+pub(crate) fn leader_takes_part(services: &CcrServices, group: &Group) -> bool {
     services.source(&group.rule.leader_alias).takes_part_in_groups()
 }
 
