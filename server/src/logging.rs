@@ -42,7 +42,7 @@ pub fn start() {
     start_configured(&Settings::new());
 }
 
-/// Starts logging. `TANDEM_LOG` is read as `RUST_LOG` is elsewhere: `debug`, `info,tandem_replication=trace`.
+/// Starts logging. `TANDEM_LOG` is read as `RUST_LOG` is elsewhere: `debug`, `info,tandem_node::ccr=trace`.
 pub fn start_configured(settings: &Settings) {
     let is_terminal = std::io::stderr().is_terminal();
     let format = LOG_FORMAT.get(settings).to_lowercase();

@@ -5,10 +5,10 @@ use tandem_cluster::ClusterService;
 use tandem_common::Action;
 use tandem_common::env::clock;
 use tandem_common::tasks::CancellationToken;
+use tandem_following::CcrServices;
 use tandem_proto::ResponseStream;
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::Cluster;
-use tandem_replication::CcrServices;
 use tonic::{Request, Response, Status};
 
 /// Serves the cluster coordination requests to this node.

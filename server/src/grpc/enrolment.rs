@@ -7,9 +7,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tandem_action::certificates::{self, pairing};
 use tandem_common::Action;
+use tandem_following::CcrServices;
 use tandem_proto::cluster as wire;
 use tandem_proto::cluster::Enrolment;
-use tandem_replication::CcrServices;
 use tandem_security::audit;
 use tonic::{Request, Response, Status};
 

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use tandem_cluster::transport::status;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Action, Error};
+use tandem_failover::synchronous;
+use tandem_following::{CcrServices, leader};
 use tandem_indices::history::{deltas, digests, files, leases, operations, stream};
 use tandem_proto::ResponseStream;
 use tandem_proto::history as wire;
 use tandem_proto::history::History;
-use tandem_replication::{CcrServices, leader, synchronous};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Extensions, Request, Response, Status, Streaming};
 

@@ -3,9 +3,10 @@
 use super::{answer, context_of};
 use tandem_action::write::forward;
 use tandem_common::Action;
+use tandem_failover::{groups, lead, operations};
+use tandem_following::CcrServices;
 use tandem_proto::region as wire;
 use tandem_proto::region::Region;
-use tandem_replication::{CcrServices, groups, lead, operations};
 use tonic::{Request, Response, Status};
 
 /// Serves the other clusters of replication groups. Any node can be called.

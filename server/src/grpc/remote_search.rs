@@ -3,9 +3,9 @@
 use super::{answer_within, budget_of, context_of};
 use tandem_action::read::contexts;
 use tandem_common::Action;
+use tandem_following::CcrServices;
 use tandem_proto::shard::RemoteSearch;
 use tandem_proto::shard::{AskRequest, AskResponse};
-use tandem_replication::CcrServices;
 use tonic::{Request, Response, Status};
 
 /// Serves the indices of this cluster to the searches of others.

@@ -7,10 +7,10 @@ use tandem_action::read::{get, phases};
 use tandem_action::write::route;
 use tandem_action::{Services, ask, requests};
 use tandem_common::Action;
+use tandem_following::CcrServices;
 use tandem_indices::{copies, recovery};
 use tandem_proto::shard as wire;
 use tandem_proto::shard::Shard;
-use tandem_replication::CcrServices;
 use tonic::{Request, Response, Status};
 
 /// Serves the shard copies of this node.

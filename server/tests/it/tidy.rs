@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 23] = [
+const CRATES: [&str; 25] = [
     "macros",
     "common",
     "tls",
@@ -23,7 +23,9 @@ const CRATES: [&str; 23] = [
     "repository",
     "indices",
     "action",
-    "replication",
+    "following",
+    "failover",
+    "bridge",
     "node",
     "load",
     "cli",

@@ -23,9 +23,10 @@ use tandem_common::env::memory;
 use tandem_common::settings::catalogue::{INDEX_BUFFER_SIZE, NEW_IDENTITY};
 use tandem_common::{Action, Context, NodeId, Result, SessionId, Subject, Tasks, blocking, log};
 use tandem_config::Config;
+use tandem_failover::wiring;
+use tandem_following::{CcrServices, Native, Source};
 use tandem_indices::IndicesService;
 use tandem_indices::history::HistoryServices;
-use tandem_replication::{CcrServices, Native, Source, bridge, failover_requests, wiring};
 use tandem_security::access::AccessControl;
 use tandem_shard::IndexBuffer;
 use tandem_state::command::without_connections;
@@ -37,11 +38,11 @@ const JOIN_WAIT: Duration = Duration::from_secs(30);
 const STOP_LIMIT: Duration = Duration::from_secs(4);
 
 /// The kinds of leader. The last takes what no other does.
-const SOURCES: &[&dyn Source] = &[&bridge::RestSource { check_policy: lifecycle::policies::check }, &Native];
+const SOURCES: &[&dyn Source] = &[&tandem_bridge::RestSource { check_policy: lifecycle::policies::check }, &Native];
 
 /// Returns the handlers of the gRPC method `AskReplication`.
 pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
-    [tandem_replication::requests::ALL, failover_requests::ALL, bridge::requests::ALL].concat()
+    [tandem_following::requests::ALL, tandem_failover::requests::ALL, tandem_bridge::requests::ALL].concat()
 }
 
 /// The published addresses of a node's listeners.
@@ -104,7 +105,7 @@ impl Node {
             settings: (*settings).clone(),
         };
         let cluster = ClusterService::open_with(cluster_config, config.tls.clone(), &tasks).await?;
-        tandem_replication::standby::offer_file_copies(&cluster);
+        tandem_failover::standby::offer_file_copies(&cluster);
         tasks.spawn("data-format", data_directory::record_format(data.clone(), cluster.watch()));
         let remotes = RemoteClusters::new(Arc::clone(&settings)).with_tls(config.tls.clone());
         let buffer = IndexBuffer::from_setting(INDEX_BUFFER_SIZE.text(&config), memory::total())?;
@@ -175,7 +176,7 @@ impl Node {
             tandem_action::memory::start(&services);
             tandem_indices::reconcile::start(&services.indices, &services.tasks);
             tandem_indices::scrub::start(&services.indices, &services.tasks, &services.settings);
-            tandem_replication::start(&services);
+            tandem_following::start(&services);
             tandem_action::read::contexts::start(&services);
             tandem_action::monitor::disk_watch::start(&services);
             tandem_action::monitor::map_watch::start(&services);
@@ -186,7 +187,7 @@ impl Node {
             tandem_action::notifications::events::start(&services);
             lifecycle::start(&services);
             wiring::start(&services);
-            bridge::start(&services);
+            tandem_bridge::start(&services);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);
         if let Err(error) = self.services.cluster.joined_unless_isolated(&context).await {

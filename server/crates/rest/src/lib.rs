@@ -40,7 +40,7 @@ pub use framework::listen::serve;
 pub use framework::routes::Route;
 pub use root::VERSION;
 
-use tandem_replication::CcrServices;
+use tandem_following::CcrServices;
 
 /// The state shared by all handlers. Cheap to clone.
 #[derive(Clone)]

@@ -49,7 +49,7 @@ fn loggers(settings: &Settings) -> impl Iterator<Item = (&str, &str)> {
     settings.iter().filter_map(|(key, _)| Some((key.strip_prefix(LOGGER.prefix())?, settings.text(key)?)))
 }
 
-/// Returns the filter directives, such as `tandem_replication=debug`, that the settings ask for.
+/// Returns the filter directives, such as `tandem_node::ccr=debug`, that the settings ask for.
 pub fn directives(settings: &Settings) -> Vec<String> {
     let known = loggers(settings).filter_map(|(name, level)| Some((name, level_named(level)?)));
     known.flat_map(|(name, level)| targets(name).into_iter().map(move |target| format!("{target}={level}"))).collect()

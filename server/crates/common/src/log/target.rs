@@ -4,15 +4,17 @@
 const TARGETS: &[(&str, &str)] = &[
     ("tandem_action", "tandem_node::action"),
     ("tandem_analysis", "tandem_engine::analysis"),
+    ("tandem_bridge", "tandem_node::ccr::bridge"),
     ("tandem_cli", "tandem_search::cli"),
     ("tandem_config", "tandem_common::config"),
+    ("tandem_failover", "tandem_node::ccr"),
+    ("tandem_following", "tandem_node::ccr"),
     ("tandem_index", "tandem_engine::shard"),
     ("tandem_indices", "tandem_node::indices"),
     ("tandem_ingest", "tandem_node::ingest"),
     ("tandem_load", "tandem_search::load"),
     ("tandem_mapping", "tandem_common::mapping"),
     ("tandem_query", "tandem_engine::search"),
-    ("tandem_replication", "tandem_node::ccr"),
     ("tandem_repository", "tandem_node::snapshots"),
     ("tandem_rest::framework", "tandem_search::rest"),
     ("tandem_rest", "tandem_search::rest"),
@@ -76,7 +78,7 @@ mod tests {
     #[test]
     fn a_module_logs_under_the_target_that_the_manual_names() {
         for (module, target) in [
-            ("tandem_replication::follower::shard_task", "tandem_node::ccr::follower::shard_task"),
+            ("tandem_following::follower::shard_task", "tandem_node::ccr::follower::shard_task"),
             ("tandem_indices", "tandem_node::indices"),
             ("tandem_index::columns", "tandem_engine::shard::columns"),
             ("tandem_rest::framework::listen", "tandem_search::rest::listen"),

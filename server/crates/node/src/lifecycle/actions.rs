@@ -13,7 +13,7 @@ use tandem_action::snapshots::{self, SnapshotState};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{Context, Error, Result, Settings, Subject, units};
-use tandem_replication::CcrServices;
+use tandem_following::CcrServices;
 use tandem_script::mustache::Template;
 use tandem_security::access;
 use tandem_state::command::lifecycle::LifecycleCommand;
@@ -106,7 +106,7 @@ impl Attempt<'_> {
                 "Successfully closed index"
             }
             ActionKind::StopReplication => {
-                tandem_replication::api::stop(services, &self.permitted("indices:admin/plugins/replication/index/stop")?, &self.index.name)
+                tandem_following::api::stop(services, &self.permitted("indices:admin/plugins/replication/index/stop")?, &self.index.name)
                     .await?;
                 "Successfully stopped replication"
             }
@@ -142,7 +142,7 @@ impl Attempt<'_> {
         let (services, index, context) = (self.services, self.index, self.permitted("indices:admin/delete")?);
         if let Some(entry) = self.leader() {
             submit(services, &context, LifecycleCommand::DeletingFollowerOf(entry.leader_uuid.clone())).await?;
-            tandem_replication::api::stop(services, &context, &index.name).await?;
+            tandem_following::api::stop(services, &context, &index.name).await?;
         }
         if self.written_stream().is_some() {
             self.roll_over(&super::policy::Rollover { any_of: Vec::new(), copy_alias: false, prevent_empty: false }).await?;
@@ -159,7 +159,7 @@ impl Attempt<'_> {
         };
         let mut overrides = entry.overrides.clone();
         overrides.apply(changes);
-        tandem_replication::api::update(&self.services.cluster, &context, &self.index.name, overrides).await
+        tandem_following::api::update(&self.services.cluster, &context, &self.index.name, overrides).await
     }
 
     async fn force_merge(&self, segments: usize) -> Result<()> {

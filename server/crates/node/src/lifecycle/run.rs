@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, IndexUuid, Result, log};
-use tandem_replication::CcrServices;
+use tandem_following::CcrServices;
 use tandem_state::command::lifecycle::LifecycleCommand;
 use tandem_state::lifecycle::{ManagedIndex, Progress, StepStatus};
 use tandem_state::{IndexMetadata, IndexOrigin};

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{ISM_CHECK_INTERVAL, ISM_ENABLED, ISM_JOB_INTERVAL, OLD_ISM_ENABLED, OLD_ISM_JOB_INTERVAL};
 use tandem_common::{Context, IndexUuid, log};
-use tandem_replication::CcrServices;
+use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::ClusterState;
 use tandem_state::command::lifecycle::LifecycleCommand;

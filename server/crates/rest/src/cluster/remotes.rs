@@ -5,13 +5,13 @@ use crate::{App, Call};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tandem_action::monitor::remote_info::{self, RemoteInfo};
+use tandem_bridge::ConnectionInfo;
 use tandem_cluster::transport::RemoteMode;
 use tandem_common::Result;
-use tandem_replication::bridge::{self, ConnectionInfo};
 
 pub(super) async fn info(app: App, call: Call) -> Result<Json<Named<RemoteJson>>> {
     let clusters = remote_info::execute(&app.services, &call.context).await?;
-    let connections = bridge::connection_info(&app.services).await;
+    let connections = tandem_bridge::connection_info(&app.services).await;
     let mut all: Named<RemoteJson> = clusters.iter().map(|cluster| (cluster.alias.clone(), RemoteJson::of_cluster(cluster))).collect();
     all.extend(connections.iter().map(|connection| (connection.alias.clone(), RemoteJson::of_rest(connection))));
     Json::ok(&all)

@@ -14,7 +14,7 @@ use needs::{Needs, Reach};
 use serde_json::json;
 use std::fmt;
 use tandem_common::{Context, Result, Subject};
-use tandem_replication::CcrServices;
+use tandem_following::CcrServices;
 use tandem_security::access::{self, Caller, lacking};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 

@@ -8,7 +8,7 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
 use tandem_common::{Action, Error, Result, Settings};
-use tandem_replication::rules::{self, RuleRequest};
+use tandem_following::rules::{self, RuleRequest};
 use tandem_state::{FollowRule, UseRoles};
 
 const PATH: &str = "/_plugins/_replication/_autofollow";

@@ -11,7 +11,7 @@ use http::Method;
 use serde_json::Value;
 use tandem_action::monitor::tasks::TaskId;
 use tandem_common::{Action, Result};
-use tandem_replication::bulk::{self, BulkRequest, BulkStatus, Verb};
+use tandem_following::bulk::{self, BulkRequest, BulkStatus, Verb};
 
 const PARSER: &str = "BulkReplicationRequestParser";
 

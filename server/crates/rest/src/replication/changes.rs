@@ -7,7 +7,7 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::value::RawValue;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::changes::{self, Change, MANAGE, READ, ReadRequest, SIZE_MAX, Start, WAIT_MAX};
+use tandem_following::changes::{self, Change, MANAGE, READ, ReadRequest, SIZE_MAX, Start, WAIT_MAX};
 
 const PARSER: &str = "changes";
 const SIZE: usize = 1_000;

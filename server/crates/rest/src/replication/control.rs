@@ -8,7 +8,7 @@ use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use tandem_common::{Action, Error, Result, Settings, json as text};
-use tandem_replication::api::{self, StartRequest};
+use tandem_following::api::{self, StartRequest};
 
 /// The parameters that `_update` accepts. None of them changes what is updated.
 const UPDATE: &[&[&str]] = &[&[

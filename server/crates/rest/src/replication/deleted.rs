@@ -9,8 +9,8 @@ use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::deleted::{self, RestoreRequest};
-use tandem_replication::retired::RetiredIndex;
+use tandem_failover::deleted::{self, RestoreRequest};
+use tandem_following::retired::RetiredIndex;
 use tandem_state::deleted::DeletedDefinition;
 
 /// Returns the routes of this module. The permission that a request needs is that of the kind of thing that it is about.

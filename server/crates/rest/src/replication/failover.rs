@@ -9,8 +9,8 @@ use http::Method;
 use serde_json::Value;
 use std::time::Duration;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::promote::{self, PromoteRequest, Promoted, PromotedShard};
-use tandem_replication::verify::{self, Depth, Difference, VerifiedShard};
+use tandem_following::promote::{self, PromoteRequest, Promoted, PromotedShard};
+use tandem_following::verify::{self, Depth, Difference, VerifiedShard};
 use tandem_state::definitions::Lacks;
 
 const PARSER: &str = "PromoteReplicationRequestParser";

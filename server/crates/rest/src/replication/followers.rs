@@ -10,7 +10,7 @@ use crate::{App, Call};
 use http::Method;
 use std::time::Duration;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::followers::{self, Follower, KeptHistory};
+use tandem_failover::followers::{self, Follower, KeptHistory};
 use tandem_state::resolve::IndicesOptions;
 
 const PARSER: &str = "ForgetFollowerRequestParser";

@@ -10,7 +10,7 @@ use serde_json::Value;
 use std::time::Duration;
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result};
-use tandem_replication::lead::{self, Clones, LeadStatus, Report};
+use tandem_failover::lead::{self, Clones, LeadStatus, Report};
 use tandem_state::groups::{Failover, FailoverMode, Peer};
 use tandem_state::lead::{Mode, Record, Vote};
 

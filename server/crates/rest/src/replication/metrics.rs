@@ -9,12 +9,13 @@ use http::Method;
 use std::collections::BTreeMap;
 use tandem_action::monitor::remote_info::RemoteInfo;
 use tandem_common::{Action, Context, Result};
-use tandem_replication::followers::{self, Follower};
-use tandem_replication::readiness::{self, LeaderReadiness, Problem};
-use tandem_replication::rule_progress::RuleStats;
-use tandem_replication::stats::{self, CopyingStats, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
-use tandem_replication::synchronous::PartStatus;
-use tandem_replication::{CcrServices, lead};
+use tandem_failover::followers::{self, Follower};
+use tandem_failover::lead;
+use tandem_failover::readiness::{self, LeaderReadiness, Problem};
+use tandem_failover::synchronous::PartStatus;
+use tandem_following::CcrServices;
+use tandem_following::rule_progress::RuleStats;
+use tandem_following::stats::{self, CopyingStats, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
 use tandem_security::access::{self, Caller};
 use tandem_state::FollowRule;
 
@@ -75,7 +76,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     text.kept(&kept);
     text.synchronous(&kept);
     text.rules(&rules);
-    let ages = tandem_replication::groups::moment_ages(services, context).await;
+    let ages = tandem_failover::groups::moment_ages(services, context).await;
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
     text.leads(services);
@@ -275,7 +276,7 @@ mod tests {
     use super::*;
     use tandem_cluster::transport::{Contact, RemoteSettings};
     use tandem_common::Error;
-    use tandem_replication::rule_progress::Attempt;
+    use tandem_following::rule_progress::Attempt;
 
     /// Two indices of one leader: `a` follows, `b` is paused.
     fn stats() -> FollowerStatsResponse {

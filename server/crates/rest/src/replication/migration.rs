@@ -10,15 +10,14 @@ use crate::{App, Call, search};
 use http::Method;
 use serde_json::{Map, Value};
 use std::time::Duration;
+use tandem_bridge::migrate::compare::{self, Compared, Search};
+use tandem_bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, Plan, Selection, Status};
+use tandem_bridge::translate::{Note, Verdict};
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
 use tandem_node::lifecycle::policies;
-use tandem_replication::bridge;
-use tandem_replication::bridge::migrate::compare::{self, Compared, Search};
-use tandem_replication::bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, Plan, Selection, Status};
-use tandem_replication::bridge::translate::{Note, Verdict};
 use tandem_state::migration::Phase;
 
 const PARSER: &str = "migration";
@@ -79,7 +78,7 @@ async fn list(app: App, call: Call) -> Result<Json<MigrationsJson>> {
     for alias in app.services.cluster.state().migrations.keys() {
         migrations.extend(migrate::status(&app.services, &call.context, alias).await.ok().map(|status| MigrationJson::of(alias, status)));
     }
-    Json::ok(&MigrationsJson { connections: bridge::aliases(&app.services.settings), migrations })
+    Json::ok(&MigrationsJson { connections: tandem_bridge::aliases(&app.services.settings), migrations })
 }
 
 /// Answers the status, after the wait that the request asks for.

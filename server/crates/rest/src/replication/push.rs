@@ -7,9 +7,9 @@ use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, response};
 use crate::{App, Call};
 use http::Method;
+use tandem_bridge::push::{self, PushRequest, ShardPush};
 use tandem_common::{Action, Error, Result};
-use tandem_replication::bridge::push::{self, PushRequest, ShardPush};
-use tandem_replication::changes::Start;
+use tandem_following::changes::Start;
 use tandem_state::push::PushVersions;
 
 const PUSH: Action = Action("indices:admin/plugins/replication/index/push");

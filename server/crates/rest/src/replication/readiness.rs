@@ -6,7 +6,7 @@ use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use tandem_common::{Action, Result};
-use tandem_replication::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem};
+use tandem_failover::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem};
 use tandem_security::access;
 
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");

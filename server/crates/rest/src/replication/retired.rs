@@ -8,7 +8,7 @@ use http::Method;
 use serde_json::{Map, Value};
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, IndexUuid, Result};
-use tandem_replication::retired::{self, RetiredIndex};
+use tandem_following::retired::{self, RetiredIndex};
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {

@@ -4,8 +4,8 @@ use crate::framework::typed::{Nullable, response};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::units::{format_time, iso_time};
-use tandem_replication::sections::{DelayStatus, RestLeaderStatus, SynchronousState};
-use tandem_replication::synchronous::{GroupSynchronous, PartStatus};
+use tandem_failover::synchronous::{GroupSynchronous, PartStatus};
+use tandem_following::sections::{DelayStatus, RestLeaderStatus, SynchronousState};
 use tandem_state::groups::Moment;
 
 /// Whether the leader's writes wait for a follower, and since when.

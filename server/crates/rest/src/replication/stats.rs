@@ -7,8 +7,8 @@ use http::Method;
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
 use tandem_common::{Action, Result};
-use tandem_replication::rule_progress::{Attempt, RuleStats};
-use tandem_replication::stats::{self, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
+use tandem_following::rule_progress::{Attempt, RuleStats};
+use tandem_following::stats::{self, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
 use tandem_state::FollowRule;
 
 /// Returns the routes of this module.

@@ -7,9 +7,9 @@ use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use tandem_common::{Action, Error, Result};
+use tandem_following::api::{self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
+use tandem_following::status::{FollowerState, of_all_followers};
 use tandem_indices::recovery::progress::{rate, time_left};
-use tandem_replication::api::{self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
-use tandem_replication::status::{FollowerState, of_all_followers};
 use tandem_state::allocation::unplaced::Unplaced;
 use tandem_state::{DeltaOutcome, ShardDelta};
 

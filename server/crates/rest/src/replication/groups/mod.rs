@@ -11,7 +11,7 @@ use crate::{App, Call};
 use http::Method;
 use render::{GroupJson, GroupPromotionJson, GroupStatusJson, GroupVerifiedJson, GroupsJson, JoinedJson, MomentsJson, ResumedJson};
 use tandem_common::{Action, Result};
-use tandem_replication::{group_api, groups};
+use tandem_failover::{group_api, groups};
 
 const PATH: &str = "/_plugins/_replication/_group/{name}";
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");

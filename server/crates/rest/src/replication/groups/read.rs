@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::units::parse_time;
 use tandem_common::{Error, Result};
+use tandem_failover::delay::Target;
+use tandem_failover::group_api::GroupRequest;
+use tandem_failover::groups::GroupPromotion;
 use tandem_mapping::field_types::{DateFormat, Rounding};
-use tandem_replication::delay::Target;
-use tandem_replication::group_api::GroupRequest;
-use tandem_replication::groups::GroupPromotion;
 
 /// Reads the definition of a group.
 pub(super) fn group(call: &Call) -> Result<GroupRequest> {

@@ -12,11 +12,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::Result;
 use tandem_common::units::iso_time;
-use tandem_replication::api::ReplicationStatus;
-use tandem_replication::delay::{IndexCut, Plan, ShardCut};
-use tandem_replication::group_api::{GroupStatus, Joined};
-use tandem_replication::groups::PromotedGroup;
-use tandem_replication::verify::VerifiedShard;
+use tandem_failover::delay::{IndexCut, Plan, ShardCut};
+use tandem_failover::group_api::{GroupStatus, Joined};
+use tandem_failover::groups::PromotedGroup;
+use tandem_following::api::ReplicationStatus;
+use tandem_following::verify::VerifiedShard;
 use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};
 
 /// The response to the definition of a group, with what became of the indices that were there before.

@@ -1,0 +1,121 @@
+//! Lists the indices of an old cluster, and judges each.
+
+use super::plan::Item;
+use crate::translate::{self, Note, Verdict};
+use crate::{Connection, backing, encode};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::BLOCKS_WRITE;
+use tandem_common::{Result, blocking, pattern};
+use tandem_following::CcrServices;
+use tandem_state::migration::Phase;
+use tandem_state::streams::split_backing_name;
+use tandem_state::{ClusterState, index_names};
+
+/// An index as `_cat/indices` shows it.
+pub(super) struct Listed {
+    /// Its name here.
+    name: String,
+    name_there: String,
+    is_open: bool,
+    bytes: Option<u64>,
+}
+
+/// Whether patterns select a name. A name with a leading dot belongs to the server, so only a pattern with one selects it. Pure.
+pub(super) fn selects(patterns: &[String], name: &str) -> bool {
+    let is_excluded = patterns.iter().filter_map(|text| text.strip_prefix('-')).any(|text| pattern::matches(text, name));
+    !is_excluded && patterns.iter().any(|text| pattern::matches(text, name) && (text.starts_with('.') || !name.starts_with('.')))
+}
+
+/// As [`selects`], but a backing index goes by the name of its data stream. Pure.
+pub(super) fn selects_index(patterns: &[String], name: &str) -> bool {
+    selects(patterns, split_backing_name(name).map_or(name, |(stream, _)| stream))
+}
+
+/// Returns the selected indices of the old cluster, by their names here.
+pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
+    let version = connection.version().await?;
+    let wildcards = if version.has_hidden_indices() { "&expand_wildcards=all" } else { "" };
+    let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}")).await?;
+    let state = services.cluster.state();
+    let listed = |row: &Value| {
+        let there = row["index"].as_str()?;
+        let name = Some(backing::name_here(&state, connection.alias(), version, there)).filter(|name| selects_index(patterns, name))?;
+        let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
+        Some((name.clone(), Listed { name, name_there: there.to_owned(), is_open: row["status"] != "close", bytes }))
+    };
+    Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
+}
+
+/// Whether the index of this name follows its namesake in the old cluster.
+pub(super) fn is_followed(state: &ClusterState, alias: &str, name: &str) -> bool {
+    state.replications.get(name).is_some_and(|entry| entry.leader_alias == alias && entry.leader_name() == name)
+}
+
+/// Whether the index of this name is what a rollback has left, and nobody has opened it for writes since.
+fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> bool {
+    let migration = state.migrations.get(alias).filter(|migration| migration.phase == Phase::RolledBack);
+    migration.zip(state.indices.get(name)).is_some_and(|(migration, index)| migration.has(index) && BLOCKS_WRITE.get(&index.settings))
+}
+
+/// Finds every reason why an index would not be the same here.
+///
+/// # Errors
+/// The old cluster does not answer. What it refuses is a note.
+pub(super) async fn judge(services: &CcrServices, connection: &Connection, accepts_filtered_source: bool, listed: &Listed) -> Result<Item> {
+    let (name, path, mut notes) = (listed.name.as_str(), encode(&listed.name_there), Vec::new());
+    if listed.name_there != name {
+        notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), "the name of a backing index has no date"));
+    }
+    let described =
+        ask(connection, &format!("/{path}?flat_settings=true"), "reading its mappings", &mut notes).await?[&listed.name_there].clone();
+    let mut documents = None;
+    if listed.is_open {
+        documents = ask(connection, &format!("/{path}/_count"), "searching it", &mut notes).await?["count"].as_u64();
+        ask(connection, &format!("/{path}/_stats/docs?level=shards"), "reading its statistics", &mut notes).await?;
+        ask(connection, &format!("/_cluster/state/metadata/{path}?filter_path=cluster_uuid"), "reading the cluster state", &mut notes)
+            .await?;
+    } else {
+        notes.push(Note::new(Verdict::Refused, "state", "it is closed; open it, or leave it out"));
+    }
+    let state = services.cluster.state();
+    let is_ours = is_followed(&state, connection.alias(), name) || is_rolled_back(&state, connection.alias(), name);
+    let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });
+    notes.extend(named.err().map(|error| Note::refused("its name in this cluster", &error)));
+    if described["data_stream"].as_str().is_some_and(|stream| split_backing_name(name).is_none_or(|(named, _)| named != stream)) {
+        let reason = "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream";
+        notes.push(Note::new(Verdict::Refused, "name", reason));
+    }
+    let version = connection.version().await?;
+    let translated = blocking::run(move || {
+        let mut translated = translate::index(version, &described["settings"], &described["mappings"], accepts_filtered_source);
+        translate::check_analysis(&mut translated);
+        Ok(translated)
+    });
+    notes.extend(translated.await?.notes);
+    Ok(Item { documents, size_in_bytes: listed.bytes, ..Item::new(Item::INDEX, name, notes, Value::Null) })
+}
+
+/// Makes a request that following needs. A refusal, such as for a missing right, becomes a note.
+async fn ask(connection: &Connection, target: &str, subject: &str, notes: &mut Vec<Note>) -> Result<Value> {
+    match connection.fetch(target).await {
+        Err(error) if matches!(error.status(), 400..=404) => {
+            notes.push(Note::refused(subject, &error));
+            Ok(Value::Null)
+        }
+        answer => answer,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_indices_of_the_server_are_selected_only_by_name() {
+        let patterns = ["*", "-logs-old*", ".mine"].map(str::to_owned);
+        for (name, expected) in [("orders", true), ("logs-old-1", false), (".kibana", false), (".mine", true), (".ds-logs-000001", true)] {
+            assert_eq!(selects_index(&patterns, name), expected, "{name}");
+        }
+    }
+}

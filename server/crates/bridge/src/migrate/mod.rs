@@ -1,0 +1,262 @@
+//! A migration: the move from OpenSearch or Elasticsearch to this cluster, and the way back.
+//!
+//! A request checks what it can and changes the phase in the cluster state. The rest runs as a workflow (`phases`).
+//!
+//! No acknowledged write is lost: one cluster is blocked before its last write is counted, and the other opens only after it has that
+//! write.
+
+pub mod compare;
+pub mod cutover;
+mod definitions;
+mod following;
+mod inventory;
+mod kept;
+mod phases;
+pub mod plan;
+pub mod rollback;
+pub mod status;
+
+pub(crate) use kept::keep_definitions;
+pub use plan::{Item, Plan, PolicyCheck, Selection};
+pub(crate) use rollback::HANDLERS;
+pub use status::{IndexStatus, Status, status};
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result, Subject};
+use tandem_failover::workflow::{self, retry_on_conflict};
+use tandem_following::CcrServices;
+use tandem_security::access;
+use tandem_state::command::{ChangeMigration, Command};
+use tandem_state::migration::{MigratedIndex, Migration, Phase};
+use tandem_state::{ClusterState, resolve};
+
+/// How long writes may be stopped by default.
+pub const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A request to cut over.
+#[derive(Clone, Copy, Debug)]
+pub struct CutoverRequest {
+    /// How long writes may be stopped before the cut-over is given up.
+    pub drain_timeout: Duration,
+    /// Whether the old cluster is kept current, so that a rollback is possible.
+    pub pushes: bool,
+    /// Whether the push keeps the documents' versions.
+    pub keeps_versions: bool,
+}
+
+/// A migration reads with the node's credentials and stores definitions of every kind, so no narrower role can stand for it.
+fn require_administrator(services: &CcrServices, context: &Context) -> Result<()> {
+    if !access::is_unlimited(&services.access, context) {
+        return Err(Error::named("security_exception", 403, "a migration needs a user with all permissions"));
+    }
+    Ok(())
+}
+
+fn migration_of(state: &ClusterState, alias: &str) -> Result<Arc<Migration>> {
+    let not_started = || Error::ResourceNotFound { reason: format!("no migration from [{alias}] was started") };
+    state.migrations.get(alias).cloned().ok_or_else(not_started)
+}
+
+/// Returns the migration that a request is about to change.
+fn to_change(services: &CcrServices, context: &Context, alias: &str) -> Result<Arc<Migration>> {
+    require_administrator(services, context)?;
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    migration_of(&state, alias)
+}
+
+fn not_now(verb: &str, alias: &str, phase: Phase) -> Error {
+    let phase = serde_json::to_value(phase).unwrap_or_default();
+    Error::named("migration_phase_exception", 409, format!("[{verb}] is not possible while the migration from [{alias}] is {phase}"))
+}
+
+/// Returns the migration at the beginning of a phase. Pure but for the clock.
+fn entering(migration: &Migration, phase: Phase) -> Migration {
+    Migration { phase, since_millis: clock::wall_millis(), detail: None, ..migration.clone() }
+}
+
+async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, migration: Option<Migration>) -> Result<()> {
+    let change = ChangeMigration { alias: alias.to_owned(), seen, migration };
+    services.cluster.submit(context, Command::Migration(Box::new(change))).await.map(drop)
+}
+
+/// Starts the background task.
+pub fn start_driver(services: &CcrServices) {
+    workflow::start(phases::Migrations(services.clone()));
+}
+
+/// Says what would become of every index and definition of the old cluster. It changes nothing.
+///
+/// # Errors
+/// No such connection; the old cluster does not answer, or does not list its indices.
+#[tandem_common::boxed]
+pub async fn plan(services: &CcrServices, context: &Context, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+    require_administrator(services, context)?;
+    plan::make(services, alias, selection, check).await
+}
+
+/// Copies the definitions and begins to follow the indices. After a rollback, the copies here are replaced with new ones.
+///
+/// # Errors
+/// The plan refuses something that is not to be skipped; the migration is past its cut-over.
+#[tandem_common::boxed]
+pub async fn start(services: &CcrServices, context: &Context, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+    require_administrator(services, context)?;
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    let before = state.migrations.get(alias);
+    if let Some(before) = before.filter(|before| !matches!(before.phase, Phase::Following | Phase::RolledBack | Phase::Finished)) {
+        return Err(not_now("start", alias, before.phase));
+    }
+    let mut plan = plan::make(services, alias, selection, check).await?;
+    plan.require_accepted(selection)?;
+    if plan.accepted_indices().next().is_none() {
+        return Err(Error::illegal_argument(format!("[{alias}] has no index to move for [{}]", selection.indices.join(","))));
+    }
+    definitions::copy(services, context, &mut plan).await;
+    plan.require_accepted(selection)?;
+    if let Some(before) = before.filter(|before| before.phase == Phase::RolledBack) {
+        rollback::delete_copies(services, context, before, &plan).await?;
+    }
+    let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
+    let migration = Migration {
+        revision: 0,
+        phase: Phase::Following,
+        since_millis: now,
+        started_millis: running.map_or(now, |running| running.started_millis),
+        patterns: selection.indices.clone(),
+        definitions: selection.definitions.clone(),
+        indices: plan.accepted_indices().map(|name| (name.clone(), MigratedIndex::default())).collect(),
+        skips_refused: selection.skips_refused,
+        accepts_filtered_source: selection.accepts_filtered_source,
+        drain_timeout: DRAIN_TIMEOUT,
+        pushes: true,
+        keeps_versions: false,
+        policies: BTreeMap::new(),
+        user: None,
+        detail: None,
+        failure: None,
+    };
+    retry_on_conflict(context, || async {
+        let state = services.cluster.state();
+        match state.migrations.get(alias) {
+            Some(now) if now.phase != Phase::Following && before.is_none_or(|before| before.phase != now.phase) => {
+                Err(not_now("start", alias, now.phase))
+            }
+            now => store(services, context, alias, now.map(|now| now.revision), Some(migration.clone())).await,
+        }
+    })
+    .await?;
+    Ok(plan)
+}
+
+/// Begins the cut-over, after copying the definitions once more. One that is under way or done is left as it is.
+///
+/// # Errors
+/// The plan refuses something that is not to be skipped; the migration was rolled back.
+#[tandem_common::boxed]
+pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, request: CutoverRequest, check: PolicyCheck) -> Result<()> {
+    let migration = to_change(services, context, alias)?;
+    if has_cutover_begun(alias, migration.phase)? {
+        return Ok(());
+    }
+    let selection = Selection::of(&migration);
+    let mut plan = plan::make(services, alias, &selection, check).await?;
+    plan.require_accepted(&selection)?;
+    definitions::copy(services, context, &mut plan).await;
+    plan.require_accepted(&selection)?;
+    let CutoverRequest { drain_timeout, pushes, keeps_versions } = request;
+    let user = if let Subject::User(user) = &context.subject { Some((**user).clone()) } else { None };
+    let policies = definitions::policies(&plan);
+    retry_on_conflict(context, || async {
+        let migration = migration_of(&services.cluster.state(), alias)?;
+        if has_cutover_begun(alias, migration.phase)? {
+            return Ok(());
+        }
+        let (policies, user, entered) = (policies.clone(), user.clone(), entering(&migration, Phase::CatchingUp));
+        let next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entered };
+        store(services, context, alias, Some(migration.revision), Some(next)).await
+    })
+    .await
+}
+
+/// Refuses a phase in which no cut-over can begin or be under way.
+fn has_cutover_begun(alias: &str, phase: Phase) -> Result<bool> {
+    match phase {
+        Phase::Following => Ok(false),
+        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => Ok(true),
+        phase => Err(not_now("cutover", alias, phase)),
+    }
+}
+
+/// Begins to move the writes back to the old cluster. Before the promotion, it calls the cut-over off.
+///
+/// # Errors
+/// The old cluster has not been kept current.
+#[tandem_common::boxed]
+pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, drain_timeout: Duration) -> Result<()> {
+    retry_on_conflict(context, || async {
+        let migration = to_change(services, context, alias)?;
+        let phase = match migration.phase {
+            Phase::CatchingUp => Phase::Following,
+            Phase::StoppingWrites | Phase::Draining => Phase::Unblocking,
+            Phase::Moved if migration.pushes => Phase::DrainingPush,
+            Phase::Moved => {
+                return Err(Error::illegal_argument(format!("the cut-over was made without a push, so [{alias}] lacks the writes since")));
+            }
+            Phase::Unblocking | Phase::DrainingPush | Phase::Restoring | Phase::RolledBack => return Ok(()),
+            phase => return Err(not_now("rollback", alias, phase)),
+        };
+        let next = Migration { drain_timeout, failure: None, ..entering(&migration, phase) };
+        store(services, context, alias, Some(migration.revision), Some(next)).await
+    })
+    .await
+}
+
+/// Begins to end the pushes. The old indices stay blocked for writes.
+///
+/// # Errors
+/// This cluster does not take the writes.
+#[tandem_common::boxed]
+pub async fn finish(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
+    retry_on_conflict(context, || async {
+        let migration = to_change(services, context, alias)?;
+        match migration.phase {
+            Phase::StartingPush | Phase::Moved => {
+                let next = Migration { failure: None, ..entering(&migration, Phase::Finishing) };
+                store(services, context, alias, Some(migration.revision), Some(next)).await
+            }
+            Phase::Finishing | Phase::Finished => Ok(()),
+            phase => Err(not_now("finish", alias, phase)),
+        }
+    })
+    .await
+}
+
+/// Forgets a migration. Its indices stay, and go on following if they do.
+///
+/// # Errors
+/// It is between a cut-over and its end.
+#[tandem_common::boxed]
+pub async fn forget(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
+    retry_on_conflict(context, || async {
+        let migration = to_change(services, context, alias)?;
+        match migration.phase {
+            // The last two wait for the old cluster, which may be gone for good.
+            Phase::Following | Phase::RolledBack | Phase::Finished | Phase::Unblocking | Phase::Restoring => {
+                store(services, context, alias, Some(migration.revision), None).await
+            }
+            phase => Err(not_now("delete", alias, phase)),
+        }
+    })
+    .await
+}
+
+/// Waits until a migration is in a phase that lasts, or the context's time is up.
+pub async fn wait_until_settled(services: &CcrServices, context: &Context, alias: &str) {
+    let is_settled = |state: &ClusterState| state.migrations.get(alias).is_none_or(|found| found.phase.is_settled());
+    services.cluster.wait_for(context, |state| is_settled(state).then_some(())).await;
+}

@@ -1,0 +1,136 @@
+//! Migrations as a workflow: what each phase does, how long it may wait, and where it retreats to.
+
+use super::{cutover, entering, following, rollback, store};
+use crate::Connection;
+use futures::future::BoxFuture;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::Services;
+use tandem_common::{Action, Context, Error, Result, Subject, log};
+use tandem_failover::workflow::{self, ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::migration::{Migration, Phase};
+
+const ACTION: Action = Action("internal:replication/migration");
+
+/// A phase that is done names the next one.
+pub(super) type Attempt = workflow::Attempt<Phase>;
+
+/// What one attempt works with.
+pub(super) struct Work<'a> {
+    pub(super) services: &'a CcrServices,
+    pub(super) context: Context,
+    pub(super) connection: Connection,
+    /// What the attempt changes here is stored, whatever its outcome.
+    pub(super) migration: &'a mut Migration,
+}
+
+impl Work<'_> {
+    /// The names of the indices.
+    pub(super) fn names(&self) -> Vec<String> {
+        self.migration.indices.keys().cloned().collect()
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Migrations(pub(super) CcrServices);
+
+impl Workflow for Migrations {
+    type Record = Migration;
+    type Step = Phase;
+    type Output = Phase;
+
+    const NAME: &'static str = "migration";
+    const PAUSES: (Duration, Duration) = (Duration::from_millis(50), Duration::from_secs(1));
+    /// A block that is on its way to the old cluster could otherwise arrive after the retreat has lifted it.
+    const INTERRUPTS: bool = false;
+
+    fn node(&self) -> &Services {
+        &self.0
+    }
+
+    fn running(state: &ClusterState) -> Vec<(&String, &Arc<Migration>)> {
+        state.migrations.iter().filter(|(_, migration)| !matches!(migration.phase, Phase::RolledBack | Phase::Finished)).collect()
+    }
+
+    fn position(migration: &Migration) -> Position<Phase> {
+        let stops_writes = matches!(migration.phase, Phase::StoppingWrites | Phase::Draining | Phase::DrainingPush);
+        let timeout = stops_writes.then_some(Timeout { name: "drain_timeout", limit: migration.drain_timeout, margin: Duration::ZERO });
+        let detail = migration.detail.clone().unwrap_or_default();
+        Position { step: migration.phase, detail, since_millis: Some(migration.since_millis), timeout }
+    }
+
+    fn attempt<'a>(&'a self, alias: &'a str, migration: &'a mut Migration, waited: Duration) -> BoxFuture<'a, Result<Attempt>> {
+        attempt_phase(&self.0, alias, migration, waited)
+    }
+
+    fn gives_up(migration: &Migration, error: &Error) -> bool {
+        retreat(migration.phase).is_some() && is_lasting(error)
+    }
+
+    fn commit<'a>(&'a self, alias: &'a str, migration: Migration, progress: Progress<Phase>) -> BoxFuture<'a, Result<()>> {
+        let (phase, revision) = (migration.phase, migration.revision);
+        let next = match progress {
+            Progress::Advance(next) => entering(&migration, next),
+            Progress::Wait(detail) => Migration { detail: (!detail.is_empty()).then_some(detail), ..migration },
+            Progress::Retreat(error) => {
+                log::info!(alias, ?phase, %error, "a migration gives a phase up");
+                Migration { failure: Some(error.to_string()), ..entering(&migration, retreat(phase).unwrap_or(phase)) }
+            }
+        };
+        Box::pin(async move { store(&self.0, &Context::background(ACTION), alias, Some(revision), Some(next)).await })
+    }
+
+    /// A new index may have to be pushed, and a request may have selected other indices.
+    fn has_news(alias: &str, before: &ClusterState, now: &ClusterState) -> bool {
+        let Some((old, new)) = before.migrations.get(alias).zip(now.migrations.get(alias)) else { return true };
+        let differs = || Migration { revision: old.revision, detail: old.detail.clone(), ..Migration::clone(new) } != **old;
+        now.indices.len() != before.indices.len() || (new.revision != old.revision && differs())
+    }
+}
+
+#[tandem_common::boxed]
+async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migration, waited: Duration) -> Result<Attempt> {
+    let connection = match Connection::get(services, alias) {
+        Ok(connection) => connection,
+        Err(error) => return Ok(Attempt::Impossible(format!("on the cluster manager: {error}"))),
+    };
+    let context = Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT);
+    let mut work = Work { services, context, connection, migration };
+    match work.migration.phase {
+        Phase::Following => following::keep_up(&mut work).await,
+        Phase::CatchingUp => cutover::catch_up(&mut work).await,
+        Phase::StoppingWrites => cutover::stop_writes(&work).await,
+        Phase::Draining => cutover::drain(&mut work).await,
+        Phase::Unblocking => cutover::unblock(&work).await,
+        Phase::Promoting => cutover::promote(&work).await,
+        Phase::StartingPush => cutover::start_push(&work, waited).await,
+        Phase::Moved => rollback::push_new_indices(&mut work).await.map(|()| Attempt::Settled),
+        Phase::DrainingPush => rollback::drain(&mut work).await,
+        Phase::Reopening => rollback::reopen(&work).await,
+        Phase::Restoring => rollback::restore(&work).await,
+        Phase::Finishing => rollback::finish(&mut work).await,
+        Phase::RolledBack | Phase::Finished => Ok(Attempt::Settled),
+    }
+}
+
+/// Returns the phase that undoes a phase, if it can be given up.
+fn retreat(phase: Phase) -> Option<Phase> {
+    match phase {
+        Phase::CatchingUp => Some(Phase::Following),
+        Phase::StoppingWrites | Phase::Draining => Some(Phase::Unblocking),
+        Phase::DrainingPush => Some(Phase::Reopening),
+        _ => None,
+    }
+}
+
+/// The error of a step that trying again cannot mend.
+pub(super) fn failed(reason: String) -> Error {
+    Error::named("migration_exception", 400, reason)
+}
+
+/// Whether trying again cannot mend an error.
+pub(super) fn is_lasting(error: &Error) -> bool {
+    matches!(error.status(), 400..=405)
+}

@@ -1,0 +1,127 @@
+//! The plan of a migration: a verdict on every index and definition, with all its reasons.
+
+use super::{definitions, inventory};
+use crate::Connection;
+use crate::translate::{Note, Product, Verdict, refusals, verdict_of};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use tandem_action::Services;
+use tandem_common::{Error, Result};
+use tandem_following::CcrServices;
+use tandem_state::migration::Migration;
+
+/// Validates a lifecycle policy, given its id, and returns it as it would be stored. Policies are read by a crate above this one.
+pub type PolicyCheck = fn(&Services, &str, &Value) -> Result<Value>;
+
+/// The plugins that decide what a user sees.
+const SECURITY_PLUGINS: [&str; 4] = ["opensearch-security", "opendistro_security", "opendistro-security", "search-guard"];
+
+/// What a migration moves.
+#[derive(Clone, Debug)]
+pub struct Selection {
+    /// Names and patterns of indices and data streams. One that begins with `-` excludes.
+    pub indices: Vec<String>,
+    /// The same for templates, pipelines, scripts and policies.
+    pub definitions: Vec<String>,
+    /// Whether what is refused is left behind, instead of stopping the migration.
+    pub skips_refused: bool,
+    /// Whether indices are moved even if their `_source` is filtered.
+    pub accepts_filtered_source: bool,
+}
+
+impl Selection {
+    pub(super) fn of(migration: &Migration) -> Self {
+        Self {
+            indices: migration.patterns.clone(),
+            definitions: migration.definitions.clone(),
+            skips_refused: migration.skips_refused,
+            accepts_filtered_source: migration.accepts_filtered_source,
+        }
+    }
+}
+
+/// An index or a definition of the old cluster.
+#[derive(Clone, Debug)]
+pub struct Item {
+    /// Such as `index` or `ingest_pipeline`.
+    pub kind: &'static str,
+    /// Its name.
+    pub name: String,
+    /// What becomes of it.
+    pub verdict: Verdict,
+    /// The documents of an index.
+    pub documents: Option<u64>,
+    /// The size of its primaries in the old cluster.
+    pub size_in_bytes: Option<u64>,
+    /// Every difference.
+    pub notes: Vec<Note>,
+    /// The definition as this cluster takes it.
+    pub(super) body: Value,
+}
+
+impl Item {
+    pub(super) const INDEX: &str = "index";
+
+    pub(super) fn new(kind: &'static str, name: &str, notes: Vec<Note>, body: Value) -> Self {
+        Self { kind, name: name.to_owned(), verdict: verdict_of(&notes), documents: None, size_in_bytes: None, notes, body }
+    }
+
+    /// Names the item with every reason for its refusal.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let reasons = refusals(&self.notes);
+        (!reasons.is_empty()).then(|| format!("{} [{}]: {}", self.kind, self.name, reasons.join(", ")))
+    }
+}
+
+/// What a migration would do.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The product and the release of the old cluster.
+    pub server: String,
+    /// The indices, then the definitions in the order in which they are stored.
+    pub items: Vec<Item>,
+    /// What is not moved, or cannot be seen from here.
+    pub warnings: Vec<String>,
+}
+
+impl Plan {
+    pub(super) fn accepted_indices(&self) -> impl Iterator<Item = &String> {
+        self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict != Verdict::Refused).map(|item| &item.name)
+    }
+
+    pub(super) fn require_accepted(&self, selection: &Selection) -> Result<()> {
+        let reasons: Vec<String> = self.items.iter().filter_map(Item::refusal).collect();
+        if reasons.is_empty() || selection.skips_refused { Ok(()) } else { Err(Error::Validation { reasons }) }
+    }
+}
+
+pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
+    let connection = &Connection::get(services, alias)?;
+    let server = connection.version().await?.to_string();
+    let mut items = Vec::new();
+    for listed in inventory::list(services, connection, &selection.indices).await?.values() {
+        items.push(inventory::judge(services, connection, selection.accepts_filtered_source, listed).await?);
+    }
+    items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);
+    Ok(Plan { server, items, warnings: warnings(connection).await })
+}
+
+async fn warnings(connection: &Connection) -> Vec<String> {
+    let rows = connection.fetch("/_cat/plugins?format=json&h=component").await.unwrap_or_default();
+    let plugins: BTreeSet<&str> = rows.as_array().into_iter().flatten().filter_map(|row| row["component"].as_str()).collect();
+    let mut warnings = Vec::new();
+    if !plugins.is_empty() {
+        let names: Vec<&str> = plugins.iter().copied().collect();
+        warnings.push(format!("Plugins and their own data are not moved: {}.", names.join(", ")));
+    }
+    let has_plugin = plugins.iter().any(|name| SECURITY_PLUGINS.iter().any(|security| name.starts_with(security)));
+    if has_plugin || connection.fetch("/_security/_authenticate").await.is_ok() {
+        warnings.push("Users and roles are not moved.".to_owned());
+        warnings
+            .push("What document- or field-level security hides from the connection's user is left behind without an error.".to_owned());
+    }
+    if connection.version().await.is_ok_and(|version| version.product == Product::Elasticsearch) {
+        warnings.push("Elasticsearch's own clients refuse other servers from 7.14 on; use those of OpenSearch.".to_owned());
+    }
+    warnings
+}

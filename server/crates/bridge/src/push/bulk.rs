@@ -1,0 +1,163 @@
+//! Sends changes as `_bulk`, and decides by each item of the answer whether its change is settled.
+
+use super::target::{refused, stops_other_writers};
+use crate::{Body, Connection, Method, encode};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use tandem_common::{Error, Result, planted};
+use tandem_following::changes::Change;
+use tandem_state::push::{Push, PushVersions};
+
+/// The changes of one page that the target has not settled yet.
+pub(super) struct Batch {
+    changes: Vec<Change>,
+    /// The sequence number of the page's last change of each document.
+    last: BTreeMap<String, i64>,
+}
+
+/// What an item of the answer means.
+#[derive(Debug, PartialEq, Eq)]
+enum Outcome {
+    Applied,
+    /// The target has this version or a higher one.
+    Conflict,
+    /// The target cannot take it now.
+    Later,
+    Refused,
+}
+
+impl Batch {
+    pub(super) fn new(changes: Vec<Change>) -> Self {
+        Self { last: changes.iter().map(|change| (change.id.clone(), change.seq_no)).collect(), changes }
+    }
+
+    pub(super) fn is_settled(&self) -> bool {
+        self.changes.is_empty()
+    }
+
+    /// Sends what is not settled.
+    ///
+    /// # Errors
+    /// A change is still not settled.
+    pub(super) async fn send(&mut self, connection: &Connection, push: &Push) -> Result<()> {
+        let mut body = Vec::new();
+        self.changes.iter().try_for_each(|change| write(push, change, &mut body))?;
+        let target = if stops_other_writers(push) { "/_bulk?pipeline=_none&wait_for_active_shards=1" } else { "/_bulk?pipeline=_none" };
+        let answer: Value = connection.send(Method::POST, target, Body::Lines(body.into())).await?.json()?;
+        let items = answer["items"].as_array().filter(|items| items.len() == self.changes.len());
+        let items =
+            items.ok_or_else(|| Error::named("status_exception", 502, "the answer to a bulk request does not have all its items"))?;
+        let (mut left, mut first) = (Vec::new(), None);
+        for (change, item) in self.changes.iter().zip(items) {
+            planted!(BulkItemErrorIgnored, continue);
+            let item = item.as_object().and_then(|item| item.values().next()).unwrap_or(&Value::Null);
+            let why = || {
+                let (kind, reason) =
+                    (item["error"]["type"].as_str().unwrap_or_default(), item["error"]["reason"].as_str().unwrap_or_default());
+                format!("[{}] answered [{}] for the document [{}]: {kind}: {reason}", push.target, item["status"], change.id)
+            };
+            match outcome(item) {
+                Outcome::Conflict if self.must_be_read(push, change) && !is_there(connection, push, change).await? => {
+                    return Err(refused(why()));
+                }
+                Outcome::Applied | Outcome::Conflict => {}
+                Outcome::Refused => return Err(refused(why())),
+                Outcome::Later => {
+                    first.get_or_insert_with(why);
+                    left.push(change.clone());
+                }
+            }
+        }
+        self.changes = left;
+        first.map_or(Ok(()), |reason| Err(Error::Rejected { reason }))
+    }
+
+    /// A document's own version can fall, so a conflict does not show that the target has the change or a later one.
+    fn must_be_read(&self, push: &Push, change: &Change) -> bool {
+        push.versions == PushVersions::Keep && push.target_stream.is_none() && self.last.get(&change.id) == Some(&change.seq_no)
+    }
+}
+
+/// Appends the lines of a change. Pure.
+fn write(push: &Push, change: &Change, body: &mut Vec<u8>) -> Result<()> {
+    let mut item = json!({"_index": push.target, "_id": change.id});
+    if let Some(routing) = &change.routing {
+        item["routing"] = routing.as_str().into();
+    }
+    if let Some(name) = &push.target_type {
+        item["_type"] = name.as_str().into();
+    }
+    let action = match (&push.target_stream, &change.source) {
+        (Some(stream), Some(_)) if change.version > 1 => {
+            return Err(refused(format!("the document [{}] was changed, and the data stream [{stream}] only takes new ones", change.id)));
+        }
+        (Some(stream), Some(_)) => {
+            item["_index"] = stream.as_str().into();
+            "create"
+        }
+        (Some(_), None) => "delete",
+        (None, source) => {
+            item["version_type"] = "external".into();
+            item["version"] = match push.versions {
+                PushVersions::Above(base) => (base + change.seq_no).into(),
+                PushVersions::Keep => change.version.into(),
+            };
+            planted!(PushUsesDocumentVersion, item["version"] = change.version.into());
+            if source.is_some() { "index" } else { "delete" }
+        }
+    };
+    body.extend_from_slice(format!("{}\n", json!({action: item})).as_bytes());
+    if let Some(source) = &change.source {
+        // In JSON, a line break can only stand between tokens.
+        body.extend(source.bytes().map(|byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { byte }));
+        body.push(b'\n');
+    }
+    Ok(())
+}
+
+fn outcome(item: &Value) -> Outcome {
+    match item["status"].as_u64() {
+        Some(200..=299) => Outcome::Applied,
+        // The delete of an absent document is remembered like any other.
+        Some(404) if item["result"] == "not_found" => Outcome::Applied,
+        Some(409) => Outcome::Conflict,
+        Some(429 | 502..=504) => Outcome::Later,
+        Some(500) if item["error"]["type"].as_str().is_some_and(|kind| kind.starts_with("node_")) => Outcome::Later,
+        _ => Outcome::Refused,
+    }
+}
+
+/// Whether the target's document is as the change leaves it.
+async fn is_there(connection: &Connection, push: &Push, change: &Change) -> Result<bool> {
+    let routing = change.routing.as_ref().map(|routing| format!("?routing={}", encode(routing))).unwrap_or_default();
+    let type_name = encode(push.target_type.as_deref().unwrap_or("_doc"));
+    let reply =
+        connection.send(Method::GET, &format!("/{}/{type_name}/{}{routing}", encode(&push.target), encode(&change.id)), Body::None).await?;
+    if reply.status == 404 {
+        return Ok(change.source.is_none());
+    }
+    let document: Value = reply.json()?;
+    let ours = change.source.as_deref().and_then(|source| serde_json::from_str::<Value>(source).ok());
+    Ok(document["_version"] == change.version && document.get("_source") == ours.as_ref())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_the_target_has_taken_is_settled() {
+        for (item, expected) in [
+            (json!({"status": 201}), Outcome::Applied),
+            (json!({"status": 404, "result": "not_found"}), Outcome::Applied),
+            (json!({"status": 404, "error": {"type": "index_not_found_exception"}}), Outcome::Refused),
+            (json!({"status": 409}), Outcome::Conflict),
+            (json!({"status": 429}), Outcome::Later),
+            (json!({"status": 500, "error": {"type": "node_closed_exception"}}), Outcome::Later),
+            (json!({"status": 400}), Outcome::Refused),
+            (Value::Null, Outcome::Refused),
+        ] {
+            assert_eq!(outcome(&item), expected, "{item}");
+        }
+    }
+}

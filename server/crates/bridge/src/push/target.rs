@@ -1,0 +1,188 @@
+//! The index that a push writes to: its identity, its settings and its sequence numbers.
+
+use crate::{Connection, Method, encode};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, BLOCKS_WRITE, GC_DELETES, INDEX_ALLOCATION_ENABLE, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
+    NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS,
+};
+use tandem_common::{Error, ErrorKind, Result, log};
+use tandem_state::IndexMetadata;
+use tandem_state::push::Push;
+
+/// The id of the ingest pipeline that refuses the old writers. The push passes it by.
+pub(crate) const FENCE: &str = "tandem-fence";
+/// How long the target remembers a delete. A request that is delayed for longer would bring the document back.
+const REMEMBER_DELETES: &str = "1h";
+const DEFAULT_PIPELINE: &str = "index.default_pipeline";
+const FINAL_PIPELINE: &str = "index.final_pipeline";
+/// The beginnings of the settings that a new target needs to take the mapping and the documents.
+const COPIED: [&str; 5] = ["index.analysis.", "index.similarity.", "index.mapping.", "index.max_ngram_diff", "index.max_shingle_diff"];
+/// The settings of [`Target::settings_that_stall`].
+const STALLING: [&str; 4] = [
+    WAIT_FOR_ACTIVE_SHARDS.definition().key,
+    NUMBER_OF_REPLICAS.definition().key,
+    AUTO_EXPAND_REPLICAS.definition().key,
+    INDEX_ALLOCATION_ENABLE.definition().key,
+];
+
+pub(super) fn refused(reason: String) -> Error {
+    ErrorKind::PushRefused.because(reason)
+}
+
+/// An index of another cluster.
+pub(crate) struct Target {
+    pub(super) uuid: String,
+    /// Its mapping type, in Elasticsearch 6.
+    pub(super) type_name: Option<String>,
+    /// The data stream that it backs.
+    pub(super) stream: Option<String>,
+    /// Its mappings, without the type.
+    pub(super) mappings: Value,
+    settings: Value,
+}
+
+impl Target {
+    pub(crate) async fn describe(connection: &Connection, name: &str) -> Result<Self> {
+        let has_types = connection.version().await?.has_types();
+        let answer = connection.fetch(&format!("/{}?flat_settings=true", encode(name))).await?;
+        let index = answer.get(name).ok_or_else(|| refused(format!("[{name}] is an alias or a data stream there, and not an index")))?;
+        let own_type = || index["mappings"].as_object()?.keys().find(|name| *name != "_default_").cloned();
+        let type_name = has_types.then(|| own_type().unwrap_or_else(|| "_doc".to_owned()));
+        Ok(Self {
+            uuid: index["settings"]["index.uuid"].as_str().unwrap_or_default().to_owned(),
+            mappings: type_name.as_ref().map_or(&index["mappings"], |name| &index["mappings"][name]).clone(),
+            type_name,
+            stream: index["data_stream"].as_str().map(str::to_owned),
+            settings: index["settings"].clone(),
+        })
+    }
+
+    /// Creates an index that routes and maps documents as `like` does.
+    pub(super) async fn create(connection: &Connection, name: &str, like: &IndexMetadata) -> Result<Self> {
+        let is_copied = |key: &str| key == "index.knn" || COPIED.iter().any(|start| key.starts_with(start));
+        let copied = like.settings.iter().filter(|(key, _)| is_copied(key));
+        let mut settings: Map<String, Value> = copied.map(|(key, value)| (key.to_owned(), value.to_json())).collect();
+        settings.insert(NUMBER_OF_SHARDS.key.into(), like.number_of_shards().into());
+        settings.insert(NUMBER_OF_ROUTING_SHARDS.key.into(), like.number_of_routing_shards().into());
+        let mappings = like.mapping.to_json();
+        let mappings = if connection.version().await?.has_types() { json!({"_doc": mappings}) } else { mappings };
+        connection.json(Method::PUT, &format!("/{}", encode(name)), Some(&json!({"settings": settings, "mappings": mappings}))).await?;
+        Self::describe(connection, name).await
+    }
+
+    pub(crate) fn is_blocked(&self) -> bool {
+        self.settings[BLOCKS_WRITE.key] == "true"
+    }
+
+    /// Returns the settings that a push needs, and their present values.
+    pub(crate) fn settings_while_pushed(&self, is_fenced: bool) -> (Map<String, Value>, Map<String, Value>) {
+        let mut needed = Map::new();
+        needed.insert(BLOCKS_WRITE.key.into(), Value::Null);
+        needed.insert(GC_DELETES.key.into(), REMEMBER_DELETES.into());
+        // The documents have been through it here, and no request can skip it.
+        if !self.settings[FINAL_PIPELINE].is_null() {
+            needed.insert(FINAL_PIPELINE.into(), Value::Null);
+        }
+        if is_fenced {
+            needed.insert(DEFAULT_PIPELINE.into(), FENCE.into());
+        }
+        self.with_present(needed)
+    }
+
+    /// Returns the settings under which no write of another client is carried out, and their present values.
+    ///
+    /// A pipeline sees neither deletes nor updates, and a block would refuse the push too. The number of active copies that a write waits
+    /// for is the one condition that a request can waive. It cannot exceed the number of copies, so one is added that is never allocated.
+    pub(super) fn settings_that_stall(&self) -> (Map<String, Value>, Map<String, Value>) {
+        let replicas: u64 = self.settings[NUMBER_OF_REPLICAS.key].as_str().and_then(|count| count.parse().ok()).unwrap_or(1);
+        let mut needed = Map::new();
+        needed.insert(WAIT_FOR_ACTIVE_SHARDS.key.into(), "all".into());
+        needed.insert(NUMBER_OF_REPLICAS.key.into(), replicas.saturating_add(1).to_string().into());
+        needed.insert(INDEX_ALLOCATION_ENABLE.key.into(), "primaries".into());
+        if !self.settings[AUTO_EXPAND_REPLICAS.key].is_null() {
+            needed.insert(AUTO_EXPAND_REPLICAS.key.into(), "false".into());
+        }
+        self.with_present(needed)
+    }
+
+    fn with_present(&self, needed: Map<String, Value>) -> (Map<String, Value>, Map<String, Value>) {
+        let present = needed.keys().map(|key| (key.clone(), self.settings[key].clone())).collect();
+        (needed, present)
+    }
+}
+
+/// Whether the target of a push carries out no write of another client.
+pub fn stops_other_writers(push: &Push) -> bool {
+    push.settings.contains_key(WAIT_FOR_ACTIVE_SHARDS.key)
+}
+
+/// Takes the settings of [`Target::settings_that_stall`] out of a push.
+pub(super) fn give_up_stalling(push: &mut Push) {
+    for settings in [&mut push.settings, &mut push.former_settings] {
+        settings.retain(|key, _| !STALLING.contains(&key.as_str()));
+    }
+}
+
+/// Stores the pipeline [`FENCE`], and returns whether that has succeeded. It refuses new documents at once, where they would otherwise
+/// stall.
+pub(super) async fn put_fence(connection: &Connection) -> bool {
+    let fence = json!({
+        "description": "Refuses documents for an index that has moved to Tandem",
+        "processors": [{"fail": {"message": "this index has moved to another cluster, and takes no writes here"}}],
+    });
+    let stored = connection.json(Method::PUT, &format!("/_ingest/pipeline/{FENCE}"), Some(&fence)).await;
+    stored.inspect_err(|error| log::warn!(alias = connection.alias(), %error, "old writers are not fenced by a pipeline")).is_ok()
+}
+
+pub(crate) async fn put_settings(connection: &Connection, name: &str, settings: &Map<String, Value>) -> Result<()> {
+    let body = Value::Object(settings.clone());
+    let answer = connection.json(Method::PUT, &format!("/{}/_settings", encode(name)), Some(&body)).await?;
+    if answer["acknowledged"] == true {
+        Ok(())
+    } else {
+        Err(Error::Timeout { reason: format!("not every node of [{}] has taken the settings of [{name}]", connection.alias()) })
+    }
+}
+
+/// Refuses the writes that wait at the fence of a push that has ended, with a block that its former settings lift again. They could
+/// otherwise be carried out long after their clients have given up, or go on waiting for a replica that was missing before.
+pub(crate) async fn refuse_stalled(connection: &Connection, push: &Push) -> Result<()> {
+    if !stops_other_writers(push) {
+        return Ok(());
+    }
+    put_write_block(connection, &push.target, "true".into()).await
+}
+
+/// Sets the write block of an index; null lifts it.
+pub(crate) async fn put_write_block(connection: &Connection, name: &str, value: Value) -> Result<()> {
+    put_settings(connection, name, &Map::from_iter([(BLOCKS_WRITE.key.to_owned(), value)])).await
+}
+
+/// Whether each document is known to be in the shard of the same number there and here.
+pub(super) async fn routes_alike(connection: &Connection, name: &str, index: &IndexMetadata) -> bool {
+    let state = connection.fetch(&format!("/_cluster/state/metadata/{}", encode(name))).await.unwrap_or_default();
+    let there = &state["metadata"]["indices"][name];
+    let shards = there["settings"]["index"]["number_of_shards"].as_str().and_then(|shards| shards.parse().ok());
+    shards == Some(index.number_of_shards()) && (shards == Some(1) || there["routing_num_shards"] == index.number_of_routing_shards())
+}
+
+/// Returns the `max_seq_no` of each primary that answers.
+///
+/// # Errors
+/// The index is not the one with this UUID. Even a delete would create a missing one.
+pub(super) async fn max_seq_nos(connection: &Connection, name: &str, uuid: &str) -> Result<BTreeMap<u32, i64>> {
+    let stats = connection.fetch(&format!("/{}/_stats/docs?level=shards", encode(name))).await?;
+    let index = &stats["indices"][name];
+    match index["uuid"].as_str() {
+        None => return Err(Error::UnavailableShards { reason: format!("no shard of the target [{name}] is active") }),
+        Some(found) if found != uuid => return Err(refused(format!("the target [{name}] was deleted and created again"))),
+        Some(_) => {}
+    }
+    let of_primary = |(number, copies): (&String, &Value)| {
+        let primary = copies.as_array()?.iter().find(|copy| copy["routing"]["primary"] == true)?;
+        Some((number.parse().ok()?, primary["seq_no"]["max_seq_no"].as_i64()?))
+    };
+    Ok(index["shards"].as_object().into_iter().flatten().filter_map(of_primary).collect())
+}

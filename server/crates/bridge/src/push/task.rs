@@ -1,0 +1,145 @@
+//! The task that pushes one primary, and the loop that keeps one running for each.
+
+use super::bulk::Batch;
+use super::target::{self, refused};
+use super::{LEASE, change, mapping};
+use crate::Connection;
+use crate::push::PushMemory;
+use crate::retries::PUSH;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::backoff::Backoff;
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Error, Reconciler, Result, SeqNo, log, planted};
+use tandem_following::CcrServices;
+use tandem_following::changes::shard::{self, Limits};
+use tandem_following::shard_loop::{self, Retries, ShardWork};
+use tandem_indices::ShardKey;
+use tandem_shard::IndexShard;
+use tandem_state::ClusterState;
+use tandem_state::push::{FeedPosition, Push};
+
+const ACTION: Action = Action("internal:replication/push");
+const BULK: Limits = Limits { count: 1_000, bytes: 4 << 20 };
+/// How often an idle task looks for other writers, and renews its lease.
+const IDLE_INTERVAL: Duration = Duration::from_secs(10);
+/// The pause of a task that has caught up. It lets writes gather into one bulk.
+const GATHER: Duration = Duration::from_millis(50);
+
+/// Starts the loop that runs a task for each local primary of an index whose push is not paused.
+pub(crate) fn start(services: &CcrServices) {
+    let services = services.clone();
+    services.tasks.clone().spawn("pushes", async move {
+        let mut running = Reconciler::new(&services.tasks, "push");
+        let look = |state: &ClusterState| {
+            let mut wanted = Vec::new();
+            for (uuid, push) in state.pushes.iter().filter(|(_, push)| push.paused.is_none()) {
+                for key in (0..).take(push.starts.len()).map(|number| (uuid.clone(), number)) {
+                    if services.indices.active_primary(&key).is_ok() {
+                        wanted.push(((key, push.epoch), Arc::clone(push)));
+                    }
+                }
+            }
+            services.memory::<PushMemory>().0.lock().retain(|key, _| wanted.iter().any(|((wanted, _), _)| wanted == key));
+            running.reconcile(wanted, |(key, _), push| push_shard(services.clone(), key.clone(), push));
+            Duration::ZERO
+        };
+        services.for_each_change(look).await;
+    });
+}
+
+async fn push_shard(services: CcrServices, key: ShardKey, push: Arc<Push>) {
+    let mut task = Task { services: services.clone(), key: key.clone(), push: Arc::clone(&push), mapping_version: None, unsettled: None };
+    let (services, key, push) = (&services, &key, &*push);
+    let note = |error: &Error| drop(services.memory::<PushMemory>().0.lock().insert(key.clone(), error.to_string()));
+    let pause = |error: Error| async move {
+        let paused = Push { paused: Some(error.to_string()), ..push.clone() };
+        let changed = change(services, &Context::background(ACTION), &key.0, Some(push.epoch), Some(paused)).await;
+        changed.inspect(|()| log::warn!(index = push.target, alias = push.alias, %error, "a push is paused")).is_ok()
+    };
+    shard_loop::run(&mut task, note, pause).await;
+}
+
+/// Returns where the push of a shard stands. A new primary may not have been told of the lease; it then begins again, which is safe.
+pub(super) fn position(primary: &IndexShard, push: &Push, number: u32) -> FeedPosition {
+    let start = push.starts.get(number as usize).copied().unwrap_or_default();
+    let (position, lineage) = (shard::leased(primary, LEASE).unwrap_or(start), primary.history().lineage);
+    // What the index has taken from its target between the lease and the promotion is not sent back.
+    let own = lineage.forks.iter().map(|fork| fork.fork.next()).find(|own| push.is_back && own.0 >= start.next);
+    own.filter(|own| own.0 > position.next).map_or(position, |own| shard::position_at(&lineage, own))
+}
+
+struct Task {
+    services: CcrServices,
+    key: ShardKey,
+    push: Arc<Push>,
+    /// The version of the mapping that the target has the fields of.
+    mapping_version: Option<u64>,
+    /// The batch in flight, and the position after it.
+    unsettled: Option<(Batch, FeedPosition)>,
+}
+
+#[tandem_common::boxed]
+impl ShardWork for Task {
+    fn retries(&self) -> Retries {
+        PUSH
+    }
+
+    async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
+        Box::pin(self.round()).await?;
+        self.services.memory::<PushMemory>().0.lock().remove(&self.key);
+        backoff.reset();
+        Ok(ControlFlow::Continue(()))
+    }
+}
+
+impl Task {
+    /// Sends one batch, or waits for one.
+    async fn round(&mut self) -> Result<()> {
+        let (primary, _) = self.services.indices.active_primary(&self.key)?;
+        let connection = Connection::get(&self.services, &self.push.alias)?;
+        if self.unsettled.is_none() {
+            let from = position(&primary, &self.push, self.key.1);
+            shard::check(&primary, from)?;
+            shard::retain(&primary, LEASE, from).await?;
+            if from.snapshot.is_none() && primary.history().global_checkpoint < SeqNo(from.next) {
+                clock::sleep(GATHER).await;
+                primary.wait_global_checkpoint(SeqNo(from.next), IDLE_INTERVAL).await;
+            }
+            let page = shard::read(&primary, from, BULK).await?;
+            planted!(LeaseAheadOfAcknowledgement, shard::retain(&primary, LEASE, page.next).await?);
+            self.unsettled = Some((Batch::new(page.changes), page.next));
+        }
+        self.check_target(&connection, &primary).await?;
+        // Read after the changes, so that it has every field that they need.
+        let fields = primary.mapping();
+        if self.mapping_version != Some(fields.version) {
+            mapping::send(&connection, &self.push, &fields).await?;
+            self.mapping_version = Some(fields.version);
+        }
+        if let Some((batch, next)) = &mut self.unsettled {
+            if !batch.is_settled() {
+                batch.send(&connection, &self.push).await?;
+            }
+            shard::retain(&primary, LEASE, *next).await?;
+        }
+        self.unsettled = None;
+        Ok(())
+    }
+
+    /// Checks that the target is the same index, and has no more operations than the push can have sent.
+    async fn check_target(&self, connection: &Connection, primary: &IndexShard) -> Result<()> {
+        let (push, number) = (&self.push, self.key.1);
+        let there = target::max_seq_nos(connection, &push.target, &push.target_uuid).await?;
+        let explained = push.offsets.get(number as usize).map(|offset| offset + primary.history().max_seq_no.0);
+        match there.get(&number).zip(explained) {
+            Some((there, explained)) if *there > explained => Err(refused(format!(
+                "another client has written to [{}][{number}], at least [{}] times, and this cluster does not have those writes",
+                push.target,
+                there - explained
+            ))),
+            _ => Ok(()),
+        }
+    }
+}

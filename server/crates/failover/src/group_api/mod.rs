@@ -1,0 +1,9 @@
+//! The requests about a group that need both its members ([`crate::groups`]) and its lead ([`crate::lead`]).
+
+mod define;
+pub mod promote;
+pub mod status;
+
+pub use define::{GroupRequest, Joined, delete, put};
+pub use promote::promote;
+pub use status::{GroupState, GroupStatus, status};

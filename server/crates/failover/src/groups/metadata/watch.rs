@@ -1,0 +1,118 @@
+//! The follower's call of `Region.WatchGroup`.
+
+use super::super::{alone_after, leader_calls};
+use crate::standby;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{IndexUuid, Result};
+use tandem_following::{CcrServices, leader, lineage, roles};
+use tandem_proto::region as wire;
+use tandem_state::definitions::Definitions;
+use tandem_state::groups::Group;
+use tandem_state::lineage::StatePosition;
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
+
+/// The timeout of a call beyond its wait. The leader may need a quorum read and two commits.
+const CALL_LIMIT: Duration = Duration::from_secs(10);
+
+/// What a follower says about the leader's previous response.
+#[derive(Debug, Default)]
+pub(super) struct Cursor {
+    /// Its fingerprint; zero to be answered at once and in full.
+    pub(super) seen: u64,
+    /// Its version, if it is committed here; otherwise zero.
+    pub(super) taken_version: u64,
+    /// Its indices that were not taken, or whose aliases wait until they have caught up, by their names on the leader.
+    pub(super) unfollowed: Vec<String>,
+    /// Whether a definition of it is left for later.
+    pub(super) is_deferred: bool,
+}
+
+/// The indices of a group at one version of the leader's cluster state.
+#[derive(Debug, Default)]
+pub(super) struct LeaderState {
+    pub(super) version: u64,
+    pub(super) position: Option<StatePosition>,
+    pub(super) fingerprint: u64,
+    pub(super) indices: Vec<LeaderIndex>,
+    /// The indices of this cluster that the leader follows.
+    pub(super) followed_from_here: Vec<IndexUuid>,
+    /// Its definitions, if this cluster is its standby.
+    pub(super) definitions: Option<Definitions>,
+}
+
+/// One of them. The fields are described in `metadata.proto`.
+#[derive(Debug)]
+pub(super) struct LeaderIndex {
+    pub(super) uuid: IndexUuid,
+    pub(super) name: String,
+    pub(super) digest: u64,
+    /// `None` if its follower has it.
+    pub(super) metadata: Option<Arc<IndexMetadata>>,
+    pub(super) policy: String,
+    pub(super) leader_cluster: String,
+    pub(super) awaited: Option<String>,
+}
+
+/// Returns the digest of the metadata that each follower has, by leader index; zero if it needs the metadata whatever that is. Pure.
+pub(super) fn known(state: &ClusterState, group: &Group) -> BTreeMap<String, u64> {
+    let digest = |entry: &ReplicationEntry| {
+        let exists = entry.state != ReplicationState::Failed && state.routing.contains_key(&entry.follower_uuid);
+        // Settings version 0 asks for changed overrides to be applied. A delay does that by itself.
+        let has_overrides = entry.taken_over.settings > 0 || group.may_hold_back();
+        entry.taken.as_ref().filter(|taken| exists && has_overrides && !taken.is_deleted).map_or(0, |taken| taken.digest)
+    };
+    let followers = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
+    followers.map(|(_, entry)| (entry.leader_uuid.to_string(), digest(entry))).collect()
+}
+
+/// Asks for the leader's metadata. Returns `None` if it is as the cursor has seen it for all of `wait`.
+///
+/// # Errors
+/// The leader cannot be reached, refuses, or is another cluster than the group's.
+#[tandem_common::boxed]
+pub(super) async fn watch(
+    services: &CcrServices,
+    state: &ClusterState,
+    group: &Group,
+    cursor: &Cursor,
+    wait: Duration,
+) -> Result<Option<LeaderState>> {
+    let taken = state.position_of_rule(&group.rule);
+    let mut request = wire::WatchGroupRequest {
+        position: lineage::write(taken),
+        group: leader_calls::announced(state, group)?,
+        role: roles::leader_role(group.rule.roles.as_ref()),
+        incarnation: state.incarnations.current().id,
+        known: known(state, group).into_iter().collect(),
+        seen: cursor.seen,
+        wait_millis: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
+        taken_version: cursor.taken_version,
+        unfollowed: cursor.unfollowed.clone(),
+        feature_level: state.feature_level,
+        ..wire::WatchGroupRequest::default()
+    };
+    let own = standby::ask(services, state, group, &mut request)?;
+    let response = services.remotes.get(state, &group.rule.leader_alias)?.watch_group(request, wait + CALL_LIMIT).await?;
+    leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
+    lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
+    alone_after::take(services, &group.name, &response.alone_after).await?;
+    if response.fingerprint == cursor.seen {
+        return Ok(None);
+    }
+    Ok(Some(LeaderState {
+        version: response.version,
+        position: lineage::read(state, &response.position),
+        fingerprint: response.fingerprint,
+        definitions: own.map(|own| standby::read(state, own, &response)).transpose()?,
+        indices: response.indices.into_iter().map(|index| read(index, state.feature_level)).collect::<Result<_>>()?,
+        followed_from_here: response.followed_from_caller.into_iter().map(IndexUuid).collect(),
+    }))
+}
+
+fn read(index: wire::GroupIndex, level: u32) -> Result<LeaderIndex> {
+    let wire::GroupIndex { uuid, name, digest, metadata, policy, leader_cluster, awaited } = index;
+    let metadata = (!metadata.is_empty()).then(|| leader::read_metadata_at(&metadata, level).map(Arc::new)).transpose()?;
+    Ok(LeaderIndex { uuid: IndexUuid(uuid), name, digest, metadata, policy, leader_cluster, awaited })
+}

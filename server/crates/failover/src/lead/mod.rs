@@ -1,0 +1,80 @@
+//! Automatic failover: the tasks and calls around the protocol of [`tandem_cluster::lead`].
+//!
+//! The cluster manager is the voter (`voting`), and runs one task for each group that its cluster may lead (`contend`). Any node can be
+//! called by another cluster (`serve`) or by a client (`configure`, `promote`, `status`).
+
+mod calls;
+mod configure;
+mod contend;
+mod copies;
+mod promote;
+mod rejoin_check;
+pub mod requests;
+mod serve;
+mod situation;
+pub mod status;
+mod voting;
+
+pub(crate) use configure::check_here;
+pub use configure::{check, configure, reconfigure, switch_off};
+pub use copies::{accepted_heirs, describe_clones, describe_objection, keep, objection_type};
+pub(crate) use promote::{claim, confirm};
+pub(crate) use rejoin_check::check_rejoin;
+pub use serve::answer;
+pub use situation::is_ready;
+pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
+pub use tandem_cluster::lead::Clones;
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_cluster::ClusterService;
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Reconciler, Result, Subject};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::lead::LeadCommand;
+use tandem_state::lead::Change;
+
+const ACTION: Action = Action("internal:replication/lead");
+
+/// The latest report of each contender's task, by the id of its record.
+#[derive(Default)]
+struct Reports(Mutex<BTreeMap<String, Report>>);
+
+/// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
+pub fn start(services: &CcrServices) {
+    let (services, mut contenders) = (services.clone(), Reconciler::restarting(&services.tasks, "lead"));
+    services.tasks.clone().spawn("leads", async move {
+        let look = |state: &ClusterState| {
+            let term = services.cluster.manager_term().filter(|_| !state.leads.votes.is_empty());
+            if let Some(term) = term {
+                services.memory::<voting::Voters>().observe(&services, term);
+            }
+            let wanted = state.leads.groups.iter().filter(|_| term.is_some()).map(|(group, lead)| (lead.id.clone(), group.clone()));
+            contenders.reconcile(wanted, |id, group| run_contender(services.clone(), group, id.clone()));
+            services.memory::<Reports>().0.lock().retain(|id, _| contenders.keys().any(|wanted| wanted == id));
+            if state.leads.votes.is_empty() { Duration::from_secs(3600) } else { clock::until_tick() }
+        };
+        services.cluster.for_each_state(look).await;
+    });
+}
+
+async fn run_contender(services: CcrServices, group: String, id: String) {
+    contend::run(&services, &group, &id).await;
+    services.memory::<Reports>().0.lock().remove(&id);
+}
+
+fn background(limit: Duration) -> Context {
+    Context::with_timeout(Subject::Node, ACTION, limit)
+}
+
+async fn commit(services: &CcrServices, context: &Context, id: &str, change: Change) -> Result<Arc<ClusterState>> {
+    submit(&services.cluster, context, LeadCommand { id: id.to_owned(), change, witness_alias: None }).await
+}
+
+async fn submit(cluster: &ClusterService, context: &Context, command: LeadCommand) -> Result<Arc<ClusterState>> {
+    cluster.submit(context, Command::Lead(Box::new(command))).await
+}

@@ -1,0 +1,27 @@
+//! The requests about automatic failover that the cluster manager handles.
+
+use super::status::Report;
+use super::{Reports, voting};
+use tandem_action::ask::{self, ask};
+use tandem_cluster::lead::{Reply, Request};
+use tandem_common::{Context, Error, Result};
+use tandem_following::CcrServices;
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// A request to the voter from the cluster with this UUID.
+    RequestVote(caller: String, request: Request) -> Reply, "Lead/Vote" => "Lead/Vote" { voting::decide(services, &caller, &request).await }
+    /// The report of the task for the lead record with this id, if the task runs.
+    GetReport(id: String) -> Option<Report>, "Lead/Report" => "Lead/Report" { Ok(services.memory::<Reports>().0.lock().get(&id).cloned()) }
+}
+
+/// Asks the cluster manager, until the context's deadline.
+pub(super) async fn ask_manager<R>(services: &CcrServices, context: &Context, request: R) -> Result<R::Response>
+where
+    R: ask::Request<Services = CcrServices>,
+{
+    let unknown = || Error::ClusterManagerNotDiscovered { reason: "the cluster manager is not known".into() };
+    let manager = services.cluster.manager().ok_or_else(unknown)?;
+    ask(services, context, &manager.id, request, context.remaining()).await
+}

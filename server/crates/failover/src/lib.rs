@@ -1,0 +1,26 @@
+//! Failover between clusters: indices that follow as one, and the moves of their writes.
+//!
+//! - *What it is*: groups and their moments, delayed and synchronous followers, standbys, leads, readiness, and the workflows of switchover,
+//!   failback and rejoin.
+//! - *Types to know*: [`groups`], [`group_api`], [`lead`], [`workflow`], [`wiring`].
+//! - **Invariants**: with automatic failover, at most one cluster takes the writes of a group. A follower is called complete only on
+//!   evidence. Every step of a workflow bears being repeated.
+//! - *How it fails*: a leader that cannot reach a quorum or its synchronous follower refuses writes. A workflow retreats at its timeout.
+//! - *How it is tested*: decisions by tables, the whole by the simulation and with three clusters in `cluster-tests`.
+#![warn(missing_docs)]
+
+mod activity;
+pub mod delay;
+pub mod deleted;
+pub mod followers;
+pub mod group_api;
+pub mod groups;
+pub mod lead;
+pub mod operations;
+mod peers;
+pub mod readiness;
+pub mod requests;
+pub mod standby;
+pub mod synchronous;
+pub mod wiring;
+pub mod workflow;

@@ -1,0 +1,91 @@
+//! Finds the indices outside groups that a request means, and pairs them with the leader's.
+
+use super::plan::{self, Found, OperationRequest, Selection};
+use crate::readiness;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_common::{Context, Error, Result};
+use tandem_following::{CcrServices, names, write_aliases};
+use tandem_proto::history::WatchedIndex;
+use tandem_state::ClusterState;
+use tandem_state::operations::{Kind, Pair, Pairs, Report, Scope, Start, Step};
+
+pub(super) async fn find(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Found> {
+    let Selection::Indices { patterns, leader_indices, with_rules } = &request.selection else {
+        return Err(Error::internal("a group is planned as indices"));
+    };
+    if let Some(reason) = patterns.iter().find_map(|pattern| names::bulk_pattern_violation(pattern)) {
+        return Err(Error::invalid_request(reason));
+    }
+    let is_meant = |index: &str| patterns.iter().any(|pattern| names::matches(pattern, index));
+    let followers = || state.replications.iter().filter(|(name, _)| is_meant(name)).map(|(_, entry)| entry);
+    let aliases: BTreeSet<&String> = followers().map(|entry| &entry.leader_alias).collect();
+    let only = aliases.first().copied().filter(|_| aliases.len() == 1);
+    let alias = request.leader_alias.as_ref().or(only);
+    let alias = alias.ok_or_else(|| Error::invalid_request("leader_alias is required unless the indices follow one cluster"))?.clone();
+    let roles = request.roles.clone().or_else(|| followers().find_map(|entry| entry.roles.clone()));
+    let peer = plan::identify(services, state, &alias).await?;
+    let listed = readiness::list_leader(services, context, (&alias, &peer), roles.as_ref()).await?;
+    let mut pairs = Vec::new();
+    for index in listed.iter().filter(|index| index.leader_cluster.is_empty() && names::is_visible(index)) {
+        pairs.extend(pair(state, &alias, index, leader_indices, &is_meant)?);
+    }
+    // A switchover is about followers. What only the leader has stays there.
+    pairs.retain(|pair| request.kind != Kind::Switchover || pair.start == Start::Following);
+    let has_follower = listed.iter().any(|index| index.leader_cluster == state.cluster_uuid);
+    let led = state.indices.values().filter(|index| has_follower && state.is_leader_index(index)).map(|index| &index.name);
+    let known: Vec<&String> = pairs.iter().map(|pair| &pair.here).chain(led).collect();
+    if let Some(pattern) = patterns.iter().find(|pattern| !known.iter().any(|index| names::matches(pattern, index))) {
+        let what = if request.kind == Kind::Switchover { "follower of" } else { "index that is led by" };
+        return Err(Error::ResourceNotFound { reason: format!("[{pattern}] matches no {what} [{}]", peer.name) });
+    }
+    let any = |start| pairs.iter().any(|pair| pair.start == start);
+    let may_drop = any(Start::DeltaResync);
+    let rejoin = (!pairs.is_empty()).then(|| if may_drop || any(Start::Bootstrap) { vec![Step::Follow] } else { Vec::new() });
+    let report = Report { write_indices: write_indices(state, &pairs), ..Report::default() };
+    let scope = Scope::Indices(Arc::new(Pairs { pairs, roles, with_rules: *with_rules }));
+    Ok(Found { scope, alias, peer, rejoin, may_drop, report })
+}
+
+/// Pairs an index of the leader with the one here, if that is meant. Pure.
+fn pair(
+    state: &ClusterState,
+    alias: &str,
+    there: &WatchedIndex,
+    renamed: &BTreeMap<String, String>,
+    is_meant: &dyn Fn(&str) -> bool,
+) -> Result<Option<Pair>> {
+    let followers = state
+        .replications
+        .iter()
+        .filter(|(name, entry)| entry.leader_alias == alias && entry.leader_uuid.as_str() == there.uuid && is_meant(name));
+    // If an index has several followers, the one with the same name is preferred.
+    let follower = followers.min_by_key(|(name, _)| **name != there.name);
+    let given = renamed.iter().find(|(_, leader)| **leader == there.name).map(|(here, _)| here);
+    let here = follower.map(|(name, _)| name).or(given).unwrap_or(&there.name);
+    if !is_meant(here) || (given.is_none() && follower.is_none() && renamed.contains_key(here)) {
+        return Ok(None);
+    }
+    let index = state.indices.get(here);
+    let problem = match (follower, index.and_then(|index| state.group_of(index))) {
+        (_, Some(group)) => format!("belongs to replication group [{}]; name only indices outside groups, or use the group", group.name),
+        (Some((_, entry)), _) if !entry.is_running() => {
+            format!("is {}: {}; get it going first", entry.state.as_str().to_lowercase(), entry.reason)
+        }
+        (None, _) if state.replications.contains_key(here) => format!("follows another index than [{alias}:{}]", there.name),
+        _ => {
+            let start = if index.is_some() { Start::DeltaResync } else { Start::Bootstrap };
+            return Ok(Some(Pair { here: here.clone(), there: there.name.clone(), start: follower.map_or(start, |_| Start::Following) }));
+        }
+    };
+    Err(Error::illegal_argument(format!("[{here}] {problem}")))
+}
+
+/// Returns the write indices of aliases among `pairs`. They lose their flags when they follow, and the leader may never have set them.
+fn write_indices(state: &ClusterState, pairs: &[Pair]) -> BTreeMap<String, String> {
+    let mut found = BTreeMap::new();
+    for index in pairs.iter().filter_map(|pair| state.indices.get(&pair.here)) {
+        found.extend(write_aliases::of(index).into_iter().map(|alias| (alias, index.name.clone())));
+    }
+    found
+}

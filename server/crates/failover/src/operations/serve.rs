@@ -1,0 +1,124 @@
+//! Serves `Region.Operate`.
+
+use super::{change, full_disk, handover, rebuilt, switch};
+use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
+use crate::{deleted, standby};
+use bytes::Bytes;
+use std::sync::Arc;
+use tandem_common::{Context, Error, Result, Subject};
+use tandem_following::CcrServices;
+use tandem_indices::history::guard::Follower;
+use tandem_proto::region as wire;
+use tandem_state::ClusterState;
+use tandem_state::command::operations::Progress;
+use tandem_state::definitions::Digests;
+use tandem_state::groups::{Group, Peer};
+use tandem_state::operations::{Kind, Operation, Outcome, Step};
+
+/// The largest call that is read. A handover is stored, so this also bounds what a follower adds to the cluster state.
+const CALL_BYTES_MAX: usize = 2 * 1024 * 1024;
+
+/// Serves a call of another cluster.
+///
+/// # Errors
+/// The call is meant for another cluster, the caller may not make it, or it fails.
+#[tandem_common::boxed]
+pub async fn answer_operate(services: &CcrServices, context: &Context, request: wire::OperateRequest) -> Result<wire::OperateResponse> {
+    let Subject::RemoteCluster { uuid, name } = &context.subject else {
+        return Err(Error::illegal_argument("the leader and the follower must be different clusters"));
+    };
+    let caller = Peer { uuid: uuid.clone(), name: name.clone() };
+    let call = Some(&request.call).filter(|json| json.len() <= CALL_BYTES_MAX).and_then(|json| serde_json::from_slice(json).ok());
+    let call = call.ok_or_else(|| Error::illegal_argument("a message about a replication operation cannot be read"))?;
+    // Each cluster acts on what the other says, so nothing is answered from a stale state.
+    let state = services.cluster.read_index(context).await?;
+    if request.cluster_uuid != state.cluster_uuid {
+        let (name, uuid) = (&state.cluster_name, &state.cluster_uuid);
+        return Err(Error::illegal_argument(format!(
+            "the connection leads to cluster [{name}/{uuid}] now, not to [{}]",
+            request.cluster_uuid
+        )));
+    }
+    Ok(wire::OperateResponse { reply: answer(services, context, &state, &caller, call).await? })
+}
+
+async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterState>, caller: &Peer, call: Call) -> Result<Bytes> {
+    match call {
+        Call::GetDigests(role) => {
+            Follower::of(&services.access, context, &role, &[])?.require_definitions()?;
+            calls::GetDigests::reply(&Digests::of(state))
+        }
+        Call::GetTemplateDigests(role) => {
+            Follower::of(&services.access, context, &role, &[])?.require_definitions()?;
+            calls::GetTemplateDigests::reply(&Digests::without_node_filters(state))
+        }
+        Call::GetStandbyDigests(role) => {
+            let group = standby_group(services, context, state, caller, &role)?;
+            calls::GetStandbyDigests::reply(&standby::definitions(state, group).await?.without_contents())
+        }
+        Call::RestoreOnLeader(role, command) => {
+            standby_group(services, context, state, caller, &role)?;
+            calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)
+        }
+        Call::Describe(group) => calls::Describe::reply(&rebuilt::describe(services, context, state, caller, &group)?),
+        Call::Remember(definition) => calls::Remember::reply(&rebuilt::remember(services, context, state, caller, definition).await?),
+        Call::Replace(Replacement { group, credentials, is_dry_run }) => {
+            if rebuilt::check_replace(services, context, state, caller, &group, &credentials).await? && !is_dry_run {
+                rebuilt::replace(services, state, caller, &group).await?;
+            }
+            calls::Replace::reply(&())
+        }
+        Call::BeginHandover(asked) => {
+            let (id, warning) = (asked.id.clone(), full_disk::handover_warning(state, &asked.scope, &caller.name));
+            if state.operations.get(&id).is_err() {
+                handover::begin(services, context, state, caller, *asked).await?;
+            }
+            calls::BeginHandover::reply(&match id.is_empty() {
+                true => warning.map(|detail| Status { outcome: None, detail, is_ready: false, is_abandoned: false }),
+                false => Some(status(&services.cluster.state(), caller, &id)?),
+            })
+        }
+        Call::GetStopped(id) => calls::GetStopped::reply(&handover::stopped(services, state, shared(state, caller, &id)?).await?),
+        Call::Release(id) => {
+            let operation = shared(state, caller, &id).map_err(|error| handover::given_up(error.to_string()))?;
+            match operation.step() {
+                Some(Step::HandOver) => change(services, operation, Progress::Advance(None)).await?,
+                Some(Step::StopWrites) => return Err(Error::illegal_argument("writes have not stopped yet")),
+                _ => {}
+            }
+            calls::Release::reply(&status(&services.cluster.state(), caller, &id)?)
+        }
+        Call::Abandon(id) => {
+            if let Some(operation) = shared(state, caller, &id).ok().filter(|operation| operation.is_fence()) {
+                change(services, operation, Progress::Stop(Outcome::Cancelled)).await?;
+            }
+            calls::Abandon::reply(&())
+        }
+        Call::GetStatus(id) => calls::GetStatus::reply(&status(state, caller, &id)?),
+    }
+}
+
+/// Returns the group through which the caller is the standby of this cluster.
+fn standby_group<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, caller: &Peer, role: &str) -> Result<&'a Group> {
+    let group = state.standby_group().filter(|group| !group.is_followed() && group.peer.uuid == caller.uuid);
+    let group = group.ok_or_else(|| Error::illegal_argument(format!("cluster [{}] is not the leader's standby", caller.name)))?;
+    standby::check_caller(services, state, group, &Follower::of(&services.access, context, role, &[])?)?;
+    Ok(group)
+}
+
+/// Returns an operation that the caller is the other cluster of.
+fn shared<'a>(state: &'a ClusterState, caller: &Peer, id: &str) -> Result<&'a Arc<Operation>> {
+    let unknown =
+        || Error::ResourceNotFound { reason: format!("cluster [{}] does not know replication operation [{id}]", state.cluster_name) };
+    state.operations.get(id).ok().filter(|operation| operation.peer.uuid == caller.uuid).ok_or_else(unknown)
+}
+
+fn status(state: &ClusterState, caller: &Peer, id: &str) -> Result<Status> {
+    let operation = shared(state, caller, id)?;
+    let is_ready = match operation.kind {
+        Kind::Handover => operation.has_done(Step::StopWrites),
+        _ => operation.has_done(Step::Promote) || (operation.outcome.is_some() && switch::is_promoted(state, operation)),
+    };
+    let is_abandoned = operation.kind != Kind::Handover && switch::is_abandoned(state, operation);
+    Ok(Status { outcome: operation.outcome.clone(), detail: operation.detail.clone(), is_ready, is_abandoned })
+}

@@ -1,0 +1,71 @@
+//! What a node takes from failover: its tasks, and what it adds to following.
+
+use crate::{delay, deleted, groups, lead, operations, readiness, synchronous};
+use tandem_common::{Context, Result};
+use tandem_following::promote::Promoted;
+use tandem_following::sections::{DelayStatus, SynchronousStatus};
+use tandem_following::{CcrServices, Failover};
+use tandem_state::synchronous::NotedPart;
+use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
+use tokio::sync::watch;
+
+/// Starts its background tasks.
+pub fn start(services: &CcrServices) {
+    lead::start(services);
+    operations::start(services);
+    delay::start(services);
+    readiness::start(services);
+    deleted::start(services);
+    groups::start(services);
+    synchronous::start(services);
+}
+
+/// Makes followers synchronous or delayed.
+pub struct Hooks;
+
+#[tandem_common::boxed]
+impl Failover for Hooks {
+    fn check_promote(&self, state: &ClusterState, index: &str) -> Result<()> {
+        synchronous::check_promote(state, index)
+    }
+
+    async fn check_stop(&self, services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+        synchronous::check_stop(services, context, index).await
+    }
+
+    fn check_room(&self, services: &CcrServices, index: &str, entry: &ReplicationEntry) -> Result<()> {
+        synchronous::refuse_to_join_when_full(&services.cluster, index, entry)
+    }
+
+    async fn give_up_copy(&self, services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+        synchronous::give_up_copy(services, context, index).await
+    }
+
+    async fn keep_note(&self, services: &CcrServices, index: &str, epoch: u64, told: watch::Receiver<Option<Option<NotedPart>>>) {
+        synchronous::keep_note(&services.cluster, index, epoch, told).await;
+    }
+
+    async fn drop_note(&self, services: &CcrServices, index: &str, epoch: u64) {
+        synchronous::drop_note(&services.cluster, index, epoch).await;
+    }
+
+    async fn put_rule(&self, services: &CcrServices, context: &Context, rule: &FollowRule) -> Result<()> {
+        synchronous::put_rule(services, context, rule).await
+    }
+
+    async fn delete_rule(&self, services: &CcrServices, context: &Context, rule: &FollowRule) {
+        synchronous::delete_rule(services, context, rule).await;
+    }
+
+    async fn status(&self, services: &CcrServices, context: &Context, index: &str) -> (Option<SynchronousStatus>, Option<DelayStatus>) {
+        tokio::join!(synchronous::status_of(services, context, index), delay::index_status(services, context, index))
+    }
+
+    fn add_note(&self, services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
+        promoted.synchronous = synchronous::noted_state(before, &promoted.index);
+        // `before` may be the stored state of a cluster that was still starting.
+        if let Some(why) = synchronous::doubt(before, &promoted.index, services.cluster.state().incarnations.current().id) {
+            promoted.doubt_last_contact(why);
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Promotes follower indices to writable indices.
+//!
+//! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
+//! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
+
+use super::leader::describe_request;
+pub use super::reports::{Promoted, PromotedShard};
+use super::status::{ShardStatus, of_shards};
+use super::{CcrServices, api, names, roles};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result, join_in_batches, planted};
+use tandem_proto::history::DescribeIndexResponse;
+use tandem_security::access;
+use tandem_state::definitions::Lacks;
+use tandem_state::{ClusterState, ReplicationEntry, resolve};
+
+/// How many indices are promoted at once.
+const AT_ONCE: usize = 8;
+/// How many promoted indices the leader is asked to describe at once.
+const DESCRIBED_AT_ONCE: usize = 64;
+/// How long an index may take to become writable.
+pub const OPEN_LIMIT: Duration = Duration::from_secs(30);
+
+/// The timeout for asking the leader about an index.
+const DESCRIBE_LIMIT: Duration = Duration::from_secs(1);
+/// The permission to promote an index.
+pub const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
+
+/// A promote request.
+#[derive(Clone, Debug, Default)]
+pub struct PromoteRequest {
+    /// An index name pattern. Mutually exclusive with `indices`.
+    pub pattern: Option<String>,
+    /// Explicit index names.
+    pub indices: Vec<String>,
+    /// How long to wait for a follower to catch up with its leader.
+    pub drain_timeout: Duration,
+    /// Whether each index is pushed to its leader index from then on.
+    pub pushes_back: bool,
+    /// Whether that push keeps the documents' versions.
+    pub keeps_versions: bool,
+}
+
+/// Promotes the selected indices. The failure of an index is reported in its own entry.
+///
+/// # Errors
+/// The request has both or neither of `pattern` and `indices`, is allowed only in part, or no follower matches the pattern.
+#[tandem_common::boxed]
+pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
+    let state = services.cluster.state();
+    resolve::refuse_read_only(&state)?;
+    let chosen = chosen(&state, &request);
+    // Reject a pattern that exceeds the user's permissions, whether or not it matches any followers.
+    let is_own = |asked: &String| access::allows_index(&services.access, context, &[PROMOTE], asked);
+    if let Some(asked) = request.pattern.iter().find(|asked| matches!(chosen, Err(Error::ResourceNotFound { .. })) && !is_own(asked)) {
+        return Err(access::refusal(&services.access, context, &[PROMOTE], std::slice::from_ref(asked)));
+    }
+    let chosen = chosen?;
+    roles::require_each(services, context, PROMOTE, &chosen)?;
+    let opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await;
+    // Only when all are open, so that none waits for a leader that is silent.
+    let described = opened.into_iter().map(|(mut promoted, before)| async move {
+        if let Some(before) = before {
+            describe(services, &before, &mut promoted).await;
+        }
+        promoted
+    });
+    Ok(join_in_batches(DESCRIBED_AT_ONCE, described).await)
+}
+
+fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
+    match (&request.pattern, request.indices.as_slice()) {
+        (Some(_), [_, ..]) => Err(Error::invalid_request("either a pattern or indices can be given, not both")),
+        (None, []) => Err(Error::invalid_request("pattern or indices is required")),
+        (None, names) => {
+            let meant = |name: &String| match state.data_streams.get(name) {
+                Some(stream) if stream.indices.iter().any(|index| state.replications.contains_key(index)) => {
+                    stream.indices.iter().filter(|index| state.replications.contains_key(*index)).cloned().collect()
+                }
+                _ => vec![name.clone()],
+            };
+            Ok(names.iter().flat_map(meant).collect())
+        }
+        (Some(asked), []) => {
+            if let Some(reason) = names::bulk_pattern_violation(asked) {
+                return Err(Error::invalid_request(reason));
+            }
+            let found: Vec<String> = state.replications.keys().filter(|name| names::matches(asked, name)).cloned().collect();
+            if found.is_empty() {
+                return Err(Error::ResourceNotFound { reason: format!("No indices found matching pattern: [{asked}]") });
+            }
+            Ok(found)
+        }
+    }
+}
+
+/// Drains and opens an index. Unless that is refused, also returns a cluster state in which it still followed.
+async fn promote_one(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    request: &PromoteRequest,
+) -> (Promoted, Option<Arc<ClusterState>>) {
+    let before = services.cluster.state();
+    let allowed = api::refuse_member(&before, context, index, "_promote").and_then(|()| services.failover.check_promote(&before, index));
+    let source = match allowed.and_then(|()| api::entry_of(&before, index)) {
+        Ok(entry) => services.source_of(entry),
+        Err(refusal) => return (Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() }, None),
+    };
+    let mut promoted = source.drain(services, context, index, request.drain_timeout).await;
+    let opening = context.within(OPEN_LIMIT);
+    promoted.failure = match request.pushes_back {
+        true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
+        false => api::open(services, &opening, index).await.err(),
+    };
+    count_missing(services, context, &before, &mut promoted).await;
+    (promoted, Some(before))
+}
+
+/// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.
+async fn open_and_push_back(services: &CcrServices, context: &Context, index: &str, keeps_versions: bool) -> Result<()> {
+    let before = services.cluster.state();
+    planted!(PushLeaseAfterOpen, api::open(services, context, index).await?);
+    let sink = services.source(&api::entry_of(&before, index)?.leader_alias).sink()?;
+    sink.prepare(services, context, &before, index, keeps_versions).await?;
+    if services.cluster.state().replications.contains_key(index) {
+        api::open(services, context, index).await?;
+    }
+    sink.begin(services, context, index).await;
+    Ok(())
+}
+
+/// Returns the current checkpoints of a follower and its leader.
+pub async fn observe(services: &CcrServices, context: &Context, index: &str) -> Promoted {
+    let state = services.cluster.state();
+    let (leader_answered, shards) = match state.indices.get(index).filter(|follower| !state.is_leader_index(follower)) {
+        Some(follower) => seen(&of_shards(services, context, &state, follower).await),
+        None => (false, Vec::new()),
+    };
+    Promoted { index: index.to_owned(), leader_answered, shards, ..Promoted::default() }
+}
+
+/// Whether a follower lacks operations that it can still get.
+pub fn is_draining(state: &ClusterState, seen: &Promoted) -> bool {
+    let runs = state.replications.get(&seen.index).is_some_and(|entry| entry.is_running());
+    runs && seen.leader_answered && seen.shards.iter().any(|shard| shard.missing() > 0)
+}
+
+/// Completes the report of an index after its promotion. `before` is a cluster state in which it still followed.
+pub async fn complete(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+    count_missing(services, context, before, promoted).await;
+    describe(services, before, promoted).await;
+}
+
+async fn count_missing(services: &CcrServices, context: &Context, before: &ClusterState, promoted: &mut Promoted) {
+    let mut is_promoted = promoted.failure.is_none();
+    planted!(LossUnderstated, is_promoted = false);
+    if let Some(entry) = before.replications.get(&promoted.index).filter(|_| is_promoted) {
+        services.source_of(entry).complete_promotion(services, context, before, promoted).await;
+    }
+}
+
+/// Adds what an index lacks in this cluster, and whether its leader waited for it.
+pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
+    let Some(entry) = before.replications.get(&promoted.index) else { return };
+    let described = describe_leader(services, before, entry).await;
+    let is_leader_reachable = matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })));
+    let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
+    let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
+    promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
+    services.failover.add_note(services, before, promoted);
+    if is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
+        promoted.put_in_doubt("the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable");
+    }
+}
+
+/// Asks the leader about its index. Returns `None` if there is no connection, or no answer in time.
+async fn describe_leader(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<Result<DescribeIndexResponse>> {
+    let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
+    clock::timeout(DESCRIBE_LIMIT, remote.describe_index(describe_request(state, entry), DESCRIBE_LIMIT)).await
+}
+
+/// Returns whether all leader shards responded, and the known checkpoints of each shard. Pure.
+fn seen(statuses: &[ShardStatus]) -> (bool, Vec<PromotedShard>) {
+    let mut answered = !statuses.is_empty();
+    let mut shards = Vec::new();
+    for shard in statuses {
+        match shard {
+            ShardStatus::Syncing { shard_id, details, leader, .. } => {
+                answered &= leader.is_reachable;
+                shards.push(PromotedShard {
+                    shard_id: shard_id.clone(),
+                    leader_checkpoint: details.leader_checkpoint,
+                    follower_checkpoint: details.follower_checkpoint,
+                });
+            }
+            ShardStatus::Bootstrapping { .. } => answered = false,
+        }
+    }
+    (answered, shards)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::status::{Lag, LeaderContact, SyncingDetails};
+
+    #[test]
+    fn operations_above_the_follower_checkpoint_are_reported_as_missing() {
+        let syncing = |is_reachable| ShardStatus::Syncing {
+            shard_id: "[f][0]".into(),
+            details: SyncingDetails { leader_checkpoint: 9, follower_checkpoint: 7, seq_no: 8 },
+            lag: Lag::default(),
+            leader: LeaderContact { is_reachable, ..LeaderContact::default() },
+        };
+        let (answered, shards) = seen(&[syncing(true)]);
+        assert!(answered && shards[0].missing() == 2);
+        assert!(!seen(&[syncing(true), syncing(false)]).0);
+        assert!(!seen(&[]).0);
+    }
+
+    #[test]
+    fn a_request_needs_exactly_one_of_pattern_and_indices() {
+        let state = ClusterState::default();
+        let names = PromoteRequest { indices: vec!["a".into()], ..PromoteRequest::default() };
+        assert_eq!(chosen(&state, &names).unwrap(), ["a"]);
+        assert!(chosen(&state, &PromoteRequest { pattern: Some("a*".into()), ..names }).is_err());
+        assert!(chosen(&state, &PromoteRequest::default()).is_err());
+        let asked = PromoteRequest { pattern: Some("a*".into()), ..PromoteRequest::default() };
+        assert!(matches!(chosen(&state, &asked), Err(Error::ResourceNotFound { .. })));
+    }
+}

@@ -1,0 +1,145 @@
+//! Lists, restores and purges retired indices. Permissions are those on the name that an index had.
+
+use super::{CcrServices, roles};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use tandem_action::admin::{create_index, publish};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
+use tandem_action::requests::copy_stats;
+use tandem_common::env::fs;
+use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, feature_level, log};
+use tandem_indices::ShardKey;
+use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
+use tandem_state::retired::Retired;
+use tandem_state::{ClusterState, index_names, resolve};
+
+/// A retired index, as it is listed.
+#[derive(Clone, Debug)]
+pub struct RetiredIndex {
+    /// Its UUID.
+    pub id: IndexUuid,
+    /// Where it comes from.
+    pub retired: Arc<Retired>,
+    /// The size of its primaries on disk; `None` if one is unassigned or its node does not answer.
+    pub bytes: Option<u64>,
+}
+
+/// Returns the retired indices that the caller may ask about, oldest first: those of one group, or all.
+#[tandem_common::boxed]
+pub async fn list(services: &CcrServices, context: &Context, group: Option<&str>) -> Vec<RetiredIndex> {
+    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let is_meant = |retired: &Retired| group.is_none_or(|group| retired.group == group) && is_shown(&retired.index);
+    with_sizes(services, context, &state, state.retired_indices().filter(|(_, retired)| is_meant(retired)).collect()).await
+}
+
+/// Lists retired or deleted indices of `state`, oldest first.
+pub async fn with_sizes(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    found: Vec<(&IndexUuid, &Arc<Retired>)>,
+) -> Vec<RetiredIndex> {
+    let shards_of = |uuid: &IndexUuid| (0u32..).zip(state.shards(uuid)).map(|(number, _)| (uuid.clone(), number)).collect::<Vec<_>>();
+    let mut by_node: BTreeMap<&NodeId, Vec<ShardKey>> = BTreeMap::new();
+    for key in found.iter().flat_map(|(uuid, _)| shards_of(uuid)) {
+        if let Some(node) = state.primary_node(&key.0, key.1) {
+            by_node.entry(node).or_default().push(key);
+        }
+    }
+    let mut sizes = BTreeMap::new();
+    for (node, shards) in by_node {
+        if let Ok(found) = ask(services, context, node, GetSizes(shards.clone()), STATS_TIMEOUT).await {
+            sizes.extend(shards.into_iter().zip(found));
+        }
+    }
+    let listed = found.into_iter().map(|(uuid, retired)| RetiredIndex {
+        id: uuid.clone(),
+        retired: Arc::clone(retired),
+        bytes: shards_of(uuid).iter().map(|key| sizes.get(key).copied()).sum(),
+    });
+    let mut listed: Vec<RetiredIndex> = listed.collect();
+    listed.sort_by_key(|index| index.retired.at_millis);
+    listed
+}
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// The bytes of these shards on disk, in their order.
+    GetSizes(shards: Vec<ShardKey>) -> Vec<u64>, "Sizes" => "Sizes" {
+        let folders: Vec<_> = shards.iter().map(|key| services.indices.shard_folder(key)).collect();
+        blocking::run(move || Ok(folders.iter().map(|folder| size_of(folder)).collect())).await
+    }
+}
+
+/// A file cannot be listed. One that vanishes meanwhile counts as empty.
+fn size_of(path: &Path) -> u64 {
+    match fs::list(path) {
+        Ok(names) => names.iter().map(|name| size_of(&path.join(name))).sum(),
+        Err(_) => fs::file_len(path).unwrap_or(0),
+    }
+}
+
+/// Returns the highest op term in the translogs of each follower, above which its own history must begin once it stops following. With
+/// chained replication, they hold op terms from several clusters.
+pub async fn highest_op_terms(services: &CcrServices, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<IndexUuid, PrimaryTerm> {
+    let copies = copy_stats(services, context, uuids.clone()).await;
+    let highest = |uuid: &IndexUuid| copies.values().filter(|copy| copy.uuid == *uuid).filter_map(|copy| copy.last_op_term).max();
+    uuids.iter().map(|uuid| (uuid.clone(), highest(uuid).unwrap_or(PrimaryTerm(0)))).collect()
+}
+
+/// Returns the op terms that a command needs to keep these followers as deleted. Empty below feature level 11.
+pub async fn op_terms(services: &CcrServices, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<IndexUuid, PrimaryTerm> {
+    let is_kept = services.cluster.state().feature_level >= feature_level::KEPT_DELETIONS;
+    highest_op_terms(services, context, if is_kept { uuids } else { Vec::new() }).await
+}
+
+fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, id: &IndexUuid) -> Result<&'a Retired> {
+    resolve::refuse_read_only(state)?;
+    let missing = || Error::ResourceNotFound { reason: format!("no retired index has the id [{id}]") };
+    let retired = state.retired.get(id).filter(|retired| !retired.expires).ok_or_else(missing)?;
+    roles::require_each(services, context, context.action.0, std::slice::from_ref(&retired.index))?;
+    Ok(retired)
+}
+
+/// Makes a retired index a regular, open index without aliases, under `name` or the name that it had. Returns the name.
+///
+/// # Errors
+/// The id is unknown; the name is invalid or taken; a permission is missing.
+#[tandem_common::boxed]
+pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, name: Option<String>) -> Result<String> {
+    let state = services.cluster.state();
+    let retired = find(services, context, &state, id)?;
+    let name = name.unwrap_or_else(|| retired.index.clone());
+    reinstate(services, context, retired, RestoreRetired { uuid: id.clone(), name, with_aliases: false }).await
+}
+
+/// Restores a retired or deleted index, and returns its name. The caller has checked the permission on the name that it had.
+pub async fn reinstate(services: &CcrServices, context: &Context, retired: &Retired, command: RestoreRetired) -> Result<String> {
+    let (id, name) = (&command.uuid.clone(), command.name.clone());
+    if name != retired.index {
+        index_names::validate(&name)?;
+        // Under another name, other roles apply to the documents.
+        roles::require_each(services, context, "indices:data/read/search", std::slice::from_ref(&retired.index))?;
+        roles::require_each(services, context, "indices:admin/create", std::slice::from_ref(&name))?;
+    }
+    publish::publish(services, context, Command::RestoreRetired(command)).await?;
+    log::info!(index = name, "a retired or deleted index is restored");
+    create_index::wait_for_copies(services, context, id, 1).await;
+    Ok(name)
+}
+
+/// Deletes a retired index.
+///
+/// # Errors
+/// The id is unknown; a permission is missing.
+#[tandem_common::boxed]
+pub async fn purge(services: &CcrServices, context: &Context, id: &IndexUuid) -> Result<()> {
+    let state = services.cluster.read_index(context).await?;
+    let retired = find(services, context, &state, id)?;
+    roles::require_each(services, context, "indices:admin/delete", std::slice::from_ref(&retired.index))?;
+    publish::publish(services, context, Command::DeleteIndex(DeleteIndex { uuids: vec![id.clone()] })).await?;
+    log::info!(index = retired.index, "a retired index is purged");
+    Ok(())
+}
