@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::Settings;
+use tandem_common::feature_level::OLDEST_PEER;
 use tandem_proto::history::ReadOperationsRequest;
 use tandem_state::ClusterState;
 use tokio::net::TcpListener;
@@ -18,13 +19,15 @@ const LIMIT: Duration = Duration::from_secs(60);
 
 static POLLS: AtomicUsize = AtomicUsize::new(0);
 
-/// A leader on which nothing happens: it holds every poll, and answers any other call with an empty message.
+/// A leader on which nothing happens: it holds every poll, and answers any other call with its feature level.
 async fn answer<B>(request: http::Request<B>) -> Result<http::Response<String>, Infallible> {
     if request.uri().path().ends_with("/ReadOperations") {
         POLLS.fetch_add(1, Ordering::Relaxed);
         std::future::pending::<()>().await;
     }
-    Ok(http::Response::builder().header("content-type", "application/grpc").header("grpc-status", "0").body("\0".repeat(5)).unwrap())
+    // A message of two bytes: field 4 of `DescribeClusterResponse`, and its value.
+    let message = format!("\0\0\0\0\x02\x20{}", char::from_u32(OLDEST_PEER).unwrap());
+    Ok(http::Response::builder().header("content-type", "application/grpc").header("grpc-status", "0").body(message).unwrap())
 }
 
 #[test]
