@@ -1,5 +1,6 @@
 //! Tests of the REST API in process, of the generated documentation, and of the source tree.
 
+mod cycles;
 mod disks;
 mod parameters;
 mod reference;
