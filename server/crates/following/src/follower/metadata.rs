@@ -13,7 +13,7 @@ const ACTION: Action = Action("indices:admin/plugins/replication/index/update_me
 /// Applies the leader's settings and aliases to the follower.
 ///
 /// # Errors
-/// This cluster lacks a file of an analyzer; the replication changed concurrently, or the command is not committed.
+/// This cluster lacks a file of an analyzer; the leader does not answer; the replication changed concurrently, or the command is not committed.
 pub(super) async fn sync_from_leader(
     services: &crate::CcrServices,
     context: &Context,
@@ -27,12 +27,12 @@ pub(super) async fn sync_from_leader(
     if !super::replacements::lost_aliases(index, leader).is_empty() {
         super::sources::keep_aliases(services, follower, entry).await?;
     }
-    for alias in leader.aliases.keys() {
-        if !index.aliases.contains_key(alias)
-            && let Err(error) = super::sources::before_gain(services, &state, alias).await
-        {
-            log::debug!(index = follower, alias, %error, "cannot tell whether an alias has left another index");
-        }
+    let gained: Vec<&String> = leader.aliases.keys().filter(|alias| !index.aliases.contains_key(*alias)).collect();
+    match super::sources::before_gain(services, &state, entry, &gained).await {
+        Err(error) if error.is_retryable() => return Err(error),
+        // What is wrong with another follower must not pause this one.
+        Err(error) => log::warn!(index = follower, %error, "cannot tell whether an alias has left another index"),
+        Ok(()) => {}
     }
     let command = SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings);
     if command.reopen {

@@ -6,14 +6,15 @@
 use super::replacements::{lagging, source};
 use super::shard_task::ACTION;
 use super::{auto_pause, listing};
-use crate::{CcrServices, names};
+use crate::{CcrServices, names, roles};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, Result, feature_level, log};
 use tandem_proto::history as wire;
 use tandem_state::command::{Command, NoteReplacements};
 use tandem_state::groups::{Replacement, Replacements};
-use tandem_state::{ClusterState, ReplicationEntry};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// How often the replacements are planned again while there are any.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -57,31 +58,66 @@ async fn review(services: &CcrServices, index: &str, entry: &ReplicationEntry) -
 /// The leader does not answer, or the command is not committed.
 #[tandem_common::boxed]
 pub(super) async fn keep_aliases(services: &CcrServices, index: &str, entry: &ReplicationEntry) -> Result<()> {
-    if services.cluster.state().feature_level < feature_level::REPLACEMENTS {
-        return Ok(());
-    }
-    let there = match listing::of_leader(services, entry).await {
-        // A role that may not list indices can have no rule either.
-        Err(error) if error.status() == 403 => return Ok(()),
-        there => there?,
-    };
-    if there.cluster_uuid != entry.leader_cluster {
-        return Ok(());
-    }
-    let replacements = unfinished(services, entry, &there).await;
-    note(services, entry, NoteReplacements { follower_index: index.to_owned(), epoch: entry.epoch, replacements, is_deleted: false }).await
+    let Some(there) = list(services, entry).await? else { return Ok(()) };
+    plan(services, index, entry, &there).await
 }
 
-/// Before a follower gains an alias, lets the only follower that has it keep it. Afterwards the two would look like siblings in the alias.
+/// Before the follower of `gaining` gains aliases, lets the followers that lose them keep them. Afterwards they would look like its siblings.
 ///
 /// # Errors
 /// As [`keep_aliases`].
-pub(super) async fn before_gain(services: &CcrServices, state: &ClusterState, alias: &str) -> Result<()> {
-    let [holder] = state.alias(alias)[..] else { return Ok(()) };
-    match state.replications.get(&holder.name) {
-        Some(entry) if entry.is_running() && !state.holds_back(holder) => keep_aliases(services, &holder.name, entry).await,
-        _ => Ok(()),
+#[tandem_common::boxed]
+pub(super) async fn before_gain(
+    services: &CcrServices,
+    state: &ClusterState,
+    gaining: &ReplicationEntry,
+    gained: &[&String],
+) -> Result<()> {
+    // A listing shows only what its role may see.
+    let mut by_role: BTreeMap<String, Vec<(&IndexMetadata, &ReplicationEntry)>> = BTreeMap::new();
+    for (name, entry) in state.replications.iter() {
+        if entry.is_running()
+            && entry.taken.is_none()
+            && entry.leader_alias == gaining.leader_alias
+            && let Some(holder) = state.indices.get(name)
+            && gained.iter().any(|alias| holder.aliases.contains_key(*alias))
+            && !state.holds_back(holder)
+        {
+            by_role.entry(roles::leader_role(entry.roles.as_ref())).or_default().push((&**holder, &**entry));
+        }
     }
+    for holders in by_role.values() {
+        let Some(there) = list(services, holders[0].1).await? else { continue };
+        for &(holder, entry) in holders {
+            let own = there.indices.iter().find(|listed| listed.uuid == entry.leader_uuid.as_str());
+            // Most holders keep the alias, as in a rollover, and need no plan.
+            if own.is_none_or(|own| gained.iter().any(|alias| holder.aliases.contains_key(*alias) && !own.aliases.contains(*alias))) {
+                plan(services, &holder.name, entry, &there).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Lists the indices of a follower's leader. Returns `None` if the follower can have no replacements.
+async fn list(services: &CcrServices, entry: &ReplicationEntry) -> Result<Option<wire::WatchIndicesResponse>> {
+    if services.cluster.state().feature_level < feature_level::REPLACEMENTS {
+        return Ok(None);
+    }
+    match listing::of_leader(services, entry).await {
+        // A role that may not list indices can have no rule either.
+        Err(error) if error.status() == 403 => Ok(None),
+        there => there.map(Some),
+    }
+}
+
+/// Records what replaces a follower according to a listing, if that is of its own leader cluster.
+async fn plan(services: &CcrServices, index: &str, entry: &ReplicationEntry, there: &wire::WatchIndicesResponse) -> Result<()> {
+    if there.cluster_uuid != entry.leader_cluster {
+        return Ok(());
+    }
+    let replacements = unfinished(services, entry, there).await;
+    note(services, entry, NoteReplacements { follower_index: index.to_owned(), epoch: entry.epoch, replacements, is_deleted: false }).await
 }
 
 /// Commits `command`, unless it changes nothing.
