@@ -59,15 +59,40 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     }
     let chosen = chosen?;
     roles::require_each(services, context, PROMOTE, &chosen)?;
-    let opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await;
-    // Only when all are open, so that none waits for a leader that is silent.
-    let described = opened.into_iter().map(|(mut promoted, before)| async move {
-        if let Some(before) = before {
-            describe(services, &before, &mut promoted).await;
+    let mut opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await;
+    let now = services.cluster.state();
+    opened.retain(|one| one.promoted.failure.is_none() || !was_replaced(&state, &now, &one.promoted.index, &chosen));
+    // Only when all are open, so that none waits for the report of a leader that is silent.
+    let described = opened.into_iter().map(|Opened { mut promoted, before, is_counted }| async move {
+        let Some(before) = before else { return promoted };
+        if !is_counted {
+            count_missing(services, context, &before, &mut promoted).await;
+        }
+        describe(services, &before, &mut promoted).await;
+        let entry = before.replications.get(&promoted.index);
+        if let Some(withheld) = entry.and_then(|entry| withheld_alias(&services.cluster.state(), entry)) {
+            let doubt = promoted.warning.take().map(|doubt| format!("{doubt}; ")).unwrap_or_default();
+            promoted.warning = Some(format!("{doubt}{withheld}"));
         }
         promoted
     });
     Ok(join_in_batches(DESCRIBED_AT_ONCE, described).await)
+}
+
+/// Whether `index` was a source in `before`, and has been deleted since in favour of a copy among `chosen`. Pure.
+fn was_replaced(before: &ClusterState, now: &ClusterState, index: &str, chosen: &[String]) -> bool {
+    before.replications.get(index).is_some_and(|entry| {
+        entry.replaced_by.values().any(|copy| chosen.contains(&copy.index))
+            && now.indices.get(index).is_none_or(|found| found.uuid != entry.follower_uuid)
+    })
+}
+
+/// Names an alias that a stopped source keeps from a follower, and that source. Pure.
+pub fn withheld_alias(state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
+    entry.aliases_withheld.iter().find_map(|(alias, source)| {
+        let source = state.index_by_uuid(source).filter(|source| source.aliases.contains_key(alias))?;
+        Some(format!("the alias [{alias}] stays with the stopped source [{}]", source.name))
+    })
 }
 
 fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
@@ -96,18 +121,25 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
     }
 }
 
-/// Drains and opens an index. Unless that is refused, also returns a cluster state in which it still followed.
-async fn promote_one(
-    services: &CcrServices,
-    context: &Context,
-    index: &str,
-    request: &PromoteRequest,
-) -> (Promoted, Option<Arc<ClusterState>>) {
+/// An index after the attempt to open it.
+struct Opened {
+    promoted: Promoted,
+    /// A cluster state in which it still followed; `None` if the promotion was refused.
+    before: Option<Arc<ClusterState>>,
+    /// Whether its missing operations are counted already.
+    is_counted: bool,
+}
+
+/// Drains and opens an index.
+async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest) -> Opened {
     let before = services.cluster.state();
     let allowed = api::refuse_member(&before, context, index, "_promote").and_then(|()| services.failover.check_promote(&before, index));
     let source = match allowed.and_then(|()| api::entry_of(&before, index)) {
         Ok(entry) => services.source_of(entry),
-        Err(refusal) => return (Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() }, None),
+        Err(refusal) => {
+            let promoted = Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
+            return Opened { promoted, before: None, is_counted: false };
+        }
     };
     let mut promoted = source.drain(services, context, index, request.drain_timeout).await;
     let opening = context.within(OPEN_LIMIT);
@@ -115,8 +147,12 @@ async fn promote_one(
         true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
         false => api::open(services, &opening, index).await.err(),
     };
-    count_missing(services, context, &before, &mut promoted).await;
-    (promoted, Some(before))
+    // Later, pushed writes would count as missing, and a leader that answers could have dropped the history that the lease retained.
+    let is_counted = request.pushes_back || promoted.leader_answered;
+    if is_counted {
+        count_missing(services, context, &before, &mut promoted).await;
+    }
+    Opened { promoted, before: Some(before), is_counted }
 }
 
 /// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.

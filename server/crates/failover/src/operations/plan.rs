@@ -130,6 +130,9 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
     }
     if operation.steps.contains(&Step::Promote) {
         full_disk::refuse_to_lead(state, &operation.scope)?;
+        if let Some(withheld) = switch::withheld_alias(state, &operation.scope) {
+            return Err(Error::illegal_argument(withheld));
+        }
         match switch::ask_to_hand_over(services, context, &operation).await {
             Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => warnings.push(("no_consent", error.to_string())),
             checked => warnings.extend(checked?.map(|status| ("leader", status.detail))),

@@ -63,6 +63,14 @@ fn followers<'a>(state: &'a ClusterState, scope: &Scope) -> BTreeMap<&'a IndexUu
     all.into_iter().map(|(name, entry)| (&entry.leader_uuid, (name, entry))).collect()
 }
 
+/// Names an alias that a follower of the scope would lack as the leader, with the cure. Pure.
+pub(super) fn withheld_alias(state: &ClusterState, scope: &Scope) -> Option<String> {
+    followers(state, scope).into_values().find_map(|(name, entry)| {
+        let withheld = single::withheld_alias(state, entry)?;
+        Some(format!("[{name}] cannot lead while {withheld}; remove the alias there, or delete the source"))
+    })
+}
+
 /// Whether nothing of the operation follows any more.
 pub(super) fn is_promoted(state: &ClusterState, operation: &Operation) -> bool {
     match operation.scope.group() {
@@ -107,6 +115,9 @@ pub(super) async fn drain(services: &CcrServices, operation: &Operation) -> Resu
             return Ok(Attempt::Waiting(format!("[{copy}] does not have its aliases yet")));
         }
         write_indices.extend(leader.write_aliases.iter().filter(|_| group.is_none()).map(|alias| (alias.clone(), index.name.clone())));
+    }
+    if let Some(withheld) = withheld_alias(&state, &operation.scope) {
+        return Ok(Attempt::Waiting(withheld));
     }
     if let Some(replacement) = group.and_then(|group| group.replacements.values().next()) {
         return Ok(Attempt::Waiting(format!("[{}] does not have its aliases yet", replacement.index)));
