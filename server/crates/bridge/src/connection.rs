@@ -112,11 +112,6 @@ impl Reply {
         Err(Error::named("status_exception", status, format!("the remote cluster answered [{}] {reason}", self.status)))
     }
 
-    /// Whether an error stands for a response of the server, whatever its status, and not for the lack of one.
-    pub fn is_refusal(error: &Error) -> bool {
-        error.type_name() == "status_exception"
-    }
-
     /// Parses the body of a successful response.
     ///
     /// # Errors

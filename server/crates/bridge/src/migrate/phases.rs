@@ -109,7 +109,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Phase::Moved => rollback::push_new_indices(&mut work).await.map(|()| Attempt::Settled),
         Phase::DrainingPush => rollback::drain(&mut work).await,
         Phase::Reopening => rollback::reopen(&work).await,
-        Phase::Restoring => rollback::restore(&work).await,
+        Phase::Restoring => rollback::restore(&work, waited).await,
         Phase::Finishing => rollback::finish(&mut work).await,
         Phase::RolledBack | Phase::Finished => Ok(Attempt::Settled),
     }

@@ -4,7 +4,7 @@ use super::cutover::{for_each, was_blocked};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::{Plan, inventory};
 use crate::push::{self, PushRequest, target};
-use crate::{Method, Reply, backing, encode};
+use crate::{Method, backing, encode};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,6 +27,8 @@ const HOLD_LIMIT: Duration = Duration::from_secs(5);
 const DRAIN_SLICE: Duration = Duration::from_secs(3);
 /// Writes are held only when no index is further behind than this many operations.
 const PENDING_MAX: u64 = 5_000;
+/// How long a 429 or 5xx of the old cluster is expected to pass.
+const PASSING_LIMIT: Duration = Duration::from_secs(5);
 
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
@@ -171,10 +173,10 @@ pub(super) async fn reopen(work: &Work<'_>) -> Result<Attempt> {
 /// The aliases go first, or a write could reach an index that was rolled over here. But if the old cluster refuses to move them, it is
 /// opened all the same: no cluster would take writes otherwise.
 #[tandem_common::boxed]
-pub(super) async fn restore(work: &Work<'_>) -> Result<Attempt> {
+pub(super) async fn restore(work: &Work<'_>, waited: Duration) -> Result<Attempt> {
     let (services, context, connection, indices) = (work.services, &work.context, &work.connection, &work.migration.indices);
     let moved = match move_aliases(work).await {
-        Err(error) if !is_lasting(&error) && !Reply::is_refusal(&error) => return Err(error),
+        Err(error) if !is_refusal(&error, waited) => return Err(error),
         moved => moved,
     };
     for_each(work.names(), |name| async move {
@@ -193,6 +195,12 @@ pub(super) async fn restore(work: &Work<'_>) -> Result<Attempt> {
     })
     .await?;
     moved.map(|()| Attempt::Done(Phase::RolledBack))
+}
+
+/// Whether the old cluster refuses a request that has been tried for `waited`. Pure.
+fn is_refusal(error: &Error, waited: Duration) -> bool {
+    let may_pass = matches!(error.status(), 429 | 500..) && waited < PASSING_LIMIT;
+    is_lasting(error) || (error.is_status() && !may_pass)
 }
 
 /// Makes each alias that has got a new index here, as by a rollover, the same on the migration's indices there.
@@ -274,4 +282,18 @@ pub(super) async fn delete_copies(services: &CcrServices, context: &Context, mig
         services.cluster.submit(context, Command::DeleteIndex(DeleteIndex { uuids })).await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_status_that_may_pass_is_a_refusal_only_after_a_while_and_silence_never() {
+        let at_once_and_later = |error: Error| [Duration::ZERO, PASSING_LIMIT].map(|waited| is_refusal(&error, waited));
+        for (status, at_once) in [(403, true), (409, true), (429, false), (500, false), (503, false)] {
+            assert_eq!(at_once_and_later(Error::named("status_exception", status, String::new())), [at_once, true], "{status}");
+        }
+        assert_eq!(at_once_and_later(Error::Timeout { reason: String::new() }), [false, false]);
+    }
 }
