@@ -151,9 +151,6 @@ async fn query(
     budget::adopt(response.result.len() + response.aggregations.len());
     let (mut result, suggested, checkpoint, awaited): Answered = decode(&response.result)?;
     if source.aggregations.is_some() {
-        if response.aggregations.is_empty() {
-            return Err(Error::ShardNotReady { reason: "the node is of a release without aggregations".to_owned() });
-        }
         result.aggregations = Some(from_wire(&response.aggregations)?);
     }
     let snapshot = if keep { Snapshot::There { calls, context_id: response.context_id } } else { Snapshot::None };

@@ -221,7 +221,7 @@ impl HistoryCalls {
             if let Some(encoding) = self.encoding {
                 client = client.accept_compressed(encoding);
             }
-            // Not a broken connection, but a release from before this service.
+            // Not a broken connection, but a release from before this service, which the handshake must recognise as too old.
             client.ask(request).await.map_err(|status| match status.code() {
                 tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument("the node has no cross-cluster search")),
                 _ => status,
