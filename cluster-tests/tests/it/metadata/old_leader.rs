@@ -1,6 +1,7 @@
 //! A leader or a follower that is started from an old copy of its disks.
 
 use super::deleted::deleted_path;
+use super::replacements::{following_by_a_rule, shrink};
 use super::*;
 use crate::groups::{clusters, create, definition, has, status_when, syncing, write};
 use crate::lead::regions::{failover, write_eventually};
@@ -128,6 +129,25 @@ fn a_single_follower_and_a_rule_keep_their_index_and_their_pipelines() {
     becomes(true, || get(&west, &format!("{CCR}/autofollow_stats")).to_string().contains("put back"));
     assert!(has(&west, "new", "1"));
     assert_eq!(pipelines(&west), ["changed new"]);
+}
+
+#[test]
+fn a_rule_without_definitions_starts_no_index_of_an_old_copy_until_it_is_created_again() {
+    let [mut east, west] = following_by_a_rule();
+    set(&west, &json!({"plugins.replication.replicate.delete_index": true}));
+    let copy = copy_disks(&mut east);
+    shrink(&east);
+    becomes(["shop-small"], || indices(&west));
+
+    put_back(&mut east, &copy);
+    becomes(true, || get(&west, &format!("{CCR}/autofollow_stats")).to_string().contains("put back"));
+    assert_eq!(indices(&west), ["shop-small"]);
+
+    let mut rule = definition(&east, &west);
+    rule["name"] = json!("shop");
+    west.must(200, "DELETE", &format!("{CCR}/_autofollow"), Some(&json!({"leader_alias": rule["leader_alias"], "name": "shop"})));
+    west.must(200, "POST", &format!("{CCR}/_autofollow"), Some(&rule));
+    becomes(["shop-big", "shop-small"], || indices(&west));
 }
 
 #[test]

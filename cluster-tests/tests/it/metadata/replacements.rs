@@ -30,7 +30,7 @@ fn create_source(east: &TestNode) {
 }
 
 /// Does what a policy does: shrinks `shop-big` into `shop-small`, moves the alias and deletes the source.
-fn shrink(east: &TestNode) {
+pub(super) fn shrink(east: &TestNode) {
     east.must(200, "PUT", "/shop-big/_block/write", None);
     let settings = json!({"settings": {"number_of_shards": 1, "number_of_replicas": 0, "index.blocks.write": null}});
     east.must(200, "POST", "/shop-big/_shrink/shop-small", Some(&settings));
@@ -180,14 +180,24 @@ fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
     assert!(source["leader"] == "unreachable" && source["warning"].is_string(), "{report}");
 }
 
-/// West follows by a rule, and has taken the deletion of `shop-big` while it copies `shop-small`.
-fn shrunk_under_a_rule() -> [TestNode; 2] {
+/// West follows `shop-big` by a rule that keeps no definitions.
+pub(super) fn following_by_a_rule() -> [TestNode; 2] {
     let [east, west] = clusters(["east", "west"]);
     create_source(&east);
     let mut rule = definition(&east, &west);
     rule["name"] = json!("shop");
     west.must(200, "POST", &format!("{CCR}/_autofollow"), Some(&rule));
     becomes(Some(DOCUMENTS), || count(&west, "big"));
+    [east, west]
+}
+
+fn promote_all(west: &TestNode) -> Value {
+    west.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"pattern": "shop-*"})))
+}
+
+/// West follows by a rule, and has taken the deletion of `shop-big` while it copies `shop-small`.
+fn shrunk_under_a_rule() -> [TestNode; 2] {
+    let [east, west] = following_by_a_rule();
     throttle(&west);
     shrink(&east);
     becomes("PAUSED", || replication_status(&west, "shop-big")["status"].clone());
@@ -219,9 +229,35 @@ fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
 fn under_a_rule_a_promotion_opens_the_source_with_its_alias() {
     let [mut east, west] = shrunk_under_a_rule();
     east.kill();
-    west.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"pattern": "shop-*"})));
+    let report = promote_all(&west);
+    assert!(report["promoted"] == 1 && report["indices"]["shop-small"]["promoted"] == false, "{report}");
     assert_eq!(written_to(&west, "big"), "shop-big");
     assert_eq!(count(&west, "big"), Some(DOCUMENTS + 1));
+
+    // The rule fetches the copy again from the leader that returns.
+    set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
+    east.restart();
+    becomes(Some(DOCUMENTS), || count(&west, "shop-small"));
+    assert_eq!(holders(&west, "big"), ["shop-big"]);
+}
+
+#[test]
+fn a_paused_source_keeps_its_alias_and_its_name_from_the_copy_until_it_is_deleted() {
+    let [east, west] = following_by_a_rule();
+    west.must(200, "POST", &format!("{CCR}/shop-big/_pause"), Some(&json!({})));
+    shrink(&east);
+    put(&east, "/shop-small/_alias/shop-big", &json!({}));
+    becomes(Some(DOCUMENTS), || count(&west, "shop-small"));
+    await_metadata(&east, &west, "shop-small");
+    assert_eq!(holders(&west, "big"), ["shop-big"]);
+
+    west.must(200, "POST", &format!("{CCR}/shop-big/_stop"), Some(&json!({})));
+    west.must(200, "DELETE", "/shop-big/_alias/big", None);
+    assert_eq!(holders(&west, "big"), ["shop-small"]);
+    let refusal = west.must(400, "POST", &format!("{CCR}/_switchover?dry_run=true"), Some(&json!({"indices": ["shop-*"]})));
+    assert!(refusal.to_string().contains("the index [shop-big] has its name"), "{refusal}");
+    west.must(200, "DELETE", "/shop-big", None);
+    assert_eq!(holders(&west, "shop-big"), ["shop-small"]);
 }
 
 fn following_without_a_group() -> [TestNode; 2] {
@@ -262,7 +298,8 @@ fn outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_a
     put(&west, "/_plugins/_replication/shop-new/_start", &json!({"leader_alias": connection, "leader_index": "shop-new"}));
     east.must(200, "DELETE", "/shop-big", None);
     becomes(["shop-big"], || texts(&get(&west, "/_plugins/_replication/_deleted")["deleted"], "name"));
-    west.must(200, "POST", "/_plugins/_replication/shop-new/_stop", Some(&json!({})));
+    let missing = promote_all(&west)["indices"]["shop-new"]["error"].to_string();
+    assert!(missing.contains("[shop-big], which it may replace, is retired"), "{missing}");
     assert_eq!(retired_names(&west), ["shop-big"]);
 }
 

@@ -69,6 +69,8 @@ pub fn new_follower(
         leader_policy: leader_policy(&response),
         leader_position: lineage::read(state, &response.position),
         filled_from: tandem_state::FilledFrom::of(described).filter(|_| state.feature_level >= feature_level::KEPT_DELETIONS),
+        aliases_due: None,
+        aliases_withheld: Default::default(),
         rest: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,

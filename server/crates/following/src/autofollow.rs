@@ -112,7 +112,13 @@ impl RuleTask {
                     progress.record_poll(&self.key, None);
                     progress.keep(&self.key, |leader, _| response.indices.iter().any(|index| index.name == leader));
                     backoff.reset();
-                    self.take_definitions(&response, &mut definitions_due, &mut noted).await;
+                    if !self.rule.templates.is_empty() || !self.rule.kept.is_empty() {
+                        self.take_definitions(&response, &mut definitions_due, &mut noted).await;
+                    } else if self.services.cluster.state().follow_rules.contains_key(&self.key)
+                        && let Err(error) = self.note_position(&response, &mut noted).await
+                    {
+                        log::warn!(rule = self.key, %error, "the state of the leader was not noted");
+                    }
                     tokio::join!(self.report_taken(&response), self.follow_new(&response));
                     known = response.known;
                 }
@@ -135,10 +141,14 @@ impl RuleTask {
         listing::after(&self.services, &rule.leader_alias, position.as_ref(), request, wait + POLL_GRACE).await
     }
 
-    /// Records which state of the leader the definitions are from, unless that of the last record had the same. `noted` is their hash.
+    /// Records which state of the leader the definitions and indices are from, unless that of the last record had the same. `noted` is
+    /// their hash. From then on the rule takes nothing from an older copy of the leader.
     async fn note_position(&self, there: &wire::WatchIndicesResponse, noted: &mut Option<u64>) -> Result<()> {
         let state = self.services.cluster.state();
-        let hash = Some(BuildHasherDefault::<DefaultHasher>::default().hash_one((&there.templates, &there.definitions)));
+        // A group records the state that its indices are from with their metadata.
+        let is_plain = state.follow_rules.contains_key(&self.key);
+        let indices: Vec<&String> = there.indices.iter().filter(|_| is_plain).map(|index| &index.uuid).collect();
+        let hash = Some(BuildHasherDefault::<DefaultHasher>::default().hash_one((&there.templates, &there.definitions, indices)));
         let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
         if let Some(position) = lineage::read(&state, &there.position).filter(|_| !is_noted) {
             // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
@@ -164,7 +174,7 @@ impl RuleTask {
     /// A source that does not hear of changes says when that is `due` again.
     async fn take_definitions(&self, there: &wire::WatchIndicesResponse, due: &mut Instant, noted: &mut Option<u64>) {
         let (services, rule) = (&self.services, &*self.rule);
-        if (rule.templates.is_empty() && rule.kept.is_empty()) || clock::now() < *due {
+        if clock::now() < *due {
             return;
         }
         let allowed = roles::require_definitions(services, &Context::background(ACTION), rule.roles.as_ref());

@@ -39,6 +39,7 @@ pub mod shard_loop;
 pub mod stats;
 pub mod status;
 pub mod verify;
+pub mod withheld;
 pub mod write_aliases;
 
 pub use native::Native;

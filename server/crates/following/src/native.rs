@@ -97,6 +97,7 @@ impl Source for Native {
         }
         overrides::check(&request.settings)?;
         let command = api::new_follower(&state, request, alias.to_owned(), leader.to_owned(), response, &described);
+        let command = crate::withheld::at_start(&state, &described, command);
         analysis::check_follower(services, context, &described, &request.settings).await?;
         let uuid = command.index.uuid.clone();
         services.cluster.submit(context, Command::StartReplication(Box::new(command))).await?;
@@ -106,7 +107,9 @@ impl Source for Native {
     async fn bootstrap_command(&self, services: &CcrServices, context: &Context, request: &StartRequest) -> Result<StartReplication> {
         let (alias, leader) = request.leader()?;
         let (response, described) = calls::describe_to_start(services, context, request).await?;
-        Ok(api::new_follower(&services.cluster.state(), request, alias.to_owned(), leader.to_owned(), response, &described))
+        let state = services.cluster.state();
+        let command = api::new_follower(&state, request, alias.to_owned(), leader.to_owned(), response, &described);
+        Ok(crate::withheld::at_start(&state, &described, command))
     }
 
     async fn plan_resume(

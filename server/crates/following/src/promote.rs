@@ -6,7 +6,7 @@
 use super::leader::describe_request;
 pub use super::reports::{Promoted, PromotedShard};
 use super::status::{ShardStatus, of_shards};
-use super::{CcrServices, api, names, roles};
+use super::{CcrServices, api, names, roles, withheld};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -70,7 +70,7 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
         }
         describe(services, &before, &mut promoted).await;
         let entry = before.replications.get(&promoted.index);
-        if let Some(withheld) = entry.and_then(|entry| withheld_alias(&services.cluster.state(), entry)) {
+        if let Some(withheld) = entry.and_then(|entry| withheld::describe(&services.cluster.state(), entry)) {
             let doubt = promoted.warning.take().map(|doubt| format!("{doubt}; ")).unwrap_or_default();
             promoted.warning = Some(format!("{doubt}{withheld}"));
         }
@@ -87,12 +87,17 @@ fn was_replaced(before: &ClusterState, now: &ClusterState, index: &str, chosen: 
     })
 }
 
-/// Names an alias that a stopped source keeps from a follower, and that source. Pure.
-pub fn withheld_alias(state: &ClusterState, entry: &ReplicationEntry) -> Option<String> {
-    entry.aliases_withheld.iter().find_map(|(alias, source)| {
-        let source = state.index_by_uuid(source).filter(|source| source.aliases.contains_key(alias))?;
-        Some(format!("the alias [{alias}] stays with the stopped source [{}]", source.name))
-    })
+/// Returns the failure of a follower in `before` that its promotion has left without an index, with what was held for it. Pure.
+fn missing_copy(before: &ClusterState, now: &ClusterState, index: &str) -> Option<Error> {
+    if now.index_by_uuid(&before.replications.get(index)?.follower_uuid).is_some() {
+        return None;
+    }
+    let mut sentences = vec![format!("[{index}] is missing: its first copy was not complete, and is dropped")];
+    sentences.extend(before.deleted_sources_of(index).filter_map(|id| {
+        let name = &now.retired.get(id)?.index;
+        Some(format!("[{name}], which it may replace, is retired; restore it with [POST /_plugins/_replication/_retired/{id}/_restore]"))
+    }));
+    Some(Error::ResourceNotFound { reason: sentences.join(". ") })
 }
 
 fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
@@ -124,7 +129,7 @@ fn chosen(state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>>
 /// An index after the attempt to open it.
 struct Opened {
     promoted: Promoted,
-    /// A cluster state in which it still followed; `None` if the promotion was refused.
+    /// A cluster state in which it still followed; `None` if the promotion was refused, or has left no index.
     before: Option<Arc<ClusterState>>,
     /// Whether its missing operations are counted already.
     is_counted: bool,
@@ -147,6 +152,11 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
         true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
         false => api::open(services, &opening, index).await.err(),
     };
+    if promoted.failure.is_none()
+        && let Some(missing) = missing_copy(&before, &services.cluster.state(), index)
+    {
+        return Opened { promoted: Promoted { failure: Some(missing), ..promoted }, before: None, is_counted: false };
+    }
     // Later, pushed writes would count as missing, and a leader that answers could have dropped the history that the lease retained.
     let is_counted = request.pushes_back || promoted.leader_answered;
     if is_counted {

@@ -243,7 +243,10 @@ pub fn command(state: &ClusterState, here: &IndexMetadata, request: &StartReques
         leader_cluster: leader.answer.cluster_uuid.clone(),
         overrides: request.settings.clone(),
         mapping: Mapping::clone(&leader.index.mapping),
-        metadata: SyncFollower::new(name, 1, leader.index, &request.settings, &here.settings),
+        metadata: SyncFollower {
+            aliases_withheld: crate::withheld::by_names(state, leader.index),
+            ..SyncFollower::new(name, 1, leader.index, &request.settings, &here.settings)
+        },
         delta_id: rng::next_u64(),
         roles: request.roles.clone(),
         leader_policy: leader_policy(leader.answer),

@@ -78,7 +78,7 @@ impl ClusterState {
 
     /// Iterates over the deleted indices that a follower may replace, if its first copy is unfinished or has failed: it has their name,
     /// was resized from them, or is awaited by them. One that was restored or resized also replaces those whose aliases it has.
-    pub(crate) fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
+    pub fn deleted_sources_of<'a>(&'a self, follower: &'a str) -> impl Iterator<Item = &'a IndexUuid> {
         let entry = self.replications.get(follower);
         let copy = entry.and_then(|entry| self.indices.get(follower).filter(|index| entry.follows(index)));
         let entry = entry.filter(|_| copy.is_none_or(|copy| !copy.all_shards_have_started()));

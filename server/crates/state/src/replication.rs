@@ -58,7 +58,8 @@ pub struct ReplicationEntry {
     /// Outside a group: the aliases of the leader index, while a replacement gives the follower others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
-    /// Those of `aliases_due` that a source has kept when it was stopped, each with that source.
+    /// Those of `aliases_due` that another index keeps from the follower, each with that index: a stopped or paused source that has
+    /// the alias, or an index of its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases_withheld: BTreeMap<String, IndexUuid>,
     /// Present if the leader index was made with its documents.

@@ -10,7 +10,7 @@ use tandem_action::requests::primary_stats;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::drain::{has_versions, is_copied};
 use tandem_following::promote::PromoteRequest;
-use tandem_following::{CcrServices, promote as single, write_aliases};
+use tandem_following::{CcrServices, promote as single, withheld, write_aliases};
 use tandem_state::operations::{Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
@@ -63,11 +63,14 @@ fn followers<'a>(state: &'a ClusterState, scope: &Scope) -> BTreeMap<&'a IndexUu
     all.into_iter().map(|(name, entry)| (&entry.leader_uuid, (name, entry))).collect()
 }
 
-/// Names an alias that a follower of the scope would lack as the leader, with the cure. Pure.
+/// Names an alias that a follower of the scope would lack as the leader, with the cure. A copy that gets its aliases by itself is
+/// left out. Pure.
 pub(super) fn withheld_alias(state: &ClusterState, scope: &Scope) -> Option<String> {
     followers(state, scope).into_values().find_map(|(name, entry)| {
-        let withheld = single::withheld_alias(state, entry)?;
-        Some(format!("[{name}] cannot lead while {withheld}; remove the alias there, or delete the source"))
+        let withheld = withheld::describe(state, entry).filter(|_| state.copy_awaiting_aliases(name).is_none())?;
+        Some(format!(
+            "[{name}] cannot lead while {withheld}; delete that index, after a _stop if it is a follower, or remove the alias if it has it"
+        ))
     })
 }
 

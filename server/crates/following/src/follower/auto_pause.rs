@@ -96,7 +96,7 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
         let (highest_op_term, position) = (terms.into_values().next(), lineage::read(&state, &there.position));
         return Ok(Some(Command::AbandonReplication(AbandonReplication { follower_index, epoch, highest_op_term, position })));
     }
-    if replacements.is_empty() && entry.replaced_by.is_empty() {
+    if replacements.is_empty() && entry.replaced_by.is_empty() && entry.aliases_due.is_none() {
         drop_aliases(&services.cluster, entry).await;
     } else {
         sources::note(services, entry, NoteReplacements { follower_index, epoch, replacements, is_deleted: true }).await?;

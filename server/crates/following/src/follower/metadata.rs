@@ -34,7 +34,8 @@ pub(super) async fn sync_from_leader(
         Err(error) => log::warn!(index = follower, %error, "cannot tell whether an alias has left another index"),
         Ok(()) => {}
     }
-    let command = SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings);
+    let aliases_withheld = crate::withheld::of(&services.cluster.state(), &entry.leader_alias, leader, &gained);
+    let command = SyncFollower { aliases_withheld, ..SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings) };
     if command.reopen {
         crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;
     }

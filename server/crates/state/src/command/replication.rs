@@ -5,8 +5,9 @@ use super::shards::random_term_in_next_block;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::groups::Group;
 use crate::lineage::Contact;
-use crate::{ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
+use crate::{AliasMetadata, ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::LEADER_INDEX;
 use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
@@ -50,6 +51,12 @@ pub struct StartReplication {
     /// Present if the leader index was made with its documents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filled_from: Option<crate::FilledFrom>,
+    /// The aliases of the leader index, if some are withheld.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
+    /// As [`ReplicationEntry::aliases_withheld`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aliases_withheld: BTreeMap<String, IndexUuid>,
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
@@ -197,8 +204,8 @@ impl StartReplication {
             leader_position: self.leader_position.clone(),
             contact,
             replaced_by: Default::default(),
-            aliases_due: None,
-            aliases_withheld: Default::default(),
+            aliases_due: self.aliases_due.clone(),
+            aliases_withheld: self.aliases_withheld.clone(),
             filled_from: self.filled_from.clone(),
             taken: None,
             rest: self.rest.clone(),

@@ -232,6 +232,7 @@ mod tests {
             overrides: Settings::new(),
             mapping,
             metadata: SyncFollower {
+                aliases_withheld: Default::default(),
                 follower_index: name.into(),
                 epoch: 1,
                 changes: settings,

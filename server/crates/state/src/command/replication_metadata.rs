@@ -15,7 +15,7 @@ use tandem_common::settings::catalogue::{
     RETENTION_LEASE_PERIOD, SYNCHRONOUS_FOLLOWERS, WAIT_FOR_ACTIVE_SHARDS, scope_of,
 };
 use tandem_common::settings::{Definition, SettingScope, SettingValue};
-use tandem_common::{Error, PrimaryTerm, Result, Settings};
+use tandem_common::{Error, IndexUuid, PrimaryTerm, Result, Settings};
 
 /// Leader settings that are never replicated, because they are about its own nodes and followers. Overrides may set some of them.
 const NOT_COPIED: &[&Definition] = &[
@@ -132,6 +132,9 @@ pub struct SyncFollower {
     pub reopen: bool,
     /// All aliases.
     pub aliases: BTreeMap<String, AliasMetadata>,
+    /// Those of them that another index keeps from the follower, each with that index.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub aliases_withheld: BTreeMap<String, IndexUuid>,
     /// The versions of the leader's metadata that this corresponds to.
     pub taken_over: LeaderVersions,
 }
@@ -166,7 +169,7 @@ impl SyncFollower {
         let changes = leader.changes_for_follower(overrides, own);
         let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
         let (aliases, taken_over) = (leader.replicated_aliases(), leader.versions());
-        Self { follower_index: follower.to_owned(), epoch, changes, reopen, aliases, taken_over }
+        Self { follower_index: follower.to_owned(), epoch, changes, reopen, aliases, aliases_withheld: BTreeMap::new(), taken_over }
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
@@ -205,7 +208,8 @@ impl SyncFollower {
             index.state = IndexState::Close;
         }
         let entry = entry_at(state, &self.follower_index, self.epoch)?;
-        (entry.taken_over, entry.aliases_due) = (newer, None);
+        (entry.taken_over, entry.aliases_due) = (newer, (!self.aliases_withheld.is_empty()).then(|| self.aliases.clone()));
+        entry.aliases_withheld.extend(self.aliases_withheld.clone());
         if self.changes.is_empty() {
             return Ok(());
         }

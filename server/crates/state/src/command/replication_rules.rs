@@ -34,7 +34,7 @@ pub struct PauseFollowRule {
     pub paused: bool,
 }
 
-/// Records that a rule, which may be a group's, is about to take definitions from a state of its leader.
+/// Records that a rule, which may be a group's, is about to take definitions or indices from a state of its leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NoteLeaderPosition {
     /// The rule's [`FollowRule::position_key`].

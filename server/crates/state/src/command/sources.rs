@@ -10,7 +10,7 @@ use crate::{ClusterState, ReplicationEntry};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::{IndexUuid, Result};
+use tandem_common::Result;
 
 /// Records what replaces a follower. Once nothing is left, its aliases move in one step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -51,6 +51,11 @@ pub(super) fn place_aliases(state: &mut ClusterState) {
         let uuid = entry.follower_uuid.clone();
         // A group that was put meanwhile has given its members their aliases.
         if let Some(due) = entry.aliases_due.take().filter(|_| entry.taken.is_none()) {
+            // Only the entry can remember an alias whose name is taken. A delayed follower has its aliases from its journal.
+            let is_taken = |alias: &String| entry.aliases_withheld.contains_key(alias) && state.indices.contains_key(alias);
+            if due.keys().any(is_taken) && !state.delays.journals.contains_key(&uuid) {
+                entry.aliases_due = Some(due.clone());
+            }
             set_free_aliases(state, &uuid, due);
         }
     }
@@ -77,13 +82,13 @@ fn remember_due(state: &mut ClusterState, name: &str) {
     }
 }
 
-/// Takes the aliases from the copies that their stopped sources still have, and forgets the others.
+/// Takes the aliases from the copies that are still withheld, and forgets the others.
 fn withhold_aliases(state: &mut ClusterState) {
     let copies = state.replications.iter().filter(|(_, entry)| !entry.aliases_withheld.is_empty());
     let copies: Vec<(String, Arc<ReplicationEntry>)> = copies.map(|(name, entry)| (name.clone(), Arc::clone(entry))).collect();
     for (name, entry) in copies {
         let mut withheld = entry.aliases_withheld.clone();
-        withheld.retain(|alias, source| entry.taken.is_none() && has_alias(state, source, alias));
+        withheld.retain(|alias, holder| state.withholds(&entry, alias, holder));
         if let Some(mut aliases) = state.live_index(&entry.follower_uuid).filter(|_| !withheld.is_empty()).map(|copy| copy.aliases.clone())
         {
             remember_due(state, &name);
@@ -96,14 +101,11 @@ fn withhold_aliases(state: &mut ClusterState) {
     }
 }
 
-fn has_alias(state: &ClusterState, index: &IndexUuid, alias: &str) -> bool {
-    state.live_index(index).is_some_and(|index| index.aliases.contains_key(alias))
-}
-
-/// After a change of aliases: gives the copies those that their stopped sources no longer have.
+/// After a change of aliases, or when an index follows again: gives the copies the aliases that are no longer withheld.
 pub(super) fn release_aliases(state: &mut ClusterState) {
-    let mut withheld = state.replications.values().flat_map(|entry| &entry.aliases_withheld);
-    if withheld.any(|(alias, source)| !has_alias(state, source, alias)) {
+    let has_released =
+        |entry: &ReplicationEntry| entry.aliases_withheld.iter().any(|(alias, holder)| !state.withholds(entry, alias, holder));
+    if state.replications.values().any(|entry| has_released(entry)) {
         place_aliases(state);
     }
 }
@@ -150,6 +152,7 @@ mod tests {
     use super::*;
     use crate::groups::Source;
     use crate::{AliasMetadata, ReplicationState};
+    use tandem_common::IndexUuid;
 
     fn uuid(name: &str) -> IndexUuid {
         IndexUuid(format!("u-{name}"))

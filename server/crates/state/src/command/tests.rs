@@ -126,6 +126,8 @@ pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: Ind
         roles: None,
         leader_policy: None,
         leader_position: None,
+        aliases_due: None,
+        aliases_withheld: Default::default(),
         filled_from: None,
         rest: None,
     }
@@ -184,7 +186,15 @@ fn sync(epoch: u64, settings: u64, changes: &[(&str, &str)], reopen: bool) -> Co
         values.set(*key, *value);
     }
     let taken_over = crate::LeaderVersions { settings, aliases: 1 };
-    Command::SyncFollower(SyncFollower { follower_index: "f".into(), epoch, changes: values, reopen, aliases, taken_over })
+    Command::SyncFollower(SyncFollower {
+        follower_index: "f".into(),
+        epoch,
+        changes: values,
+        reopen,
+        aliases,
+        aliases_withheld: Default::default(),
+        taken_over,
+    })
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::Group;
 use crate::pause_cause::PauseCause;
-use crate::{AliasMetadata, ClusterState, IndexMetadata, ReplicationState};
+use crate::{AliasMetadata, ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::IndexUuid;
@@ -65,6 +65,16 @@ impl ClusterState {
         let mut moved =
             replacement.sources.values().flat_map(|source| source.aliases.keys()).filter(|alias| replacement.aliases.contains(*alias));
         copy.all_shards_have_started() && moved.all(|alias| heard.contains_key(alias))
+    }
+
+    /// Whether `holder` still keeps one of its [withheld aliases](ReplicationEntry::aliases_withheld) from a follower.
+    pub fn withholds(&self, entry: &ReplicationEntry, alias: &str, holder: &IndexUuid) -> bool {
+        let Some(holder) = self.live_index(holder).filter(|_| entry.taken.is_none()) else { return false };
+        if holder.name == alias {
+            return entry.aliases_due.as_ref().is_some_and(|due| due.contains_key(alias));
+        }
+        // A source that follows again has the aliases that the leader gives it.
+        holder.aliases.contains_key(alias) && !self.replications.get(&holder.name).is_some_and(|source| source.is_running())
     }
 
     /// Outside a group: returns an unfinished copy that is `index` or replaces it, and that will get its aliases without a person's help.
