@@ -7,6 +7,7 @@ mod analysis;
 mod closed;
 pub(crate) mod deleted;
 mod further_followers;
+mod left_behind;
 mod old_leader;
 mod placement;
 mod replacements;

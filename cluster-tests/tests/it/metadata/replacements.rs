@@ -7,7 +7,7 @@ use tandem_cluster_tests::process::replication_status;
 
 const DOCUMENTS: u64 = 600;
 
-fn set(node: &TestNode, key: &str, value: impl Into<Value>) {
+pub(super) fn set(node: &TestNode, key: &str, value: impl Into<Value>) {
     put(node, "/_cluster/settings", &json!({"persistent": {key: value.into()}}));
 }
 
@@ -44,7 +44,7 @@ fn replace(east: &TestNode, index: &str) {
     east.must(200, "DELETE", "/shop-big", None);
 }
 
-fn holders(node: &TestNode, alias: &str) -> Vec<String> {
+pub(super) fn holders(node: &TestNode, alias: &str) -> Vec<String> {
     texts(&get(node, &format!("/_cat/aliases/{alias}?format=json")), "index")
 }
 
@@ -192,11 +192,11 @@ pub(super) fn following_by_a_rule() -> [TestNode; 2] {
 }
 
 fn promote_all(west: &TestNode) -> Value {
-    west.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"pattern": "shop-*"})))
+    west.must(200, "POST", &format!("{CCR}/_promote?drain_timeout=2s"), Some(&json!({"pattern": "shop-*"})))
 }
 
 /// West follows by a rule, and has taken the deletion of `shop-big` while it copies `shop-small`.
-fn shrunk_under_a_rule() -> [TestNode; 2] {
+pub(super) fn shrunk_under_a_rule() -> [TestNode; 2] {
     let [east, west] = following_by_a_rule();
     throttle(&west);
     shrink(&east);

@@ -3,6 +3,7 @@
 //! Each follower first gets time to catch up, if its leader is reachable. Replication is then stopped, which makes the index writable with
 //! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
+use super::drain::Drain;
 use super::leader::describe_request;
 pub use super::reports::{Promoted, PromotedShard};
 use super::status::{ShardStatus, of_shards};
@@ -59,9 +60,10 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
     }
     let chosen = chosen?;
     roles::require_each(services, context, PROMOTE, &chosen)?;
-    let mut opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request))).await;
+    let mut opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request, &chosen))).await;
     let now = services.cluster.state();
     opened.retain(|one| one.promoted.failure.is_none() || !was_replaced(&state, &now, &one.promoted.index, &chosen));
+    let open: &Vec<String> = &opened.iter().filter(|one| one.promoted.failure.is_none()).map(|one| one.promoted.index.clone()).collect();
     // Only when all are open, so that none waits for the report of a leader that is silent.
     let described = opened.into_iter().map(|Opened { mut promoted, before, is_counted }| async move {
         let Some(before) = before else { return promoted };
@@ -70,10 +72,13 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
         }
         describe(services, &before, &mut promoted).await;
         let entry = before.replications.get(&promoted.index);
-        if let Some(withheld) = entry.and_then(|entry| withheld::describe(&services.cluster.state(), entry)) {
-            let doubt = promoted.warning.take().map(|doubt| format!("{doubt}; ")).unwrap_or_default();
-            promoted.warning = Some(format!("{doubt}{withheld}"));
+        let mut warnings = Vec::from_iter(promoted.warning.take());
+        warnings.extend(entry.and_then(|entry| withheld::describe(&services.cluster.state(), entry)));
+        for copy in entry.iter().flat_map(|entry| entry.replaced_by.values()).filter(|copy| !open.contains(&copy.index)) {
+            warnings
+                .push(format!("[{}] replaces it on the leader and is not promoted; writes that went there are not counted", copy.index));
         }
+        promoted.warning = (!warnings.is_empty()).then(|| warnings.join("; "));
         promoted
     });
     Ok(join_in_batches(DESCRIBED_AT_ONCE, described).await)
@@ -136,7 +141,7 @@ struct Opened {
 }
 
 /// Drains and opens an index.
-async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest) -> Opened {
+async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest, chosen: &[String]) -> Opened {
     let before = services.cluster.state();
     let allowed = api::refuse_member(&before, context, index, "_promote").and_then(|()| services.failover.check_promote(&before, index));
     let source = match allowed.and_then(|()| api::entry_of(&before, index)) {
@@ -146,7 +151,15 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
             return Opened { promoted, before: None, is_counted: false };
         }
     };
-    let mut promoted = source.drain(services, context, index, request.drain_timeout).await;
+    let mut limit = request.drain_timeout;
+    // A source waits for a replacement that is promoted with it, so that its aliases can still move.
+    let copy = before.copy_awaiting_aliases(index).filter(|copy| chosen.iter().any(|name| name == copy)).unwrap_or(index);
+    if source.shares_history() && !limit.is_zero() && before.indices.get(copy).is_some_and(|copy| !copy.all_shards_have_started()) {
+        let drain = Drain::within(limit);
+        drain.run(|| is_being_copied(services, context, copy), |is_copying| *is_copying).await;
+        limit = drain.left();
+    }
+    let mut promoted = source.drain(services, context, index, limit).await;
     let opening = context.within(OPEN_LIMIT);
     promoted.failure = match request.pushes_back {
         true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
@@ -163,6 +176,18 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
         count_missing(services, context, &before, &mut promoted).await;
     }
     Opened { promoted, before: Some(before), is_counted }
+}
+
+/// Whether some shard of a running follower does not follow yet, while its leader answers and can serve the copy.
+#[tandem_common::boxed]
+async fn is_being_copied(services: &CcrServices, context: &Context, index: &str) -> bool {
+    let state = services.cluster.state();
+    let Some(entry) = state.replications.get(index).filter(|entry| entry.is_running()) else { return false };
+    let Some(follower) = state.index_by_uuid(&entry.follower_uuid) else { return false };
+    if follower.all_shards_have_started() && observe(services, context, index).await.shards.len() == follower.shards.len() {
+        return false;
+    }
+    matches!(describe_leader(services, &state, entry).await, Some(Ok(leader)) if leader.primaries_active)
 }
 
 /// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.

@@ -11,6 +11,7 @@ mod api;
 mod follow;
 mod full_disk;
 mod handover;
+mod left_out;
 mod plan;
 mod plan_indices;
 mod rebuilt;

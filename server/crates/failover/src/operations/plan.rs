@@ -73,6 +73,8 @@ pub(super) struct Found {
     /// Whether indices here may hold writes that the leader lacks.
     pub(super) may_drop: bool,
     pub(super) report: Report,
+    /// The type and the text of each warning about the selection.
+    pub(super) warnings: Vec<(&'static str, String)>,
 }
 
 /// The operation that answers a request.
@@ -120,7 +122,7 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
     if operation.steps.contains(&Step::ReplacePeer) {
         rebuilt::ask_to_replace(services, context, &operation).await?;
     }
-    let mut warnings = Vec::new();
+    let mut warnings = found.warnings;
     if found.may_drop {
         let dropped = format!("Writes of {here} that never reached {there} are dropped, and saved in dropped/ of the data folder.");
         warnings.push(("dropped_writes", dropped));
@@ -239,7 +241,7 @@ async fn find_group(
     }
     let is_covered = |index: &Arc<_>| definition.group.covers(index) && state.is_leader_index(index);
     let may_drop = rejoin.as_ref().is_some_and(|steps| !steps.is_empty()) && state.indices.values().any(is_covered);
-    Ok(Found { scope: Scope::Group(Arc::new(definition)), alias, peer, rejoin, may_drop, report: Report::default() })
+    Ok(Found { scope: Scope::Group(Arc::new(definition)), alias, peer, rejoin, may_drop, report: Report::default(), warnings: Vec::new() })
 }
 
 /// Decides which of two clusters leads a group, and returns [`Found::rejoin`]. Pure.

@@ -1,10 +1,12 @@
 //! Finds the indices outside groups that a request means, and pairs them with the leader's.
 
+use super::left_out::LeftOut;
 use super::plan::{self, Found, OperationRequest, Selection};
 use crate::readiness;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result};
+use tandem_following::roles::shown;
 use tandem_following::{CcrServices, names, write_aliases};
 use tandem_proto::history::WatchedIndex;
 use tandem_state::ClusterState;
@@ -32,6 +34,13 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     }
     // A switchover is about followers. What only the leader has stays there.
     pairs.retain(|pair| request.kind != Kind::Switchover || pair.start == Start::Following);
+    let (left_out, is_shown) = (LeftOut::new(state, &peer.name, &listed, &pairs), shown(services, context));
+    let mut warnings = left_out.shared_aliases(&is_shown);
+    if request.kind != Kind::Rejoin {
+        left_out.refuse_lost_history(&alias, &is_meant)?;
+        left_out.refuse_split_alias(&is_meant)?;
+        warnings.extend(left_out.unpaired(&|index| is_meant(index) && is_shown(index)));
+    }
     let has_follower = listed.iter().any(|index| index.leader_cluster == state.cluster_uuid);
     let led = state.indices.values().filter(|index| has_follower && state.is_leader_index(index)).map(|index| &index.name);
     let known: Vec<&String> = pairs.iter().map(|pair| &pair.here).chain(led).collect();
@@ -44,7 +53,7 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     let rejoin = (!pairs.is_empty()).then(|| if may_drop || any(Start::Bootstrap) { vec![Step::Follow] } else { Vec::new() });
     let report = Report { write_indices: write_indices(state, &pairs), ..Report::default() };
     let scope = Scope::Indices(Arc::new(Pairs { pairs, roles, with_rules: *with_rules }));
-    Ok(Found { scope, alias, peer, rejoin, may_drop, report })
+    Ok(Found { scope, alias, peer, rejoin, may_drop, report, warnings })
 }
 
 /// Pairs an index of the leader with the one here, if that is meant. Pure.
