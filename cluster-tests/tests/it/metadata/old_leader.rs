@@ -132,6 +132,51 @@ fn a_single_follower_and_a_rule_keep_their_index_and_their_pipelines() {
 }
 
 #[test]
+fn a_single_follower_keeps_a_newer_alias_until_it_is_resumed_by_force() {
+    let [mut east, west] = clusters(["east", "west"]);
+    create_behind(&east, "orders", "old");
+    write(&east, "orders", "1");
+    follow(&east, &west, "orders", "orders");
+    becomes(true, || has(&west, "old", "1"));
+    let copy = copy_disks(&mut east);
+    east.must(200, "PUT", "/orders/_alias/new", None);
+    becomes(true, || has(&west, "new", "1"));
+
+    put_back(&mut east, &copy);
+    becomes(true, || replication_status(&west, "orders")["reason"].as_str().is_some_and(|why| why.contains("put back")));
+    east.must(200, "PUT", "/orders/_alias/other", None);
+    let resume = format!("{CCR}/orders/_resume");
+    west.must(400, "POST", &resume, Some(&json!({})));
+    assert!(has(&west, "new", "1"));
+
+    write(&east, "orders", "2");
+    west.must(200, "POST", &resume, Some(&json!({"force_resume": true})));
+    becomes(true, || has(&west, "other", "2"));
+    assert!(!has(&west, "new", "1"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_rule_goes_on_after_a_failback_to_the_old_copy() {
+    let [mut east, west] = following_by_a_rule();
+    let copy = copy_disks(&mut east);
+    create(&east, "shop-new");
+    write(&east, "shop-new", "1");
+    becomes(true, || has(&west, "shop-new", "1"));
+    put_back(&mut east, &copy);
+    becomes(true, || get(&west, &format!("{CCR}/_readiness")).to_string().contains("a rule follows no new index"));
+
+    west.must(200, "POST", &format!("{CCR}/_promote"), Some(&json!({"pattern": "shop-*"})));
+    set(&east, &json!({"cluster.remote.west.seeds": [west.seed()]}));
+    let failback = json!({"indices": ["shop-*"], "rules": true, "leader_alias": "west"});
+    let ended = east.must(200, "POST", &format!("{CCR}/_failback?wait_for_completion=true"), Some(&failback));
+    assert_eq!(ended["state"], "done", "{ended}");
+    create(&east, "shop-later");
+    write(&east, "shop-later", "1");
+    becomes(true, || has(&west, "shop-later", "1"));
+}
+
+#[test]
 fn a_rule_without_definitions_starts_no_index_of_an_old_copy_until_it_is_created_again() {
     let [mut east, west] = following_by_a_rule();
     set(&west, &json!({"plugins.replication.replicate.delete_index": true}));

@@ -152,7 +152,8 @@ impl RuleTask {
         let is_noted = *noted == hash && state.position_of_rule(&self.rule).is_some();
         if let Some(position) = lineage::read(&state, &there.position).filter(|_| !is_noted) {
             // At first this cluster may have versions of its own, such as those that it acknowledged as the leader.
-            let replaced = if noted.is_none() { definitions::changes(&state, &self.rule, there).unwrap_or_default() } else { Vec::new() };
+            let is_first = noted.is_none() || state.position_of_rule(&self.rule).is_none();
+            let replaced = if is_first { definitions::changes(&state, &self.rule, there).unwrap_or_default() } else { Vec::new() };
             let replaced = replaced.into_iter().map(|(_, change)| (change.kind, change.name)).collect();
             let note = Command::NoteLeaderPosition(NoteLeaderPosition { rule: self.rule.position_key(), position, replaced });
             self.services.cluster.submit(&Context::with_timeout(Subject::Node, ACTION, START_LIMIT), note).await?;
@@ -267,6 +268,7 @@ fn pause_command(state: &ClusterState, rule: &FollowRule) -> Command {
             leader_alias: rule.leader_alias.clone(),
             name: rule.name.clone(),
             paused: true,
+            forgets_position: false,
         });
     };
     let pause = PauseGroup { group: group.name.clone(), reason: "AutoPaused: the task of the group was cancelled by user".into() };

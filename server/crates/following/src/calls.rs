@@ -1,13 +1,14 @@
 //! The calls of a follower to a Tandem leader that more than one of its tasks and requests make.
 
 use crate::services::StartRequest;
-use crate::{CcrServices, leader, mapping_trial, roles};
+use crate::{CcrServices, leader, lineage, mapping_trial, roles};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_indices::recovery::bootstrap;
 use tandem_proto::history as wire;
+use tandem_state::lineage::StatePosition;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry};
 
 /// How long a call to the leader may take.
@@ -32,6 +33,19 @@ pub(crate) async fn describe_to_start(
     mapping_trial::of_leader(&described).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut described);
     Ok((response, described))
+}
+
+/// Fetches the metadata of a follower's leader index, from a leader that descends from `position`.
+#[tandem_common::boxed]
+pub(crate) async fn describe_after(
+    services: &CcrServices,
+    state: &ClusterState,
+    entry: &ReplicationEntry,
+    position: Option<&StatePosition>,
+) -> Result<wire::DescribeIndexResponse> {
+    let request = wire::DescribeIndexRequest { position: lineage::write(position), ..leader::describe_request(state, entry) };
+    let response = services.remotes.get(state, &entry.leader_alias)?.describe_index(request, CALL_LIMIT).await?;
+    lineage::require_answered(position, (&response.cluster_uuid, &response.cluster_name), &response.position).map(|()| response)
 }
 
 fn check_leader(

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use tandem_cluster::ClusterService;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, feature_level};
-use tandem_state::ClusterState;
 use tandem_state::lineage::StatePosition;
 use tandem_state::pause_cause::PUT_BACK;
+use tandem_state::{ClusterState, ReplicationEntry};
 
 const MISMATCH: &str = "metadata_history_mismatch_exception";
 
@@ -21,6 +21,11 @@ pub fn write(position: Option<&StatePosition>) -> Bytes {
 /// Returns the position in a leader's response, if it has one and all nodes of this cluster can store it.
 pub fn read(state: &ClusterState, sent: &[u8]) -> Option<StatePosition> {
     serde_json::from_slice(sent).ok().filter(|_| state.feature_level >= feature_level::STATE_LINEAGE)
+}
+
+/// Returns the position that the follower `index` asks with. A member of a group has none: the group compares for it.
+pub(crate) fn of_single<'a>(state: &ClusterState, index: &str, entry: &'a ReplicationEntry) -> Option<&'a StatePosition> {
+    entry.leader_position.as_ref().filter(|_| state.group_of_follower(index).is_none())
 }
 
 /// Whether this cluster and the leader that has sent this position are both at feature level 11. No earlier one has positions.

@@ -1,13 +1,13 @@
 //! A Tandem cluster as a source. A follower copies its files, shares its history, and receives its operations as a stream.
 
-use crate::calls::{self, CALL_LIMIT, SharedHistory};
+use crate::calls::{self, SharedHistory};
 use crate::drain::{Drain, LOOK_INTERVAL};
 use crate::follower::ShardTask;
 use crate::reports::{Depth, Promoted, PromotedShard, StatusDetails, VerifiedShard};
 use crate::services::StartRequest;
 use crate::shard_loop::ShardWork;
 use crate::verify::VerifyShard;
-use crate::{CcrServices, Source, analysis, api, definitions, leader, mapping_trial, overrides, promote, resync, status};
+use crate::{CcrServices, Source, analysis, api, definitions, leader, lineage, mapping_trial, overrides, promote, resync, status};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
@@ -121,8 +121,10 @@ impl Source for Native {
         force: bool,
     ) -> Result<Option<ResumeReplication>> {
         let entry = api::entry_of(state, index)?;
-        let remote = services.remotes.get(state, &entry.leader_alias)?;
-        let response = remote.describe_index(leader::describe_request(state, entry), CALL_LIMIT).await?;
+        let (response, is_put_back) = match calls::describe_after(services, state, entry, lineage::of_single(state, index, entry)).await {
+            Err(error) if force && lineage::is_mismatch(&error) => (calls::describe_after(services, state, entry, None).await?, true),
+            response => (response?, false),
+        };
         let described = leader::metadata_of(&response, state.feature_level)?;
         if described.state == IndexState::Close && entry.taken.is_none() {
             return Err(Error::IndexClosed { index: entry.leader_index.clone(), uuid: described.uuid });
@@ -143,7 +145,13 @@ impl Source for Native {
             };
         }
         let gone = take_leases(services, context, state, index).await?;
-        Ok(resync::plan(services, context, (state, entry, &described), &gone, force).await?.map(|deltas| command(deltas, None)))
+        let Some(deltas) = resync::plan(services, context, (state, entry, &described), &gone, force).await? else { return Ok(None) };
+        if is_put_back {
+            // Its versions say nothing about the metadata here, so all is taken anew, as from a restored index.
+            let deltas = resync::wanted((0..described.number_of_shards()).collect(), &described);
+            return Ok(Some(command(deltas, Some(described.uuid))));
+        }
+        Ok(Some(command(deltas, None)))
     }
 
     fn follow(&self, services: &CcrServices, index: &str, shard: u32, epoch: u64) -> Box<dyn ShardWork> {

@@ -112,7 +112,23 @@ pub(crate) fn is_followed(state: &ClusterState, rule: &FollowRule, leader: &str,
 pub async fn pause(cluster: &ClusterService, context: &Context, request: RuleRequest, paused: bool) -> Result<()> {
     let (leader_alias, name) = named(request)?;
     resolve::refuse_read_only(&cluster.state())?;
-    let command = PauseFollowRule { leader_alias, name, paused };
+    let command = PauseFollowRule { leader_alias, name, paused, forgets_position: false };
+    cluster.submit(context, Command::PauseFollowRule(command)).await.map(|_| ())
+}
+
+/// Runs a rule again after a switchover. The clusters have just been made equal, so it forgets which state of the leader it has seen.
+///
+/// # Errors
+/// The cluster is read-only; `resource_not_found_exception`.
+#[tandem_common::boxed]
+pub async fn resume_afresh(cluster: &ClusterService, context: &Context, rule: &FollowRule) -> Result<()> {
+    // No rule has a position below feature level 11.
+    let forgets_position = cluster.state().position_of_rule(rule).is_some();
+    if !rule.paused && !forgets_position {
+        return Ok(());
+    }
+    resolve::refuse_read_only(&cluster.state())?;
+    let command = PauseFollowRule { leader_alias: rule.leader_alias.clone(), name: rule.name.clone(), paused: false, forgets_position };
     cluster.submit(context, Command::PauseFollowRule(command)).await.map(|_| ())
 }
 

@@ -48,6 +48,12 @@ pub struct Contact {
     pub own: u64,
 }
 
+impl StatePosition {
+    fn is_behind(&self, other: &Self) -> bool {
+        self.cluster != other.cluster || self.version < other.version
+    }
+}
+
 impl Contact {
     /// Returns the contact of a replication that begins in `state`, with the leader at `position`.
     pub(crate) fn at(state: &ClusterState, position: Option<&StatePosition>) -> Self {
@@ -123,9 +129,17 @@ impl ClusterState {
 
     /// Records that a rule or a group has taken something from a state of its leader.
     pub(crate) fn advance_position(&mut self, key: String, position: &StatePosition) {
-        let is_behind = |known: &StatePosition| known.cluster != position.cluster || known.version < position.version;
-        if self.leader_positions.get(&key).is_none_or(is_behind) {
+        if self.leader_positions.get(&key).is_none_or(|known| known.is_behind(position)) {
             self.leader_positions.insert(key, position.clone());
+        }
+    }
+
+    /// Records that a follower index has taken metadata from a state of its leader, if that is known.
+    pub(crate) fn advance_follower(&mut self, index: &str, position: Option<&StatePosition>) {
+        if let (Some(entry), Some(position)) = (self.replications.get_mut(index), position)
+            && entry.leader_position.as_ref().is_none_or(|known| known.is_behind(position))
+        {
+            Arc::make_mut(entry).leader_position = Some(position.clone());
         }
     }
 }

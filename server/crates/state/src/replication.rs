@@ -46,7 +46,7 @@ pub struct ReplicationEntry {
     /// The lifecycle policy that the leader index had when the replication began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_policy: Option<String>,
-    /// A state of the leader cluster that had the leader index. The members of a group have the group's position instead.
+    /// The newest state of the leader cluster that it has taken metadata from. The members of a group have the group's position instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader_position: Option<super::lineage::StatePosition>,
     /// When it last caught up with its leader.

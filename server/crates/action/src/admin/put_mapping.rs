@@ -145,7 +145,7 @@ async fn merge_and_replace(cluster: &ClusterService, context: &Context, uuids: &
             let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: uuid.to_string() })?;
             let mapping = index.mapping.merge_or_begin(body, &MappingRules::from_settings(&index.settings))?;
             if mapping.version > index.mapping.version {
-                replacements.push(ReplaceMapping { uuid: uuid.clone(), mapping });
+                replacements.push(ReplaceMapping { uuid: uuid.clone(), mapping, leader_position: None });
             }
         }
         if replacements.is_empty() {

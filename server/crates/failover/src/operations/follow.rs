@@ -107,16 +107,18 @@ async fn start_indices(services: &CcrServices, context: &Context, operation: &Op
     let started = join_in_batches(AT_ONCE, requests.into_iter().map(|request| api::start(services, context, request))).await;
     started.into_iter().find_map(Result::err).map_or(Ok(()), Err)?;
     if indices.with_rules && operation.kind != Kind::Failback {
-        set_rules_paused(services, context, &operation.alias, false).await?;
+        for rule in rules::list(services).into_iter().filter(|rule| rule.leader_alias == operation.alias) {
+            rules::resume_afresh(&services.cluster, context, &rule).await?;
+        }
     }
     Ok(())
 }
 
-/// Pauses or resumes the auto-follow rules for a connection.
-pub(super) async fn set_rules_paused(services: &CcrServices, context: &Context, alias: &str, paused: bool) -> Result<()> {
-    for rule in rules::list(services).into_iter().filter(|rule| rule.leader_alias == alias && rule.paused != paused) {
+/// Pauses the auto-follow rules for a connection.
+pub(super) async fn pause_rules(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
+    for rule in rules::list(services).into_iter().filter(|rule| rule.leader_alias == alias && !rule.paused) {
         let request = RuleRequest { leader_alias: Some(rule.leader_alias), name: Some(rule.name), ..RuleRequest::default() };
-        rules::pause(&services.cluster, context, request, paused).await?;
+        rules::pause(&services.cluster, context, request, true).await?;
     }
     Ok(())
 }

@@ -171,7 +171,7 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
         Scope::Indices(indices) => indices,
     };
     if indices.with_rules {
-        follow::set_rules_paused(services, context, &operation.alias, true).await?;
+        follow::pause_rules(services, context, &operation.alias).await?;
     }
     let left: Vec<String> = followers(&state, &operation.scope).values().map(|(name, _)| (*name).clone()).collect();
     let mut promoted = Vec::new();

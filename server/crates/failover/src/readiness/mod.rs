@@ -15,13 +15,16 @@ use super::{groups, lead, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result};
+use tandem_following::follower::listing;
 use tandem_following::status::Lag;
-use tandem_following::{CcrServices, roles, stats};
+use tandem_following::{CcrServices, lineage, roles, stats};
 use tandem_proto::history::WatchedIndex;
 use tandem_security::access;
 use tandem_state::definitions::{Lacks, Needed};
 use tandem_state::groups::{Group, Peer};
+use tandem_state::pause_cause::PUT_BACK;
 use tandem_state::{ClusterState, UseRoles};
 
 const ACTION: Action = Action("internal:replication/readiness");
@@ -105,6 +108,8 @@ struct Survey {
     differences: Result<BTreeMap<String, Differences>>,
     /// Why it could not follow this cluster after a takeover, by group.
     rejoin_obstacles: BTreeMap<String, Error>,
+    /// Whether it refuses a running rule, because it lacks a state that the rule has seen.
+    refuses_rule: bool,
 }
 
 /// Returns the readiness of a followed group.
@@ -165,7 +170,22 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     let outcomes = tandem_common::join_all(followed.iter().map(|group| lead::check_rejoin(services, group, ASK_LIMIT))).await;
     let rejoin_obstacles =
         followed.iter().zip(outcomes).filter_map(|(group, outcome)| Some((group.name.clone(), outcome.err()?))).collect();
-    Ok(Survey { peer, indices: listed.indices, differences, rejoin_obstacles })
+    let refuses_rule = refuses_rule(services, &state, alias).await;
+    Ok(Survey { peer, indices: listed.indices, differences, rejoin_obstacles, refuses_rule })
+}
+
+/// Lists the leader's indices as each running rule does, and returns whether the leader turns out to be put back.
+#[tandem_common::boxed]
+async fn refuses_rule(services: &CcrServices, state: &ClusterState, alias: &str) -> bool {
+    let mut asked = Vec::new();
+    for rule in state.follow_rules.values() {
+        let position = state.position_of_rule(rule);
+        if rule.leader_alias == alias && !rule.paused && position.is_some() {
+            asked.push(clock::timeout(ASK_LIMIT, listing::current(services, alias, rule.roles.as_ref(), position)));
+        }
+    }
+    let answers = tandem_common::join_all(asked).await;
+    answers.iter().any(|answer| matches!(answer, Some(Err(error)) if lineage::is_mismatch(error)))
 }
 
 #[tandem_common::boxed]
@@ -202,6 +222,9 @@ async fn check_leader(
     if !bare.is_empty() {
         findings
             .add("not_covered", format!("indices of the leader are in no group and have no follower: {}", named(&not_covered, bare.len())));
+    }
+    if survey.as_ref().is_ok_and(|survey| survey.refuses_rule) {
+        findings.add("leader", format!("the leader {PUT_BACK}, so a rule follows no new index; [autofollow_stats] names it"));
     }
     findings.add_definitions(&survey, &|_, _| true);
     findings.add_index_filters(&state, singles.iter().filter(|name| is_shown(name)));

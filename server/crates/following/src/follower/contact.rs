@@ -5,11 +5,11 @@
 
 use super::replacements::lag;
 use super::running_entry;
-use super::shard_task::ACTION;
-use crate::CcrServices;
+use super::shard_task::{ACTION, RETRIES};
+use crate::{CcrServices, calls, lineage};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, log};
+use tandem_common::{Context, Result, log};
 use tandem_state::command::{Command, NoteContact};
 use tandem_state::lineage::Contact;
 use tokio::sync::watch;
@@ -18,11 +18,20 @@ use tokio::sync::watch;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Keeps the record for as long as the future is polled. `leader` has the incarnation that each response of the leader names.
+///
+/// # Errors
+/// The leader was put back to a state from before the metadata that the follower has.
 #[tandem_common::boxed]
-pub(super) async fn keep(services: &CcrServices, index: &str, epoch: u64, leader: watch::Receiver<u64>) {
+pub(super) async fn keep(services: &CcrServices, index: &str, epoch: u64, leader: watch::Receiver<u64>) -> Result<()> {
     let mut leader = leader;
+    refuse_put_back(services, index, epoch).await?;
+    let mut compared = running_entry(services, index, epoch).map_or(0, |entry| entry.contact.leader);
     while leader.changed().await.is_ok() {
         let contact = Contact { leader: *leader.borrow_and_update(), own: services.cluster.state().incarnations.current().id };
+        if contact.leader != compared {
+            refuse_put_back(services, index, epoch).await?;
+            compared = contact.leader;
+        }
         let mut awaited = None;
         // Below feature level 11 this cluster has no incarnation.
         while contact.own != 0 && running_entry(services, index, epoch).is_some_and(|entry| entry.contact != contact) {
@@ -36,4 +45,21 @@ pub(super) async fn keep(services: &CcrServices, index: &str, epoch: u64, leader
             clock::sleep(RETRY_PAUSE).await;
         }
     }
+    Ok(())
+}
+
+/// Asks the leader whether it has the state that a single follower last took metadata from. Other lasting errors are left to the shard.
+#[tandem_common::boxed]
+async fn refuse_put_back(services: &CcrServices, index: &str, epoch: u64) -> Result<()> {
+    while let Some(entry) = running_entry(services, index, epoch) {
+        let state = services.cluster.state();
+        let Some(position) = lineage::of_single(&state, index, &entry) else { break };
+        match calls::describe_after(services, &state, &entry, Some(position)).await {
+            Err(error) if lineage::is_mismatch(&error) => return Err(error),
+            Err(error) if !RETRIES.lasts(&error) => log::debug!(index, %error, "the state of the leader was not compared"),
+            _ => break,
+        }
+        clock::sleep(RETRY_PAUSE).await;
+    }
+    Ok(())
 }

@@ -123,8 +123,8 @@ async fn cross(task: &ShardTask, entry: &ReplicationEntry, fork: LeaderFork, lea
 /// Fetches the metadata of the leader index. A restore from a snapshot is a fork too, but an operator decides whether to follow it.
 async fn describe(task: &ShardTask, entry: &ReplicationEntry) -> Result<IndexMetadata> {
     // An old copy of the leader forks too, when it is promoted a second time.
-    let position = crate::lineage::write(task.services.cluster.state().position_of_follower(entry));
-    let leader = task.describe_leader_at(entry, position).await?;
+    let position = task.services.cluster.state().position_of_follower(entry).cloned();
+    let (leader, _) = task.describe_leader_at(entry, position.as_ref()).await?;
     crate::mapping_trial::of_leader(&leader).await?;
     if leader.is_restored() { Err(resync::restored(&task.index)) } else { Ok(leader) }
 }

@@ -6,6 +6,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::{Action, Context, Error, Result, log};
 use tandem_state::command::delay::{DelayCommand, NoteMetadata};
 use tandem_state::command::{Command, SetIndexState, SyncFollower};
+use tandem_state::lineage::StatePosition;
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 const ACTION: Action = Action("indices:admin/plugins/replication/index/update_metadata");
@@ -19,6 +20,7 @@ pub(super) async fn sync_from_leader(
     context: &Context,
     follower: &str,
     leader: &IndexMetadata,
+    leader_position: Option<StatePosition>,
 ) -> Result<()> {
     let state = services.cluster.state();
     let (Some(entry), Some(index)) = (state.replications.get(follower), state.indices.get(follower)) else {
@@ -35,7 +37,11 @@ pub(super) async fn sync_from_leader(
         Ok(()) => {}
     }
     let aliases_withheld = crate::withheld::of(&services.cluster.state(), &entry.leader_alias, leader, &gained);
-    let command = SyncFollower { aliases_withheld, ..SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings) };
+    let command = SyncFollower {
+        aliases_withheld,
+        leader_position,
+        ..SyncFollower::new(follower, entry.epoch, leader, &entry.overrides, &index.settings)
+    };
     if command.reopen {
         crate::analysis::check_follower(services, context, leader, &entry.overrides).await?;
     }

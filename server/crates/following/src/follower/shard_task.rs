@@ -12,7 +12,7 @@ use crate::calls::{self, CALL_LIMIT};
 use crate::drain::has_versions;
 use crate::follow_progress::FollowProgress;
 use crate::shard_loop::{Retries, ShardWork};
-use crate::{CcrServices, leader, resync, roles};
+use crate::{CcrServices, leader, lineage, resync, roles};
 use feed::{BATCH_BYTES, Batch, Feed};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -21,9 +21,9 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, SeqNo, log, planted};
-use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, LoggedOperation};
 use tandem_state::command::{Command, ReplaceMapping};
+use tandem_state::lineage::StatePosition;
 use tandem_state::{DISK_BLOCK, IndexMetadata, REPLICATION_BLOCK, ReplicationEntry, ShardDelta, resolve};
 use tokio::sync::Notify;
 
@@ -41,6 +41,9 @@ const STALE_PAUSE: Duration = Duration::from_millis(10);
 const APPLIED_PAUSE: Duration = Duration::from_millis(2);
 /// How often the retention lease is renewed while operations arrive.
 const RENEW_BUSY: Duration = Duration::from_secs(1);
+
+/// The leader index, and the state of its cluster that a follower outside groups notes with what it takes.
+type Described = (IndexMetadata, Option<StatePosition>);
 
 /// The task that replicates one follower shard during one epoch.
 pub(crate) struct ShardTask {
@@ -167,7 +170,7 @@ impl ShardTask {
             () = feed.receive() => Ok(()),
             outcome = self.keep_lease(&entry, &shard, renewed, &applied) => outcome,
             () = self.services.failover.keep_note(&self.services, &self.index, self.epoch, feed.part.subscribe()), if self.keeps_metadata() => Ok(()),
-            () = contact::keep(&self.services, &self.index, self.epoch, feed.incarnation.subscribe()), if self.keeps_metadata() => Ok(()),
+            outcome = contact::keep(&self.services, &self.index, self.epoch, feed.incarnation.subscribe()), if self.keeps_metadata() => outcome,
         }
     }
 
@@ -263,7 +266,7 @@ impl ShardTask {
         if have >= batch.mapping_version && !settings {
             return Ok(());
         }
-        let mut leader = self.describe_announced(entry, batch).await?;
+        let (mut leader, position) = self.describe_announced(entry, batch).await?;
         if entry.taken.is_none() {
             roles::drop_foreign_aliases(&self.services, entry.roles.as_ref(), &self.index, &mut leader);
         }
@@ -272,9 +275,9 @@ impl ShardTask {
             return Ok(());
         }
         if settings && entry.taken.is_none() {
-            metadata::sync_from_leader(&self.services, &context, &self.index, &leader).await?;
+            metadata::sync_from_leader(&self.services, &context, &self.index, &leader, position.clone()).await?;
         }
-        self.replace_mapping(&entry.follower_uuid, shard, &leader).await
+        self.replace_mapping(&entry.follower_uuid, shard, &leader, position).await
     }
 
     /// Whether the group brings the metadata of the index. A delayed member also fetches it by itself, for its journal.
@@ -306,12 +309,12 @@ impl ShardTask {
     /// Fetches metadata at least as new as the version that a batch announced. The responding node may lag behind the primary's node, a
     /// stream announces each version only once, and an operation must not be confirmed without its mapping.
     #[tandem_common::boxed]
-    async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<IndexMetadata> {
+    async fn describe_announced(&self, entry: &ReplicationEntry, batch: &Batch) -> Result<Described> {
         let deadline = clock::now() + CALL_LIMIT;
         loop {
-            let leader = self.describe_leader(entry).await?;
+            let (leader, position) = self.describe_leader(entry).await?;
             if leader.mapping.version >= batch.mapping_version && has_versions(leader.versions(), batch.leader) {
-                return Ok(leader);
+                return Ok((leader, position));
             }
             if clock::now() >= deadline {
                 return Err(Error::Timeout {
@@ -331,36 +334,41 @@ impl ShardTask {
         if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.mapping.version >= version) {
             return Ok(());
         }
-        let leader = self.describe_leader(entry).await?;
-        self.replace_mapping(&entry.follower_uuid, shard, &leader).await
+        let (leader, position) = self.describe_leader(entry).await?;
+        self.replace_mapping(&entry.follower_uuid, shard, &leader, position).await
     }
 
-    /// Fetches the current metadata of the leader index.
-    async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<IndexMetadata> {
-        self.describe_leader_at(entry, bytes::Bytes::new()).await
+    /// Fetches the current metadata of the leader index, unless the leader was put back.
+    async fn describe_leader(&self, entry: &ReplicationEntry) -> Result<Described> {
+        let position = lineage::of_single(&self.services.cluster.state(), &self.index, entry);
+        self.describe_leader_at(entry, position).await
     }
 
     /// As [`Self::describe_leader`], from a leader that descends from `position`.
-    pub(super) async fn describe_leader_at(&self, entry: &ReplicationEntry, position: bytes::Bytes) -> Result<IndexMetadata> {
+    pub(super) async fn describe_leader_at(&self, entry: &ReplicationEntry, position: Option<&StatePosition>) -> Result<Described> {
         let state = self.services.cluster.state();
-        let remote = self.services.remotes.get(&state, &entry.leader_alias)?;
-        let response =
-            remote.describe_index(wire::DescribeIndexRequest { position, ..leader::describe_request(&state, entry) }, CALL_LIMIT).await?;
+        let response = calls::describe_after(&self.services, &state, entry, position).await?;
         let leader = leader::metadata_of(&response, state.feature_level)?;
         if leader.uuid != entry.leader_uuid {
             return Err(Error::IndexNotFound { index: entry.leader_index.clone() });
         }
-        Ok(leader)
+        Ok((leader, lineage::read(&state, &response.position).filter(|_| state.group_of_follower(&self.index).is_none())))
     }
 
-    async fn replace_mapping(&self, uuid: &IndexUuid, shard: &IndexShard, leader: &IndexMetadata) -> Result<()> {
+    async fn replace_mapping(
+        &self,
+        uuid: &IndexUuid,
+        shard: &IndexShard,
+        leader: &IndexMetadata,
+        leader_position: Option<StatePosition>,
+    ) -> Result<()> {
         let state = self.services.cluster.state();
         if state.index_by_uuid(uuid).is_some_and(|index| index.mapping.version >= leader.mapping.version) {
             return Ok(());
         }
         crate::mapping_trial::of_leader(leader).await?;
         let mapping = tandem_mapping::Mapping::clone(&leader.mapping);
-        let command = ReplaceMapping { uuid: uuid.clone(), mapping };
+        let command = ReplaceMapping { uuid: uuid.clone(), mapping, leader_position: leader_position.map(Box::new) };
         let state = self.services.cluster.submit(&Context::background(ACTION), Command::ReplaceMapping(command)).await?;
         let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: self.index.clone() })?;
         shard.set_mapping(Arc::clone(&index.mapping));

@@ -93,7 +93,8 @@ mod tests {
         let add = |name: &str| Command::PutMapping(PutMapping { uuids: vec![uuid.clone()], body: body(name).to_string() });
         let mapping = Mapping::parse(&body("-a"), &tandem_mapping::MappingRules::default()).unwrap();
         let created = Command::CreateIndex(CreateIndex { mapping: mapping.clone(), ..create("b", 1, 0) });
-        for command in [add("-a"), created, Command::ReplaceMapping(ReplaceMapping { uuid: uuid.clone(), mapping })] {
+        for command in [add("-a"), created, Command::ReplaceMapping(ReplaceMapping { uuid: uuid.clone(), mapping, leader_position: None })]
+        {
             assert!(command.check_feature_level(&cluster_at(10)).is_err(), "{command:?}");
             assert_eq!(command.check_feature_level(&cluster_at(11)), Ok(()));
         }
@@ -111,7 +112,7 @@ mod tests {
             let deltas = WantedDeltas { mapping: Some(mapping.clone()), ..WantedDeltas::default() };
             let copied = Command::FollowFork(Box::new(FollowFork { follower_index: "a".into(), epoch: 0, deltas }));
             assert_eq!(copied.check_feature_level(&cluster_at(10)).is_err(), is_fatal, "{name}");
-            let own = Command::ReplaceMapping(ReplaceMapping { uuid: create("a", 1, 0).uuid, mapping });
+            let own = Command::ReplaceMapping(ReplaceMapping { uuid: create("a", 1, 0).uuid, mapping, leader_position: None });
             assert!(own.check_feature_level(&cluster_at(10)).is_err(), "{name}");
         }
     }
@@ -129,7 +130,9 @@ mod tests {
             Command::CreateIndex(index.clone()).apply(&mut state, &mut facts()).unwrap();
             let mut mapping = index.mapping.discounting_overlaps(!expected);
             mapping.version += 1;
-            Command::ReplaceMapping(ReplaceMapping { uuid: index.uuid.clone(), mapping }).apply(&mut state, &mut facts()).unwrap();
+            Command::ReplaceMapping(ReplaceMapping { uuid: index.uuid.clone(), mapping, leader_position: None })
+                .apply(&mut state, &mut facts())
+                .unwrap();
             assert_eq!(state.indices["b"].mapping.discounts_overlaps(), expected, "{level} {:?}", index.origin);
         }
     }

@@ -26,6 +26,9 @@ pub struct ReplaceMapping {
     pub uuid: IndexUuid,
     /// The leader's mapping.
     pub mapping: Mapping,
+    /// The state of the leader that it is from, for a follower outside groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_position: Option<Box<crate::lineage::StatePosition>>,
 }
 
 impl PutMapping {
@@ -60,6 +63,8 @@ impl ReplaceMapping {
         // A late response from the leader must not remove newer fields.
         if self.mapping.version > index.mapping.version {
             Arc::make_mut(index).replace_mapping(&self.mapping);
+            let name = index.name.clone();
+            state.advance_follower(&name, self.leader_position.as_deref());
         }
         Ok(())
     }

@@ -83,7 +83,7 @@ pub struct ResumeReplication {
     /// The shards that cannot catch up by replaying operations and need a delta resync.
     #[serde(default)]
     pub deltas: WantedDeltas,
-    /// The UUID of a leader index that was restored from a snapshot in place of the followed one.
+    /// The UUID of a leader index that was restored from a snapshot in place of the followed one, or put back with its cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_leader: Option<IndexUuid>,
 }
@@ -263,7 +263,7 @@ impl ResumeReplication {
             entry.leader_position = None;
         }
         if let Some(uuid) = &self.restored_leader {
-            // The restored leader is a different index, so the recorded settings and alias versions no longer apply.
+            // The restored leader is a different or an older index, so the recorded settings and alias versions no longer apply.
             (entry.leader_uuid, entry.taken_over) = (uuid.clone(), LeaderVersions::default());
             let origin = IndexOrigin::Leader { alias: entry.leader_alias.clone(), index: entry.leader_index.clone(), uuid: uuid.clone() };
             if let Some(index) = state.indices.get_mut(&self.follower_index) {

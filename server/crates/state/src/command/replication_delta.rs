@@ -239,6 +239,7 @@ mod tests {
                 reopen: false,
                 aliases: [("anew".to_owned(), Default::default())].into(),
                 taken_over: LeaderVersions { settings: 4, aliases: 5 },
+                leader_position: None,
             },
             delta_id: 77,
         }))

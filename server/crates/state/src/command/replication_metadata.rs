@@ -137,6 +137,9 @@ pub struct SyncFollower {
     pub aliases_withheld: BTreeMap<String, IndexUuid>,
     /// The versions of the leader's metadata that this corresponds to.
     pub taken_over: LeaderVersions,
+    /// The state of the leader that it is from, for a follower outside groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader_position: Option<StatePosition>,
 }
 
 /// Replaces the settings that override the leader's. Dynamic ones apply at once, and the others with the next [`SyncFollower`].
@@ -169,7 +172,16 @@ impl SyncFollower {
         let changes = leader.changes_for_follower(overrides, own);
         let reopen = changes.iter().any(|(key, _)| scope_of(key) == Some(SettingScope::IndexStatic));
         let (aliases, taken_over) = (leader.replicated_aliases(), leader.versions());
-        Self { follower_index: follower.to_owned(), epoch, changes, reopen, aliases, aliases_withheld: BTreeMap::new(), taken_over }
+        Self {
+            follower_index: follower.to_owned(),
+            epoch,
+            changes,
+            reopen,
+            aliases,
+            aliases_withheld: BTreeMap::new(),
+            taken_over,
+            leader_position: None,
+        }
     }
 
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
@@ -210,6 +222,7 @@ impl SyncFollower {
         let entry = entry_at(state, &self.follower_index, self.epoch)?;
         (entry.taken_over, entry.aliases_due) = (newer, (!self.aliases_withheld.is_empty()).then(|| self.aliases.clone()));
         entry.aliases_withheld.extend(self.aliases_withheld.clone());
+        state.advance_follower(&self.follower_index, self.leader_position.as_ref());
         if self.changes.is_empty() {
             return Ok(());
         }

@@ -32,6 +32,9 @@ pub struct PauseFollowRule {
     pub name: String,
     /// Whether to pause the rule.
     pub paused: bool,
+    /// Whether the rule forgets which state of its leader it has taken from.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub forgets_position: bool,
 }
 
 /// Records that a rule, which may be a group's, is about to take definitions or indices from a state of its leader.
@@ -61,6 +64,9 @@ impl PauseFollowRule {
         let key = FollowRule::key_of(&self.leader_alias, &self.name);
         let missing = || Error::ResourceNotFound { reason: format!("Autofollow replication rule {key} does not exist") };
         Arc::make_mut(state.follow_rules.get_mut(&key).ok_or_else(missing)?).paused = self.paused;
+        if self.forgets_position {
+            state.leader_positions.remove(&key);
+        }
         Ok(())
     }
 }

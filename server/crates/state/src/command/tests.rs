@@ -194,6 +194,7 @@ fn sync(epoch: u64, settings: u64, changes: &[(&str, &str)], reopen: bool) -> Co
         aliases,
         aliases_withheld: Default::default(),
         taken_over,
+        leader_position: None,
     })
 }
 
@@ -273,11 +274,11 @@ fn a_rule_is_not_made_twice_and_its_removal_is_idempotent() {
 fn a_rule_can_be_paused_and_resumed() {
     let mut state = cluster_with(&[joined(1), Command::PutFollowRule(PutFollowRule { rule: follow_rule() })]);
     for paused in [true, false] {
-        let pause = PauseFollowRule { leader_alias: "east".into(), name: "r".into(), paused };
+        let pause = PauseFollowRule { leader_alias: "east".into(), name: "r".into(), paused, forgets_position: false };
         Command::PauseFollowRule(pause).apply(&mut state, &mut facts()).unwrap();
         assert_eq!(state.follow_rules["east:r"].paused, paused);
     }
-    let other = PauseFollowRule { leader_alias: "east".into(), name: "s".into(), paused: true };
+    let other = PauseFollowRule { leader_alias: "east".into(), name: "s".into(), paused: true, forgets_position: false };
     assert!(matches!(Command::PauseFollowRule(other).apply(&mut state, &mut facts()), Err(Error::ResourceNotFound { .. })));
 }
 
