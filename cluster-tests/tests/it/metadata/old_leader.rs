@@ -156,6 +156,30 @@ fn a_single_follower_keeps_a_newer_alias_until_it_is_resumed_by_force() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a_field_of_another_type() {
+    let [mut east, west] = clusters(["east", "west"]);
+    create(&east, "orders");
+    follow(&east, &west, "orders", "orders");
+    let copy = copy_disks(&mut east);
+    put(&east, "/orders/_mapping", &json!({"properties": {"later": {"type": "keyword"}}}));
+    becomes(true, || get(&west, "/orders/_mapping").to_string().contains("later"));
+    // Paused by hand, it cannot notice.
+    west.must(200, "POST", &format!("{CCR}/orders/_pause"), Some(&json!({})));
+    put_back(&mut east, &copy);
+    put(&east, "/orders/_mapping", &json!({"properties": {"later": {"type": "long"}}}));
+
+    for (verb, body, reason) in
+        [("_switchover", json!({"indices": ["orders"]}), "put back"), ("orders/_resume", json!({"force_resume": true}), "older mapping")]
+    {
+        becomes(true, || {
+            let answer = west.client().json("POST", &format!("{CCR}/{verb}"), Some(&body));
+            answer.is_ok_and(|(status, refusal)| status == 400 && refusal.to_string().contains(reason))
+        });
+    }
+}
+
+#[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_rule_goes_on_after_a_failback_to_the_old_copy() {
     let [mut east, west] = following_by_a_rule();

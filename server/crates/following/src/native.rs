@@ -147,6 +147,10 @@ impl Source for Native {
         let gone = take_leases(services, context, state, index).await?;
         let Some(deltas) = resync::plan(services, context, (state, entry, &described), &gone, force).await? else { return Ok(None) };
         if is_put_back {
+            resync::check_mappings(state.index(index)?, &described).map_err(|conflict| {
+                let way_out = "Promote it to keep what it has, or delete it and start it again";
+                Error::illegal_argument(format!("[{index}] cannot take the older mapping of its leader: {conflict}. {way_out}"))
+            })?;
             // Its versions say nothing about the metadata here, so all is taken anew, as from a restored index.
             let deltas = resync::wanted((0..described.number_of_shards()).collect(), &described);
             return Ok(Some(command(deltas, Some(described.uuid))));

@@ -6,11 +6,13 @@ use crate::readiness;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result};
+use tandem_following::follower::listing;
 use tandem_following::roles::shown;
 use tandem_following::{CcrServices, names, write_aliases};
 use tandem_proto::history::WatchedIndex;
-use tandem_state::ClusterState;
+use tandem_state::lineage::StatePosition;
 use tandem_state::operations::{Kind, Pair, Pairs, Report, Scope, Start, Step};
+use tandem_state::{ClusterState, ReplicationEntry};
 
 pub(super) async fn find(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Found> {
     let Selection::Indices { patterns, leader_indices, with_rules } = &request.selection else {
@@ -37,6 +39,7 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     let (left_out, is_shown) = (LeftOut::new(state, &peer.name, &listed, &pairs), shown(services, context));
     let mut warnings = left_out.shared_aliases(&is_shown);
     if request.kind != Kind::Rejoin {
+        refuse_put_back(services, &alias, followers().map(Arc::as_ref).collect()).await?;
         left_out.refuse_lost_history(&alias, &is_meant)?;
         left_out.refuse_split_alias(&is_meant)?;
         warnings.extend(left_out.unpaired(&|index| is_meant(index) && is_shown(index)));
@@ -54,6 +57,21 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     let report = Report { write_indices: write_indices(state, &pairs), ..Report::default() };
     let scope = Scope::Indices(Arc::new(Pairs { pairs, roles, with_rules: *with_rules }));
     Ok(Found { scope, alias, peer, rejoin, may_drop, report, warnings })
+}
+
+/// Asks the leader whether it has lost a state that these followers have seen. They may not have noticed that yet.
+async fn refuse_put_back(services: &CcrServices, alias: &str, followers: Vec<&ReplicationEntry>) -> Result<()> {
+    let mut newest: BTreeMap<u64, (&StatePosition, &ReplicationEntry)> = BTreeMap::new();
+    for entry in followers.into_iter().filter(|entry| entry.leader_alias == alias) {
+        let Some(position) = &entry.leader_position else { continue };
+        if newest.get(&position.incarnation).is_none_or(|(other, _)| other.version < position.version) {
+            newest.insert(position.incarnation, (position, entry));
+        }
+    }
+    for (position, entry) in newest.into_values() {
+        listing::current(services, alias, entry.roles.as_ref(), Some(position)).await?;
+    }
+    Ok(())
 }
 
 /// Pairs an index of the leader with the one here, if that is meant. Pure.
