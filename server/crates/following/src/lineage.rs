@@ -64,7 +64,7 @@ pub fn is_mismatch(error: &Error) -> bool {
 fn mismatch(leader: &str, position: &StatePosition) -> Error {
     let reason = format!(
         "cluster [{leader}] {PUT_BACK}: it lacks version [{}] of its metadata, which its follower has taken. The follower \
-         keeps what it has. Promote it to go on with that, or resume it with [force_resume] to take the older state",
+         keeps what it has. Promote it to go on with that, or resume it with force_resume=true to take the older state",
         position.version
     );
     Error::named(MISMATCH, 400, reason)
