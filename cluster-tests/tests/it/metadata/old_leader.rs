@@ -164,13 +164,19 @@ fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a
     let copy = copy_disks(&mut east);
     put(&east, "/orders/_mapping", &json!({"properties": {"later": {"type": "keyword"}}}));
     becomes(true, || get(&west, "/orders/_mapping").to_string().contains("later"));
-    // Paused by hand, it cannot notice.
-    west.must(200, "POST", &format!("{CCR}/orders/_pause"), Some(&json!({})));
+    create(&east, "newer");
+    follow(&east, &west, "newer", "newer");
+    write(&east, "newer", "1");
+    becomes(true, || has(&west, "newer", "1"));
+    // Paused by hand, they cannot notice.
+    for index in ["orders", "newer"] {
+        west.must(200, "POST", &format!("{CCR}/{index}/_pause"), Some(&json!({})));
+    }
     put_back(&mut east, &copy);
     put(&east, "/orders/_mapping", &json!({"properties": {"later": {"type": "long"}}}));
 
     for (verb, body, reason) in
-        [("_switchover", json!({"indices": ["orders"]}), "put back"), ("orders/_resume", json!({"force_resume": true}), "older mapping")]
+        [("_switchover", json!({"indices": ["newer"]}), "put back"), ("orders/_resume", json!({"force_resume": true}), "older mapping")]
     {
         becomes(true, || {
             let answer = west.client().json("POST", &format!("{CCR}/{verb}"), Some(&body));
