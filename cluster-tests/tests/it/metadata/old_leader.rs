@@ -186,6 +186,23 @@ fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has_lost() {
+    let [mut east, west] = clusters(["east", "west"]);
+    create(&east, "shop-a");
+    put(&west, GROUP, &definition(&east, &west));
+    write(&east, "shop-a", "1");
+    syncing(&west, 1);
+    let copy = copy_disks(&mut east);
+    write(&east, "shop-a", "2");
+    becomes(true, || has(&west, "shop-a", "2"));
+    put_back(&mut east, &copy);
+    becomes(true, || replication_status(&west, "shop-a")["status"] == "PAUSED");
+    let refusal = west.must(400, "POST", &format!("{GROUP}/_switchover"), Some(&json!({})));
+    assert!(refusal.to_string().contains("[shop-a] is paused"), "{refusal}");
+}
+
+#[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_rule_goes_on_after_a_failback_to_the_old_copy() {
     let [mut east, west] = following_by_a_rule();

@@ -130,7 +130,7 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
     let members = match &operation.scope {
         Scope::Group(definition) => {
             let group = state.followed_group(&definition.group.name)?;
-            readiness::refuse_halted(group)?;
+            readiness::refuse_halted(&state, group)?;
             readiness::Members::of_group(services, &state, group, &listed, readiness::Source::Leader).await
         }
         Scope::Indices(_) => {

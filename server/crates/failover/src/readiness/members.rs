@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, join_in_batches};
+use tandem_following::follower::auto_pause;
 use tandem_following::stats::FollowerStats;
 use tandem_following::status::{self, Lag, ShardStatus};
 use tandem_following::{CcrServices, roles};
@@ -164,11 +165,12 @@ pub(crate) fn refuse_halted_index(name: &str, entry: &ReplicationEntry) -> Resul
 }
 
 /// Refuses a group that will not catch up by itself.
-pub(crate) fn refuse_halted(group: &Group) -> Result<()> {
+pub(crate) fn refuse_halted(state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_paused() {
         return Err(Error::illegal_argument(format!("replication group [{}] is paused: {}; resume it first", group.name, group.reason)));
     }
-    Ok(())
+    let lost = state.followers_of(group).into_iter().find(|(_, entry)| auto_pause::has_lost_history(entry));
+    lost.map_or(Ok(()), |(name, entry)| refuse_halted_index(name, entry))
 }
 
 /// Whether a group should follow an index of its leader.
