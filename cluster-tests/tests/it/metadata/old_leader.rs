@@ -198,8 +198,12 @@ fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has
     becomes(true, || has(&west, "shop-a", "2"));
     put_back(&mut east, &copy);
     becomes(true, || replication_status(&west, "shop-a")["status"] == "PAUSED");
-    let refusal = west.must(400, "POST", &format!("{GROUP}/_switchover"), Some(&json!({})));
-    assert!(refusal.to_string().contains("[shop-a] is paused"), "{refusal}");
+    for verb in ["_switchover", "_rejoin"] {
+        let refusal = west.must(400, "POST", &format!("{GROUP}/{verb}"), Some(&json!({})));
+        assert!(refusal.to_string().contains("[shop-a] is paused"), "{verb}: {refusal}");
+    }
+    let promoted = west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({})));
+    assert!(promoted.to_string().contains("the leader was put back"), "{promoted}");
 }
 
 #[test]

@@ -325,8 +325,8 @@ pub(crate) fn history_gone(index: &str) -> Error {
 
 fn diverged_error(index: &str) -> Error {
     Error::illegal_argument(format!(
-        "The leader of {index} has lost operations that were replicated, or was put back to an older state. Use force_resume=true to take \
-         over its state; what is dropped here is saved."
+        "The leader of {index} has lost operations that were replicated, or was put back to an older state. Promote the follower to keep \
+         them. Or use force_resume=true to take over the leader's state; what is dropped here is saved."
     ))
 }
 

@@ -236,8 +236,11 @@ async fn find_group(
         if let Some(witness) = &definition.witness {
             lead::check_here(services, &peer, witness).await?;
         }
-    } else if let Some(own) = own.filter(|own| own.is_followed() && request.kind != Kind::Rejoin) {
-        readiness::refuse_halted(state, own)?;
+    } else if let Some(own) = own.filter(|own| own.is_followed()) {
+        match request.kind {
+            Kind::Rejoin => readiness::refuse_lost_history(state, own)?,
+            _ => readiness::refuse_halted(state, own)?,
+        }
     }
     let is_covered = |index: &Arc<_>| definition.group.covers(index) && state.is_leader_index(index);
     let may_drop = rejoin.as_ref().is_some_and(|steps| !steps.is_empty()) && state.indices.values().any(is_covered);

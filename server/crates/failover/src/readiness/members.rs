@@ -169,6 +169,11 @@ pub(crate) fn refuse_halted(state: &ClusterState, group: &Group) -> Result<()> {
     if group.is_paused() {
         return Err(Error::illegal_argument(format!("replication group [{}] is paused: {}; resume it first", group.name, group.reason)));
     }
+    refuse_lost_history(state, group)
+}
+
+/// Refuses a group with a member that has what its leader has lost. A person decides which of the two goes on.
+pub(crate) fn refuse_lost_history(state: &ClusterState, group: &Group) -> Result<()> {
     let lost = state.followers_of(group).into_iter().find(|(_, entry)| auto_pause::has_lost_history(entry));
     lost.map_or(Ok(()), |(name, entry)| refuse_halted_index(name, entry))
 }

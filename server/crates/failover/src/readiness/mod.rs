@@ -9,7 +9,7 @@ mod placement;
 
 pub use digests::Differences;
 pub use last_seen::{remotes_as_last_seen, start};
-pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index};
+pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, refuse_lost_history};
 
 use super::{groups, lead, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
