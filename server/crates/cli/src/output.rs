@@ -4,6 +4,7 @@
 //! so that they cannot move the cursor, forge a line or send commands to the terminal.
 
 use tandem_common::escape::escaped;
+use tandem_common::wording::plain;
 
 use comfy_table::{CellAlignment, presets};
 use serde_json::Value;
@@ -117,7 +118,7 @@ impl Page {
 
     /// Adds a line in a colour.
     pub(crate) fn toned(&mut self, tone: Tone, text: &str) {
-        self.lines.push((tone, escaped(text, &[])));
+        self.lines.push((tone, escaped(&plain(text), &[])));
     }
 
     /// Begins a paragraph, unless the page or a paragraph has just begun.
@@ -143,7 +144,7 @@ impl Page {
         table.set_header(headings.iter().map(|heading| escaped(heading.trim_start_matches('>'), &[])).collect::<Vec<String>>());
         for (_, cells) in rows {
             table.add_row(
-                cells.iter().map(|cell| if cell.is_empty() { "-".to_owned() } else { escaped(cell, &[]) }).collect::<Vec<String>>(),
+                cells.iter().map(|cell| if cell.is_empty() { "-".to_owned() } else { escaped(&plain(cell), &[]) }).collect::<Vec<String>>(),
             );
         }
         for (column, heading) in table.column_iter_mut().zip(headings) {

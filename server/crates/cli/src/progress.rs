@@ -8,6 +8,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::escape::escaped;
 use tandem_common::units::format_bytes;
+use tandem_common::wording::plain;
 
 /// The interval for polling the progress.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -71,7 +72,7 @@ impl Progress {
 
     /// Changes what the progress is said to be of.
     pub(crate) fn rename(&mut self, label: &str) {
-        self.label = escaped(label, &[]);
+        self.label = escaped(&plain(label), &[]);
     }
 
     /// Shows only the time.

@@ -98,7 +98,7 @@ fn node_rows(nodes: &Value) -> Vec<(Tone, Vec<String>)> {
         let name = if node["cluster_manager"] == "*" { format!("{}*", cell("name")) } else { cell("name") };
         let mut cells = vec![name, cell("http_address"), cell("node.role"), cell("build")];
         if node["heap.current"].is_null() {
-            cells.extend([String::new(), String::new(), String::new(), "no answer".to_owned()]);
+            cells.extend([String::new(), String::new(), String::new(), "unreachable".to_owned()]);
             return (Tone::Bad, cells);
         }
         let size = |column: &str| format_bytes(number(&node[column]));

@@ -37,6 +37,7 @@ pub mod sync_queue;
 pub mod tasks;
 pub mod throttle;
 pub mod units;
+pub mod wording;
 
 pub use backoff::{Backoff, poll_until, retry, wait_until};
 pub use context::{Action, Context, Subject};

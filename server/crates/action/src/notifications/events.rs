@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::EVENT_CHANNELS;
-use tandem_common::{Action, Context, units};
+use tandem_common::{Action, Context, units, wording};
 use tandem_state::{ClusterState, ReplicationState};
 
 const ACTION: Action = Action("internal:notifications/event");
@@ -41,7 +41,7 @@ impl Event {
         Message::Event(json!({
             "event": self.kind,
             "title": format!("[{}] {}", state.cluster_name, self.title),
-            "message": self.text,
+            "message": wording::plain(&self.text),
             "cluster_name": state.cluster_name,
             "cluster_uuid": state.cluster_uuid,
             "time": units::iso_time(clock::wall_millis()),
@@ -92,13 +92,10 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     }
     let mut events = Vec::new();
     for (reason, indices) in paused {
-        let text = format!("Replication of {} is paused: {reason}", listed(&indices));
-        events.push(Event {
-            kind: "follower_paused",
-            title: "A follower is paused",
-            text,
-            details: json!({"indices": indices, "reason": reason}),
-        });
+        let has_failed = indices.iter().all(|name| after.replications.get(*name).is_some_and(|one| one.state == ReplicationState::Failed));
+        let (title, state) = if has_failed { ("A follower has failed", "has failed") } else { ("A follower is paused", "is paused") };
+        let text = format!("Replication of {} {state}: {reason}", listed(&indices));
+        events.push(Event { kind: "follower_paused", title, text, details: json!({"indices": indices, "reason": reason}) });
     }
     for group in before.groups.values().filter(|group| promoted(&group.name)) {
         let (name, leader) = (&group.name, &group.peer.name);

@@ -142,7 +142,7 @@ pub(super) fn add_table(page: &mut Page, followers: &[Follower], rates: &[Option
     let mut headings = vec!["FOLLOWER", "LEADER", "STATE", ">LAG", ">OPERATIONS", ">BYTES"];
     headings.extend((!rates.is_empty()).then_some(">OPS/S"));
     let row = |(at, follower): (usize, &Follower)| {
-        let state = if follower.is_cut_off() { "cut-off".to_owned() } else { follower.state().to_lowercase() };
+        let state = super::states::of_follower(follower).to_owned();
         let mut cells = vec![follower.index.clone(), format!("{}:{}", follower.alias(), follower.leader_index()), state];
         let bytes = number(&follower.status["tandem"]["lag"]["bytes"]);
         cells.extend(

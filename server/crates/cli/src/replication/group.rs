@@ -1,6 +1,6 @@
 //! A replication group, as its `_status` reports it.
 
-use super::{API, Follower};
+use super::{API, Follower, states};
 use crate::answer::{entries, items, number, reason, text, texts};
 use crate::api::{Api, segment};
 use crate::output::{Page, Tone};
@@ -26,12 +26,17 @@ impl Group {
         Ok(Group { name: name.to_owned(), status: api.get(&Self::path(name, "_status")).await? })
     }
 
+    /// The response of `GET _group` with this query. It is `null` if the user may not ask, or the node is too old for the request.
+    pub(super) async fn listing(api: &Api, query: &str) -> Result<Value> {
+        match api.get(&format!("{API}/_group{query}")).await {
+            Err(error) if matches!(error.status(), 400 | 403..=405) => Ok(Value::Null),
+            other => other,
+        }
+    }
+
     /// The groups that the user may see.
     pub(super) async fn all(api: &Api) -> Result<Vec<Group>> {
-        let listed = match api.get(&format!("{API}/_group")).await {
-            Err(error) if matches!(error.status(), 400 | 403..=405) => return Ok(Vec::new()),
-            other => other?,
-        };
+        let listed = Self::listing(api, "").await?;
         let found = join_all(items(&listed["groups"]).iter().map(|group| Self::named(api, text(&group["name"])))).await;
         found.into_iter().filter(|group| !group.as_ref().is_err_and(|error| matches!(error.status(), 403 | 404))).collect()
     }
@@ -95,11 +100,11 @@ impl Group {
 
     fn row(&self) -> (Tone, Vec<String>) {
         let (own, lead) = (&self.status["tandem"], self.lead());
-        let failover = if lead.is_null() { String::new() } else { format!("{}:{}", text(&lead["mode"]), text(&lead["state"])) };
+        let failover = if lead.is_null() { String::new() } else { format!("{}:{}", text(&lead["mode"]), states::of_lead(self)) };
         let cells = vec![
             self.name.clone(),
             text(&self.status["peer"]["cluster_name"]).to_owned(),
-            self.state().to_lowercase(),
+            states::of_group(self).to_owned(),
             entries(&self.status["indices"]).count().to_string(),
             own["group"]["common"]["age_seconds"].as_f64().map(seconds).unwrap_or_default(),
             text(&own["delay"]["apply_delay"]).to_owned(),

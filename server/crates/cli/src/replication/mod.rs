@@ -13,6 +13,7 @@ mod readiness;
 mod retired;
 mod side;
 mod start;
+mod states;
 mod switch;
 mod wait;
 mod watch;
