@@ -65,3 +65,39 @@ fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
     at(&west, "replication group edit shop --synchronous").ends_with(1).says(&["leads the group"]);
     at(&east, "replication operations").ends_with(0).says(&["handover", "done"]);
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn what_was_promoted_with_all_fails_back_with_all_and_a_group_stays_a_group() {
+    const GROUPS: &str = "/_plugins/_replication/_group";
+    let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
+    at(&west, &format!("remote add east {}", east.seed())).ends_with(0);
+    at(&east, &format!("remote add west {}", west.seed())).ends_with(0);
+    for index in ["shop-a", "logs"] {
+        east.must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({})));
+    }
+    at(&west, "replication start logs --from east").ends_with(0);
+    west.must(200, "PUT", &format!("{GROUPS}/shop"), Some(&json!({"leader_alias": "east", "pattern": "shop-*"})));
+    eventually(LIMIT, "the group follows, and east remembers it", || {
+        west.must(200, "GET", &format!("{GROUPS}/shop/_status"), None)["status"] == "SYNCING"
+            && east.must(200, "GET", &format!("{GROUPS}?include_remembered=true"), None)["remembered"] == json!(["shop"])
+    });
+    at(&west, "replication status").says(&["following"]);
+    at(&west, "replication promote --all --yes").ends_with(0);
+    west.must(201, "PUT", "/shop-new/_doc/1", Some(&json!({})));
+
+    for leader in ["--from west".to_owned(), format!("--leader-url {}", west.url())] {
+        let plan = at(&east, &format!("replication failback --all --dry-run --json {leader}")).ends_with(0).json();
+        assert_eq!((&plan["indices"], &plan["groups"]["shop"]["operation"]["state"]), (&json!(["logs"]), &json!("planned")), "{plan}");
+    }
+    let failback = "replication failback --all --from west";
+    at(&east, failback).ends_with(4).says(&["For the group shop: Stop writes in west"]);
+    let done = at(&east, &format!("{failback} --yes --json")).ends_with(0).json();
+    assert_eq!((&done["operation"]["state"], &done["groups"]["shop"]["operation"]["state"]), (&json!("done"), &json!("done")), "{done}");
+    let group = west.must(200, "GET", &format!("{GROUPS}/shop"), None);
+    assert_eq!((&group["role"], &group["indices"]), (&json!("follower"), &json!(["shop-a", "shop-new"])));
+    for index in ["shop-new", "logs"] {
+        east.must(201, "PUT", &format!("/{index}/_doc/2"), Some(&json!({})));
+    }
+    at(&east, failback).ends_with(0).says(&["east leads already"]);
+}

@@ -1,6 +1,8 @@
 //! `tandem replication switchover`, `failback` and `rejoin`. Each is one operation of the server: the command shows its plan, starts it
 //! and watches it.
 
+mod all;
+
 use super::operations;
 use super::side::Side;
 use super::{API, Follower, Group, Roles, Selection, follower, one_selection};
@@ -47,6 +49,19 @@ pub(super) struct Switch {
     leader: LeaderTarget,
 }
 
+/// The cluster that runs the operations, and the one that leads now if its URL is given.
+struct Clusters {
+    here: Side,
+    there: Option<Side>,
+}
+
+/// The request for one operation, with the response to its dry run.
+struct Part {
+    path: String,
+    body: Value,
+    planned: Value,
+}
+
 impl Switch {
     /// `verb` is `_switchover`, `_failback` or `_rejoin`.
     pub(super) async fn run(&self, verb: &str, api: &Api, target: &Target, output: Output) -> Result<ExitCode> {
@@ -55,54 +70,24 @@ impl Switch {
             Some(api) => Some(Side::of(api).await?),
             None => None,
         };
-        let path = self.group.as_ref().map_or_else(|| format!("{API}/{verb}"), |name| Group::path(name, verb));
         let body = self.body(&here, there.as_ref()).await?;
-        let planned = api.call("POST", &format!("{path}?dry_run=true"), Some(&body)).await;
-        let planned = planned.map_err(|error| with_way_out(error, &here, there.as_ref()))?;
-        let leader = text(&planned["peer"]["cluster_name"]);
-        if planned["state"] == "done" {
-            let line =
-                if verb == "_rejoin" { format!("{} follows {leader} already", here.name) } else { format!("{} leads already", here.name) };
-            output.print_line(&json!({"indices": [], "operation": planned}), &line);
-            return Ok(ExitCode::SUCCESS);
+        let clusters = Clusters { here, there };
+        if self.selection.all {
+            let groups = Box::pin(self.groups(verb, &clusters)).await?;
+            if !groups.is_empty() {
+                return Box::pin(self.run_all(verb, &clusters, &groups, body, output)).await;
+            }
         }
-        if !self.consent.is_given(&self.plan(&planned, &here.name, there.is_some()), output)? {
-            return Ok(ExitCode::SUCCESS);
-        }
-        if let Some(there) = there.as_ref().filter(|_| verb != "_rejoin" && planned["id"].is_null()) {
-            let indices: Vec<&Value> =
-                items(&planned["indices"]).iter().map(|pair| &pair["leader_index"]).chain(planned.get("pattern")).collect();
-            let consent = json!({"cluster_uuid": here.uuid, "indices": indices});
-            there.api.call("POST", &format!("{API}/_allow_switchover"), Some(&consent)).await?;
-        }
-        let mut interruption = Interruption::listen()?;
-        let mut operation = api.call("POST", &path, Some(&body)).await?;
-        if self.no_wait {
-            let watch = api.command(&format!("replication operations {} --wait", quoted(text(&operation["id"]))));
-            output.print_line(&json!({"operation": operation}), &format!("The operation has begun: {watch}"));
-            return Ok(ExitCode::SUCCESS);
-        }
-        let id = text(&operation["id"]).to_owned();
-        operation = tokio::select! {
-            ended = Box::pin(operations::watch(api, &here.name, operation, output)) => ended?,
-            error = interruption.arrives() => return Err(operations::interrupt(api, &id, &error).await),
-        };
-        operations::require_done(&operation)?;
-        let (names, mut page) = (names(&operation, "index", None), Page::default());
-        let mut followers = match there.as_ref().filter(|_| verb != "_rejoin") {
-            Some(there) => Follower::all(&there.api).await?,
-            None => Vec::new(),
-        };
-        let reversed = self::names(&operation, "leader_index", None);
-        followers.retain(|one| reversed.contains(&one.index.as_str()) || (self.group.is_some() && one.group() == self.group.as_deref()));
-        page.line(&if verb == "_rejoin" {
-            format!("{} is level with {leader}", here.name)
+        let path = self.group.as_ref().map_or_else(|| format!("{API}/{verb}"), |name| Group::path(name, verb));
+        let part = Part::plan(path, body, &clusters).await?;
+        let (json, page) = if part.is_done() {
+            part.done_already(verb, &clusters.here)
+        } else if self.consent.is_given(&self.plan(&part.planned, &clusters.here.name, clusters.there.is_some()), output)? {
+            let mut interruption = Interruption::listen()?;
+            Box::pin(part.carry_out(verb, &clusters, (!self.no_wait).then_some(&mut interruption), output)).await?
         } else {
-            format!("{leader} follows {}", here.name)
-        });
-        followers.iter().for_each(|follower| follower.add_dropped(&mut page));
-        let (resync, followers) = (resync_json(&operation), follower::to_json(&followers));
-        let json = json!({"indices": names, "resync": resync, "promotion": operation["promotion"], "followers": followers, "operation": operation});
+            return Ok(ExitCode::SUCCESS);
+        };
         output.print(&json, &page);
         Ok(ExitCode::SUCCESS)
     }
@@ -137,7 +122,7 @@ impl Switch {
         let (existing, copied) = (names(planned, "index", Some("delta_resync")), names(planned, "index", Some("bootstrap")));
         let fields = json!({"indices": all, "delta_resync": existing, "bootstrap": copied, "operation": planned});
         let mut plan = Plan { fields, ..Plan::default() };
-        let what = self.group.as_ref().map_or_else(|| listed(&all), |name| format!("the group {name}"));
+        let what = planned["group"].as_str().map_or_else(|| listed(&all), |name| format!("the group {name}"));
         let does = if planned["type"] == "rejoin" { "is to follow" } else { "takes over from" };
         plan.subject.line(&format!("{here} {does} {there}: {what}"));
         for (how, indices) in [("By delta resync", existing), ("Copied", copied)].into_iter().filter(|(_, indices)| !indices.is_empty()) {
@@ -147,13 +132,86 @@ impl Switch {
             plan.subject.line(&format!("This is running already, as the operation {}.", text(&planned["id"])));
         }
         plan.steps = items(&planned["steps"]).iter().map(|step| format!("{}.", text(&step["description"]))).collect();
-        if self.selection.all {
+        if self.selection.all && planned["group"].is_null() {
             plan.steps.push(format!("Turn the auto-follow rules between {here} and {there} round."));
         }
         let is_settled = |position: usize| consents && planned["warning_types"][position] == "no_consent";
         let warnings = texts(&planned["warnings"]).into_iter().enumerate().filter(|(position, _)| !is_settled(*position));
         plan.warnings = warnings.map(|(_, warning)| warning.to_owned()).collect();
         plan
+    }
+}
+
+impl Part {
+    async fn plan(path: String, body: Value, clusters: &Clusters) -> Result<Part> {
+        let Clusters { here, there } = clusters;
+        let planned = here.api.call("POST", &format!("{path}?dry_run=true"), Some(&body)).await;
+        Ok(Part { planned: planned.map_err(|error| with_way_out(error, here, there.as_ref()))?, path, body })
+    }
+
+    fn group(&self) -> Option<&str> {
+        self.planned["group"].as_str()
+    }
+
+    fn alias(&self) -> &str {
+        text(&self.planned["leader_alias"])
+    }
+
+    fn is_done(&self) -> bool {
+        self.planned["state"] == "done"
+    }
+
+    /// Returns the result of an operation that has nothing left to do.
+    fn done_already(&self, verb: &str, here: &Side) -> (Value, Page) {
+        let (name, leader, mut page) = (&here.name, text(&self.planned["peer"]["cluster_name"]), Page::default());
+        page.line(&if verb == "_rejoin" { format!("{name} follows {leader} already") } else { format!("{name} leads already") });
+        (json!({"indices": [], "operation": self.planned}), page)
+    }
+
+    /// Starts the operation, and returns its result. Without an `interruption` that could end the wait, it does not wait.
+    async fn carry_out(
+        &self,
+        verb: &str,
+        clusters: &Clusters,
+        interruption: Option<&mut Interruption>,
+        output: Output,
+    ) -> Result<(Value, Page)> {
+        let (Clusters { here, there }, planned, mut page) = (clusters, &self.planned, Page::default());
+        let (api, leader) = (&here.api, text(&planned["peer"]["cluster_name"]));
+        if let Some(there) = there.as_ref().filter(|_| verb != "_rejoin" && planned["id"].is_null()) {
+            let indices: Vec<&Value> =
+                items(&planned["indices"]).iter().map(|pair| &pair["leader_index"]).chain(planned.get("pattern")).collect();
+            let consent = json!({"cluster_uuid": here.uuid, "indices": indices});
+            there.api.call("POST", &format!("{API}/_allow_switchover"), Some(&consent)).await?;
+        }
+        let mut operation = api.call("POST", &self.path, Some(&self.body)).await?;
+        let Some(interruption) = interruption else {
+            let watch = api.command(&format!("replication operations {} --wait", quoted(text(&operation["id"]))));
+            page.line(&format!("The operation has begun: {watch}"));
+            return Ok((json!({"operation": operation}), page));
+        };
+        let id = text(&operation["id"]).to_owned();
+        operation = tokio::select! {
+            ended = Box::pin(operations::watch(api, &here.name, operation, output)) => ended?,
+            error = interruption.arrives() => return Err(operations::interrupt(api, &id, &error).await),
+        };
+        operations::require_done(&operation)?;
+        let names = names(&operation, "index", None);
+        let mut followers = match there.as_ref().filter(|_| verb != "_rejoin") {
+            Some(there) => Follower::all(&there.api).await?,
+            None => Vec::new(),
+        };
+        let reversed = self::names(&operation, "leader_index", None);
+        followers.retain(|one| reversed.contains(&one.index.as_str()) || (self.group().is_some() && one.group() == self.group()));
+        page.line(&if verb == "_rejoin" {
+            format!("{} is level with {leader}", here.name)
+        } else {
+            format!("{leader} follows {}", here.name)
+        });
+        followers.iter().for_each(|follower| follower.add_dropped(&mut page));
+        let (resync, followers) = (resync_json(&operation), follower::to_json(&followers));
+        let json = json!({"indices": names, "resync": resync, "promotion": operation["promotion"], "followers": followers, "operation": operation});
+        Ok((json, page))
     }
 }
 

@@ -66,6 +66,16 @@ pub fn list(services: &CcrServices, context: &Context) -> Vec<Arc<Operation>> {
     state.operations.all.iter().rev().filter(|operation| operation.scope.names().iter().all(|name| is_shown(name))).cloned().collect()
 }
 
+/// Returns the names of the groups that followers have left their definitions of here, as far as the caller may ask about them.
+pub fn remembered_groups(services: &CcrServices, context: &Context) -> Vec<String> {
+    let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
+    let groups = state.operations.definitions.iter().map(|(_, definition)| &definition.group);
+    let mut names: Vec<String> = groups.filter(|group| is_shown(&group.rule.pattern)).map(|group| group.name.clone()).collect();
+    names.sort_unstable();
+    names.dedup();
+    names
+}
+
 /// Returns an operation. With `waits`, once it has ended or the context's deadline has passed.
 ///
 /// # Errors

@@ -19,7 +19,7 @@ mod serve;
 mod steps;
 mod switch;
 
-pub use api::{allow, cancel, get, list, submit_request};
+pub use api::{allow, cancel, get, list, remembered_groups, submit_request};
 pub use plan::{OperationRequest, Selection, Submitted};
 pub use serve::answer_operate;
 

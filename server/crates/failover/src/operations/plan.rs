@@ -46,6 +46,8 @@ pub enum Selection {
         leader_indices: BTreeMap<String, String>,
         /// Whether auto-follow rules change direction too.
         with_rules: bool,
+        /// The groups, of either cluster, whose indices the patterns leave out.
+        except_groups: Vec<String>,
     },
 }
 

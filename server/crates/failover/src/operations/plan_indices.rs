@@ -2,6 +2,7 @@
 
 use super::left_out::LeftOut;
 use super::plan::{self, Found, OperationRequest, Selection};
+use crate::peers::calls::{self, CALL_LIMIT, Describe};
 use crate::readiness;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,19 +11,29 @@ use tandem_following::follower::listing;
 use tandem_following::roles::shown;
 use tandem_following::{CcrServices, names, write_aliases};
 use tandem_proto::history::WatchedIndex;
+use tandem_state::groups::{Group, Peer};
 use tandem_state::lineage::StatePosition;
 use tandem_state::operations::{Kind, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, ReplicationEntry};
 
+/// The most groups that a request may leave out. Each may cost a call to the leader.
+const EXCEPTED_MAX: usize = 1_000;
+
 pub(super) async fn find(services: &CcrServices, context: &Context, state: &ClusterState, request: &OperationRequest) -> Result<Found> {
-    let Selection::Indices { patterns, leader_indices, with_rules } = &request.selection else {
+    let Selection::Indices { patterns, leader_indices, with_rules, except_groups } = &request.selection else {
         return Err(Error::internal("a group is planned as indices"));
     };
     if let Some(reason) = patterns.iter().find_map(|pattern| names::bulk_pattern_violation(pattern)) {
         return Err(Error::invalid_request(reason));
     }
-    let is_meant = |index: &str| patterns.iter().any(|pattern| names::matches(pattern, index));
-    let followers = || state.replications.iter().filter(|(name, _)| is_meant(name)).map(|(_, entry)| entry);
+    if except_groups.len() > EXCEPTED_MAX {
+        return Err(Error::invalid_request(format!("except_groups may name at most {EXCEPTED_MAX} groups")));
+    }
+    let is_named = |index: &str| {
+        let group = state.indices.get(index).and_then(|index| state.group_of(index));
+        patterns.iter().any(|pattern| names::matches(pattern, index)) && group.is_none_or(|group| !except_groups.contains(&group.name))
+    };
+    let followers = || state.replications.iter().filter(|(name, _)| is_named(name)).map(|(_, entry)| entry);
     let aliases: BTreeSet<&String> = followers().map(|entry| &entry.leader_alias).collect();
     let only = aliases.first().copied().filter(|_| aliases.len() == 1);
     let alias = request.leader_alias.as_ref().or(only);
@@ -30,6 +41,8 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     let roles = request.roles.clone().or_else(|| followers().find_map(|entry| entry.roles.clone()));
     let peer = plan::identify(services, state, &alias).await?;
     let listed = readiness::list_leader(services, context, (&alias, &peer), roles.as_ref()).await?;
+    let excepted = groups_named(services, state, (&alias, &peer), except_groups).await?;
+    let is_meant = |index: &str| is_named(index) && !excepted.iter().any(|group| group.covers_name(index));
     let mut pairs = Vec::new();
     for index in listed.iter().filter(|index| index.leader_cluster.is_empty() && names::is_visible(index)) {
         pairs.extend(pair(state, &alias, index, leader_indices, &is_meant)?);
@@ -46,7 +59,7 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     }
     let has_follower = listed.iter().any(|index| index.leader_cluster == state.cluster_uuid);
     let led = state.indices.values().filter(|index| has_follower && state.is_leader_index(index)).map(|index| &index.name);
-    let known: Vec<&String> = pairs.iter().map(|pair| &pair.here).chain(led).collect();
+    let known: Vec<&String> = pairs.iter().map(|pair| &pair.here).chain(led).filter(|index| is_meant(index)).collect();
     if let Some(pattern) = patterns.iter().find(|pattern| !known.iter().any(|index| names::matches(pattern, index))) {
         let what = if request.kind == Kind::Switchover { "follower of" } else { "index that is led by" };
         return Err(Error::ResourceNotFound { reason: format!("[{pattern}] matches no {what} [{}]", peer.name) });
@@ -57,6 +70,21 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     let report = Report { write_indices: write_indices(state, &pairs), ..Report::default() };
     let scope = Scope::Indices(Arc::new(Pairs { pairs, roles, with_rules: *with_rules }));
     Ok(Found { scope, alias, peer, rejoin, may_drop, report, warnings })
+}
+
+/// Returns those of these groups that this cluster or the leader knows. Their patterns tell the members that are not here yet.
+#[tandem_common::boxed]
+async fn groups_named(services: &CcrServices, state: &ClusterState, leader: (&str, &Peer), wanted: &[String]) -> Result<Vec<Group>> {
+    let mut groups = Vec::new();
+    for name in wanted {
+        if let Some(own) = state.groups.get(name) {
+            groups.push(Group::clone(own));
+        } else {
+            let view = calls::call(services, leader, Describe(name.clone()), CALL_LIMIT).await?;
+            groups.extend(view.definition.map(|definition| definition.group));
+        }
+    }
+    Ok(groups)
 }
 
 /// Asks the leader whether it has lost a state that these followers have seen. They may not have noticed that yet.

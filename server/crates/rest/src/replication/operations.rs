@@ -117,7 +117,7 @@ async fn allow(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
     let selection = match call.values.get("name") {
         Some(name) => Selection::Group(name.clone()),
-        None => Selection::Indices { patterns: Vec::new(), leader_indices: BTreeMap::new(), with_rules: false },
+        None => Selection::Indices { patterns: Vec::new(), leader_indices: BTreeMap::new(), with_rules: false, except_groups: Vec::new() },
     };
     let dry_run = call.params.bool("dry_run", false)?;
     let mut request = OperationRequest {
@@ -145,6 +145,7 @@ fn read(call: &Call, kind: Kind) -> Result<OperationRequest> {
             ("leader_indices", Selection::Indices { leader_indices, .. }) => {
                 *leader_indices = serde_json::from_value(field.value.clone()).map_err(|_| field.wrong_kind())?;
             }
+            ("except_groups", Selection::Indices { except_groups, .. }) => *except_groups = texts("except_groups", Some(&field.value))?,
             ("rules", Selection::Indices { with_rules, .. }) => *with_rules = field.bool()?,
             _ => return Err(field.unknown()),
         }

@@ -11,7 +11,7 @@ use crate::{App, Call};
 use http::Method;
 use render::{GroupJson, GroupPromotionJson, GroupStatusJson, GroupVerifiedJson, GroupsJson, JoinedJson, MomentsJson, ResumedJson};
 use tandem_common::{Action, Result};
-use tandem_failover::{group_api, groups};
+use tandem_failover::{group_api, groups, operations};
 
 const PATH: &str = "/_plugins/_replication/_group/{name}";
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
@@ -20,7 +20,7 @@ const STATUS: Action = Action("indices:admin/plugins/replication/index/status_ch
 /// actions on its pattern.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/_group", STATUS, &[], list),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_group", STATUS, &[&["include_remembered"]], list),
         Route::typed(&[Method::PUT], PATH, DEFINE, CHANGE, put),
         Route::typed(&[Method::GET], PATH, STATUS, &[], get),
         Route::typed(&[Method::DELETE], PATH, DEFINE, &[&["cluster_manager_timeout", "accept_data_loss"]], delete),
@@ -80,7 +80,8 @@ async fn get(app: App, call: Call) -> Result<Json<GroupJson>> {
 
 async fn list(app: App, call: Call) -> Result<Json<GroupsJson>> {
     let all = groups::list(&app.services, &call.context).into_iter().map(|(group, members)| GroupJson::of(&group, members));
-    Json::ok(&GroupsJson { groups: all.collect() })
+    let remembered = call.params.bool("include_remembered", false)?.then(|| operations::remembered_groups(&app.services, &call.context));
+    Json::ok(&GroupsJson { groups: all.collect(), remembered })
 }
 
 async fn delete(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {

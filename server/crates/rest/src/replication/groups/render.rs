@@ -43,6 +43,8 @@ pub(super) struct ResumedJson {
 #[response]
 pub(super) struct GroupsJson {
     pub(super) groups: Vec<GroupJson>,
+    /// With `include_remembered`: the groups whose followers have left their definitions here.
+    pub(super) remembered: Option<Vec<String>>,
 }
 
 /// A group: its current state, and under `definition` the request body that would recreate it.
