@@ -106,10 +106,12 @@ impl Server {
             ),
             None => String::new(),
         };
+        // A browser cannot open the address that stands for all interfaces.
+        let console = if self.http.ip().is_unspecified() { format!("localhost:{}", self.http.port()) } else { self.http.to_string() };
         let (bound, published) = (self.transport.bound.to_string(), &self.transport.published);
         let transport = if bound == *published { bound } else { format!("{bound}, published as {published}") };
         format!(
-            "Tandem {} (answers as OpenSearch {})\n  REST     {scheme}://{}\n  gRPC     {}\n  cluster  {}\n  node     {} ({})\n{authority}  data     {}\nTo stop it press Ctrl-C or send SIGTERM; requests in flight are finished first.\n",
+            "Tandem {} (answers as OpenSearch {})\n  REST     {scheme}://{}\n  console  {scheme}://{console}/_console\n  gRPC     {}\n  cluster  {}\n  node     {} ({})\n{authority}  data     {}\nTo stop it press Ctrl-C or send SIGTERM; requests in flight are finished first.\n",
             env!("CARGO_PKG_VERSION"),
             tandem_rest::VERSION,
             self.http,

@@ -1,5 +1,6 @@
 //! What a browser gets from a node: the console's files, its policy, and CORS. `scripts/check/console-check.sh` tests the pages themselves.
 
+mod doctor;
 mod foreign;
 
 use crate::NODE;

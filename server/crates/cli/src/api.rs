@@ -4,6 +4,7 @@ use super::answer::{reason, text};
 use super::client::{Access, Failure, Request, Response, send};
 use super::progress::POLL_INTERVAL;
 use super::words::quoted;
+use futures::future::BoxFuture;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use std::sync::Arc;
@@ -19,6 +20,9 @@ const OUTAGE_MAX: Duration = Duration::from_secs(30);
 /// The characters that are escaped in a path segment. Commas and wildcards are not.
 const SEGMENT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*').remove(b',');
 
+/// Serves a request inside a node. It takes the method, the path with its query and the body, and returns the status and the body.
+pub type Transport = Arc<dyn Fn(String, String, Vec<u8>) -> BoxFuture<'static, Result<(u16, Vec<u8>)>> + Send + Sync>;
+
 /// A node, and the credentials for it.
 #[derive(Clone)]
 pub(crate) struct Api {
@@ -27,11 +31,18 @@ pub(crate) struct Api {
     limit: Duration,
     /// The connection options, each preceded by a space, for the commands that are suggested to the user.
     options: String,
+    /// What takes the place of a socket. It has its own credentials and timeouts.
+    transport: Option<Transport>,
 }
 
 impl Api {
     pub(crate) fn new(url: String, access: Access) -> Self {
-        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new() }
+        Self { url, access: Arc::new(access), limit: ANSWER_WAIT_MAX, options: String::new(), transport: None }
+    }
+
+    /// Returns a client for the node that this code runs in.
+    pub(crate) fn through(transport: Transport) -> Self {
+        Self { transport: Some(transport), ..Self::new("this node".to_owned(), Access::default()) }
     }
 
     /// Returns this client with the given connection options and their values, for suggested commands.
@@ -56,6 +67,10 @@ impl Api {
 
     /// Sends a request, and returns a response below status 400.
     pub(crate) async fn send(&self, method: &str, path: &str, body: Vec<u8>) -> Result<Response> {
+        if let Some(transport) = &self.transport {
+            let (status, body) = transport(method.to_owned(), path.to_owned(), body).await?;
+            return if status < 400 { Ok(Response::without_headers(status, body)) } else { Err(refusal(status, &body)) };
+        }
         let request = Request {
             method: method.to_owned(),
             url: self.url.clone(),

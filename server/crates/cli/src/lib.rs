@@ -1,6 +1,6 @@
 //! The command line.
 //!
-//! - *What it is*: the options of a node, and the client commands.
+//! - *What it is*: the options of a node, and the client commands. A node runs the doctor for its console, with [`diagnose`].
 //! - *Types to know*: [`Arguments`], [`Verb`]. Internally, [`api::Api`] calls a node, [`output::Page`] holds text output, and
 //!   [`plan::Plan`] asks for confirmation.
 //! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to
@@ -36,6 +36,9 @@ mod target;
 mod witness;
 mod words;
 
+pub use api::Transport;
+pub use doctor::{Diagnosis, Finding, Severity, diagnose};
+
 use clap::{Args, Parser, Subcommand};
 use output::Output;
 use std::io::{IsTerminal as _, Write as _};
@@ -44,7 +47,7 @@ use std::process::ExitCode;
 use std::sync::LazyLock;
 use tandem_common::escape::escaped;
 use tandem_common::settings::catalogue::NEW_IDENTITY;
-use tandem_common::{Error, ErrorKind, Result, build};
+use tandem_common::{Error, ErrorKind, Result, build, wording};
 use tandem_config::{Config, ConfigSources};
 use tandem_tls::JoinToken;
 
@@ -233,7 +236,7 @@ pub fn say(bytes: &[u8]) {
 
 /// Writes one line to standard error, with control characters escaped.
 pub fn complain(text: &str) {
-    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(text, &['\n', '\t']));
+    let _ = writeln!(std::io::stderr().lock(), "tandem: {}", escaped(&wording::plain(text), &['\n', '\t']));
 }
 
 /// Returns the version with its commit.

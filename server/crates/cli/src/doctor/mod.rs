@@ -8,8 +8,11 @@ mod copy_to;
 mod facts;
 mod regions;
 mod replication;
+mod served;
 mod set_aside;
 mod shards;
+
+pub use served::{Diagnosis, diagnose};
 
 use super::answer::{number, text};
 use super::api::Api;
@@ -43,23 +46,26 @@ pub struct Arguments {
 
 /// The severity of a finding, worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Severity {
+pub enum Severity {
     /// Requests fail, or data is not being copied.
     Problem,
     /// It will become a problem, or it may be intentional.
     Warning,
 }
 
+/// One thing that is wrong.
 #[derive(Debug)]
-struct Finding {
-    severity: Severity,
+pub struct Finding {
+    /// How bad it is.
+    pub severity: Severity,
     /// The name of the check, for scripts.
-    check: &'static str,
-    message: String,
+    pub check: &'static str,
+    /// What is wrong.
+    pub message: String,
     /// What to do.
-    advice: Vec<String>,
+    pub advice: Vec<String>,
     /// Commands that apply the advice, or that show more detail.
-    commands: Vec<String>,
+    pub commands: Vec<String>,
 }
 
 /// The findings so far.
@@ -137,7 +143,8 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
 }
 
 impl Severity {
-    fn word(self) -> &'static str {
+    /// Its name in text and in JSON.
+    pub fn word(self) -> &'static str {
         match self {
             Severity::Problem => "problem",
             Severity::Warning => "warning",
