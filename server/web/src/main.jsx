@@ -6,6 +6,8 @@ import "./styles/components.css";
 import { render } from "preact";
 import cluster from "./cluster/page.jsx";
 import devtools from "./devtools/page.jsx";
+import doctor from "./doctor/page.jsx";
+import indices from "./indices/page.jsx";
 import load from "./load/page.jsx";
 import migrate from "./migrate/page.jsx";
 import replication from "./replication/page.jsx";
@@ -17,4 +19,7 @@ import { followTheme } from "./shell/theme.js";
 followTheme();
 const fleet = new Fleet(location.origin);
 fleet.start();
-render(<App fleet={fleet} pages={[replication, cluster, search, devtools, load, migrate]} />, document.getElementById("app"));
+render(
+  <App fleet={fleet} pages={[replication, cluster, search, devtools, load, migrate, indices, doctor]} />,
+  document.getElementById("app"),
+);

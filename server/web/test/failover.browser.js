@@ -28,7 +28,7 @@ async function disasterAndBack(page, index, press, look) {
   await write(east, index, "lost");
   await press(button("Stop leader"));
   await summary.getByText("west cannot reach east").waitFor();
-  await page.getByRole("article", { name: "east" }).getByText("no answer").waitFor();
+  await page.getByRole("article", { name: "east" }).getByText("unreachable").waitFor();
   await look("leader-lost");
 
   await press(button("Promote west", summary));

@@ -32,9 +32,19 @@ export function plural(value, one, many = `${one}s`) {
   return `${count(value)} ${Number(value) === 1 ? one : many}`;
 }
 
-/** Takes the noise out of errors such as "[][east:9300] connect_exception", and out of the reason of an automatic pause. */
+/** Rewords the reasons in a text that have the form of OpenSearch, as `plain` in common/src/wording.rs does for the command line. */
 export function failure(reason) {
   return reason
-    ?.replace(/\[[^\]]*\]\[([^\]]+)\] connect_exception/, "no connection to $1")
-    .replace(/^AutoPaused: .*?\.(\w+) - "(.*?)"\],.*$/s, "$2 ($1)");
+    ?.replace(/AutoPaused: (?: \+ \[\[.*? - "(.*?)"\], ?)?/gs, "$1")
+    .replace(/\[[^[\]]*\]\[(\S+?)\] connect_exception/g, "there is no connection to $1")
+    .replace(/(?<=^| )\[(\S+)\] transport error/g, "the connection to $1 has failed");
+}
+
+/** Rewords every text of an answer. The `reason` of a pause stays, since only its form tells that the pause was automatic. */
+export function withPlainReasons(answer) {
+  if (typeof answer === "string") return failure(answer);
+  if (Array.isArray(answer)) return answer.map(withPlainReasons);
+  if (!answer || typeof answer !== "object") return answer;
+  const plain = ([key, value]) => [key, key === "reason" && answer.status === "PAUSED" ? value : withPlainReasons(value)];
+  return Object.fromEntries(Object.entries(answer).map(plain));
 }

@@ -1,6 +1,6 @@
 // Hooks for loading, acting, remembering and shortcuts.
 
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 /**
  * Calls `load(signal)` when `deps` change, and again `every` milliseconds after each answer while the tab is visible. Returns
@@ -36,6 +36,27 @@ export function useLoad(load, deps, { every = 0 } = {}) {
     };
   }, [...deps, every, round]);
   return { ...state, reload: () => setRound((n) => n + 1) };
+}
+
+/**
+ * Like `useLoad`, for an answer that must not be shown once it may be untrue: after a failure, a change of `deps`, or a time in which the tab
+ * was hidden.
+ *
+ * @template T
+ * @param {(signal: AbortSignal) => Promise<T>} load
+ * @param {unknown[]} deps
+ * @returns {{data?: T, error?: unknown, loading: boolean, reload: () => void}}
+ */
+export function useCurrent(load, deps, every = 0) {
+  const [returns, setReturns] = useState(0);
+  useEffect(() => {
+    const onChange = () => document.hidden || setReturns((n) => n + 1);
+    document.addEventListener("visibilitychange", onChange);
+    return () => document.removeEventListener("visibilitychange", onChange);
+  }, []);
+  const round = useMemo(() => ({}), [...deps, returns]);
+  const state = useLoad(async (signal) => ({ round, answer: await load(signal) }), [round], { every });
+  return { ...state, data: !state.error && state.data?.round === round ? state.data.answer : undefined };
 }
 
 /** Returns `{run, busy, error}`. `run` calls `act`, unless a call is under way, and keeps what it throws in `error`. */

@@ -82,7 +82,7 @@ export function Followers({ model, history, open, onChanged }) {
 }
 
 export function SynchronousBadge({ state }) {
-  return state ? <Badge tone={SYNCHRONOUS_TONES[state]}>{state === "complete" ? "synchronous" : `synchronous: ${state}`}</Badge> : null;
+  return state ? <Badge tone={SYNCHRONOUS_TONES[state]}>synchronous: {state}</Badge> : null;
 }
 
 function Row({ follower, model, history, open, onChanged }) {

@@ -50,7 +50,7 @@ function Group({ group, twin, model, open, onChanged }) {
   const isCutOff = !isPaused && members.some((member) => member.isCutOff);
   const ailing = status?.status === "SYNCING" && members.find(({ state }) => state.tone !== "ok")?.state;
   const [tone, word] = isCutOff
-    ? ["bad", "Leader lost"]
+    ? ["bad", "Disconnected"]
     : ailing
       ? [ailing.tone, ailing.word]
       : (STATES[status?.status] ?? ["muted", "Unknown"]);
@@ -74,7 +74,7 @@ function Group({ group, twin, model, open, onChanged }) {
     waiting != null && ["Waiting writes", count(waiting)],
     delay && ["Delay", definition.apply_delay, `holds ${plural(delay.held_operations, "operation")}, ${bytes(delay.held_bytes)}`],
     delay?.earliest && ["Can go back to", new Date(delay.earliest.at).toLocaleString("en-GB")],
-    lead && ["Lead", lead.leader ?? "nobody", `epoch ${lead.epoch}, ${lead.state.replaceAll("_", " ")}`],
+    lead && ["Lead", lead.leader ?? "nobody", `epoch ${lead.epoch}, ${lead.state.replaceAll("_", "-")}`],
     lead && ["Voters", <Voters key="voters" voters={lead.voters} />],
   ].filter(Boolean);
   const problems = [
@@ -172,7 +172,7 @@ function Voters({ voters }) {
       {voters.map(({ name, reachable }) => (
         <Badge key={name} tone={reachable === false ? "bad" : reachable ? "ok" : "muted"}>
           {name}
-          {reachable === false && ": no answer"}
+          {reachable === false && ": unreachable"}
         </Badge>
       ))}
     </span>

@@ -154,9 +154,9 @@ function stateOf({ site, raw, lag, isCutOff, isAutoPaused, isCopying }) {
     const word = delta?.state === "running" ? "Resyncing" : "Copying";
     return { tone: "info", word, detail: failure ?? left, percent: raw.bootstrap_details?.bytes_percent };
   }
-  if (isCutOff) return { tone: "bad", word: "Leader lost", detail: failure };
+  if (isCutOff) return { tone: "bad", word: "Disconnected", detail: failure };
   if (raw.tandem?.synchronous?.state === "alone")
-    return { tone: "warn", word: "Not in sync", detail: "The leader acknowledges writes without it." };
+    return { tone: "warn", word: "Alone", detail: "The leader acknowledges writes without it." };
   if (raw.status !== "SYNCING") return { tone: "info", word: "Starting" };
   if (lag?.seconds > BEHIND_SECONDS) return { tone: "warn", word: "Behind", detail: failure };
   return { tone: "ok", word: "Following" };

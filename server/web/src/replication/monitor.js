@@ -1,6 +1,7 @@
 // Polls what each cluster says about replication. Every request has its own loop, so a cluster that hangs delays nothing else.
 
 import { path } from "../lib/api.js";
+import { withPlainReasons } from "../lib/format.js";
 import { Observable, repeat } from "../lib/live.js";
 import { History } from "./history.js";
 import { API, overview } from "./model.js";
@@ -78,7 +79,7 @@ export class Monitor extends Observable {
     }
     const asked = performance.now();
     const { answer, error } = await (typeof target === "string" ? cluster.get(target, PATIENCE) : target(cluster)).then(
-      (answer) => ({ answer }),
+      (answer) => ({ answer: withPlainReasons(answer) }),
       (error) => ({ error }),
     );
     // A later request has overtaken this one.

@@ -8,6 +8,8 @@ import { href } from "../lib/router.js";
 import { Button, Icon } from "../ui/index.js";
 import { Curves } from "./curves.jsx";
 import { Demo } from "./demo.jsx";
+import { partsOf } from "./failback.js";
+import { FailbackAllDialog } from "./failback-all.jsx";
 import { FailbackDialog, PromoteDialog } from "./failover.jsx";
 import { Followers } from "./followers.jsx";
 import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
@@ -65,12 +67,17 @@ function Page({ fleet, onAddCluster }) {
     if (link) open(group ? GroupPromoteDialog : PromoteDialog, { link, group });
   };
   const failBack = (splits) => splits && open(splits[0].group ? GroupFailbackDialog : FailbackDialog, { splits });
+  const failBackAll = (some) => {
+    const parts = some ? partsOf({ ...model, splits }, some[0]) : [];
+    if (parts.length > 1) open(FailbackAllDialog, { split: some[0], parts });
+    else failBack(some);
+  };
   useKeys({
     f: () => open(FollowDialog),
     r: () => open(RuleDialog),
     g: () => open(AddGroupDialog),
     p: () => promote(news.link ?? model.links[0]),
-    b: () => failBack(news.splits),
+    b: () => failBackAll(news.splits),
   });
 
   return (
@@ -94,7 +101,7 @@ function Page({ fleet, onAddCluster }) {
           </a>
         )}
         {news.splits && (
-          <Button kind="primary" onClick={() => failBack(news.splits)}>
+          <Button kind="primary" onClick={() => failBackAll(news.splits)}>
             Fail back to {news.splits[0].leader.name}…
           </Button>
         )}

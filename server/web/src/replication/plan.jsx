@@ -16,9 +16,10 @@ import { connect, PATIENT } from "./requests.js";
  *
  * @param {Request | undefined} request
  * @param {PageProps} page
+ * @param {string} [subject] what it is the plan for, in a dialog with several
  * @returns {{view: ComponentChildren, isReady: boolean, run: () => Promise<void>}}
  */
-export function usePlan(request, { model, open, onChanged }) {
+export function usePlan(request, { model, open, onChanged }, subject) {
   const call = request && callOf(request, model.connections);
   const key = JSON.stringify([request?.site.id, call]);
   /** @param {AbortSignal} signal */
@@ -45,7 +46,7 @@ export function usePlan(request, { model, open, onChanged }) {
   const again = () => onChanged().then(trial.reload);
   const lacksWayBack = typeOf(error) === "missing_connection_exception" && leader.isLive;
   const view = (
-    <section class="stack" aria-label="The plan">
+    <section class="stack" aria-label={subject ? `The plan: ${subject}` : "The plan"}>
       <h3>The plan</h3>
       {!call ? (
         <MissingConnection from={site} to={leader} onAdded={again} />

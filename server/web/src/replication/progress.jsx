@@ -2,6 +2,7 @@
 // The operations that the clusters run or have run: their list, and the progress of one.
 
 import { useState } from "preact/hooks";
+import { failure as inWords } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { Badge, Button, copy, Dialog, ErrorNote, Icon, Note, Panel } from "../ui/index.js";
 import { dropsOf, isRunning, operationPath, operationsOf, outcomeOf, progressOf, titleOf } from "./operations.js";
@@ -107,7 +108,7 @@ export function Steps({ operation }) {
           <div class="grow">
             {description}
             {operation.state !== "planned" && <span class="sr-only">: {state}</span>}
-            {detail && <p class="muted">{detail}</p>}
+            {detail && <p class="muted">{inWords(detail)}</p>}
           </div>
         </li>
       ))}

@@ -95,7 +95,7 @@ function Flows({ links, left }) {
 function SiteCard({ site, model, fleet, open, onAddCluster }) {
   const { cluster, name } = site;
   const inward = model.connections.filter(({ target, site: from }) => target === site && from.isLive);
-  const seen = inward.some(({ info }) => info.connected) ? { tone: "ok", word: "connected" } : { tone: "bad", word: "not connected" };
+  const seen = inward.some(({ info }) => info.connected) ? { tone: "ok", word: "connected" } : { tone: "bad", word: "unreachable" };
   const { tone, word } = cluster ? conditionOf(cluster) : seen;
   const led = new Set([
     ...model.followers.filter(({ leader }) => leader === site).map(({ leaderIndex }) => leaderIndex),

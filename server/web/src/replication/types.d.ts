@@ -61,7 +61,7 @@ export type Readiness = {
   definitions?: Record<string, { missing?: string[]; different?: string[]; extra?: string[]; withheld?: number }> | null;
   takeover?: { automatic: boolean; would_happen: boolean; reason: string };
 };
-export type LeaderReadiness = Readiness & { leader_alias: string; groups: (Readiness & { group: string })[] };
+export type LeaderReadiness = Readiness & { leader_alias: string; cluster_name?: string; groups: (Readiness & { group: string })[] };
 
 // biome-ignore lint/suspicious/noExplicitAny: like JSON.parse, a call leaves the type of its answer to the caller.
 type Json = any;
@@ -110,6 +110,7 @@ export type Group = {
   site: Site;
   peer: Peer;
   isFollowed: boolean;
+  promotions?: number;
   definition: Definition;
   indices: string[];
   status?: { status: string };
@@ -117,7 +118,7 @@ export type Group = {
 export type Connection = { site: Site; alias: string; target: Peer };
 export type Link = { site: Site; leader: Peer; followers: Follower[] };
 /** Something that `site` has taken over, and that `leader` does not follow yet. */
-export type Split = { site: Site; leader: Peer; group?: Group };
+export type Split = { site: Site; leader: Peer; group?: Group; index?: string; leaderIndex?: string };
 export type Model = { sites: Site[]; connections: Connection[]; groups: Group[]; followers: Follower[]; links: Link[]; splits: Split[] };
 
 /** What the page gives to each of its parts. `open` shows a dialog in place of the present one. */

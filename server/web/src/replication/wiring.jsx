@@ -142,7 +142,7 @@ function Connection({ connection: { site, alias, info }, model, open }) {
       submit: "Remove the connection",
       act: () => site.cluster.put("/_cluster/settings", { persistent: connectionSettings(alias), transient: connectionSettings(alias) }),
     });
-  const [tone, word] = !site.isLive ? ["muted", "unknown"] : info.connected ? ["ok", "connected"] : ["bad", "not connected"];
+  const [tone, word] = !site.isLive ? ["muted", "unknown"] : info.connected ? ["ok", "connected"] : ["bad", "unreachable"];
   const { round_trip_millis: millis, last_error: error } = info.tandem ?? {};
   return (
     <li>

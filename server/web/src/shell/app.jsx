@@ -11,15 +11,30 @@ import { Button, Empty, ErrorNote, Icon, Note, Toasts } from "../ui/index.js";
 import { ClustersDialog } from "./clusters-dialog.jsx";
 import { conditionOf } from "./fleet.js";
 import { Help } from "./help.jsx";
+import { openingOf } from "./opening.js";
 import { SignInPanel } from "./sign-in.jsx";
 import { toggleTheme } from "./theme.js";
 
-const ICONS = { replication: "replicate", cluster: "grid", search: "search", console: "terminal", load: "upload", migrate: "arrow" };
+const ICONS = {
+  replication: "replicate",
+  cluster: "grid",
+  search: "search",
+  console: "terminal",
+  load: "upload",
+  migrate: "arrow",
+  indices: "stack",
+  doctor: "pulse",
+};
+/** Stands in until it is known which page the console opens on. */
+const UNDECIDED = { id: "", title: "Console", showsAllClusters: true, Page: () => <Empty title="Connecting…" /> };
 
 export function App({ fleet, pages }) {
   useObserved(fleet);
   const { page: id, params } = useRoute();
-  const page = pages.find((page) => page.id === id) ?? pages[0];
+  // It is decided once, so that the page does not change under the user when another cluster appears.
+  const opening = useRef();
+  opening.current ??= openingOf(fleet);
+  const page = pages.find((page) => page.id === id) ?? pages.find((page) => page.id === opening.current) ?? UNDECIDED;
   const cluster = page.showsAllClusters ? fleet.home : fleet.find(params.cluster);
   const clusters = fleet.clusters.toSorted((a, b) => a.title.localeCompare(b.title));
   const [dialog, setDialog] = useState(params.clusters ? "clusters" : null);

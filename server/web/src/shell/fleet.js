@@ -182,7 +182,7 @@ export class Fleet extends Observable {
 
 /** Returns the `tone` and the `word` for the condition of a cluster. */
 export function conditionOf({ state, health }) {
-  if (state === "down") return { tone: "bad", word: "no answer" };
+  if (state === "down") return { tone: "bad", word: "unreachable" };
   if (state === "locked") return { tone: "muted", word: "signed out" };
   if (!health) return { tone: "muted", word: state === "up" ? "health unknown" : "connecting" };
   if (health.discovered_cluster_manager === false) return { tone: "bad", word: "no cluster manager" };

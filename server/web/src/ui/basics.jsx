@@ -1,7 +1,8 @@
 // Buttons, fields, badges and boxes. A `tone` is one of "ok", "warn", "bad", "info" and "muted".
 
-import { cloneElement } from "preact";
+import { cloneElement, toChildArray } from "preact";
 import { useId } from "preact/hooks";
+import { failure as inWords } from "../lib/format.js";
 import { Icon } from "./icon.jsx";
 
 /** `kind` is "primary", "danger" or "quiet". `label` names a button that has only an icon. A busy button keeps the focus. */
@@ -55,10 +56,11 @@ export function Panel({ title, actions, class: extra = "", children }) {
   );
 }
 
+/** Its text often quotes the server, whose reasons it rewords. */
 export function Note({ tone = "info", children, ...rest }) {
   return (
     <div class={`note ${tone}`} {...rest}>
-      {children}
+      {toChildArray(children).map((child) => (typeof child === "string" ? inWords(child) : child))}
     </div>
   );
 }

@@ -1,0 +1,34 @@
+// What the Indices page reads, and the clusters that it reads from.
+
+import type { Client, LeaderReadiness } from "../replication/types.js";
+import type { Tone } from "../ui/index.js";
+
+/** A `Member` of shell/fleet.js. */
+export type Member = Client & { title: string; url: string; health?: { status: string } };
+
+/** A row of `_cat/indices`. Numbers are strings, and `null` where no copy has answered. */
+export type Index = {
+  index: string;
+  uuid: string;
+  health: string;
+  status: string;
+  pri: string;
+  rep: string;
+  "docs.count": string | null;
+  "store.size": string | null;
+};
+
+/** An entry of `_followers`. */
+export type Lease = { follower_cluster: string; follower_cluster_uuid: string; follower_index: string };
+
+/** An entry of `_status`. */
+export type Status = { status: string; leader_alias: string; leader_index: string; tandem?: { leader?: string; group?: { name: string } } };
+
+/** What another cluster says of itself. */
+export type Other = { uuid: string; follows: Record<string, Status>; leaders: LeaderReadiness[] };
+
+/** The answers that tell whether an index is protected. A request that has failed leaves its field out. */
+export type Evidence = { name: string; leases?: Record<string, Lease[]>; follows?: Record<string, Status>; others: Other[] };
+
+export type Protection = { tone: Tone; word: string; detail: string };
+export type Row = Index & { protection: Protection };
