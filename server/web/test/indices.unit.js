@@ -73,7 +73,7 @@ test("a deletion reaches the index that was shown, and no later one of its name"
   /** @type {string[]} */
   const deleted = [];
   const cluster = {
-    get: async () => ({ [index]: { settings: { "index.uuid": "now" } } }),
+    get: async () => [{ uuid: "now" }],
     delete: async (/** @type {string} */ target) => ({ acknowledged: deleted.push(target) > 0 }),
   };
   await assert.rejects(remove(cluster, { index, uuid: "before" }), /another index/);

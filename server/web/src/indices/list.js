@@ -38,7 +38,7 @@ export function sorted(rows, column) {
  * @returns {Promise<boolean>}
  */
 export async function remove(cluster, { index, uuid }) {
-  const now = await cluster.get(path`/${index}/_settings/index.uuid?flat_settings=true`);
-  if (now[index]?.settings?.["index.uuid"] !== uuid) throw new Error(`${index} is another index by now, so nothing was deleted.`);
+  const now = await cluster.get(path`/_cat/indices/${index}?format=json&expand_wildcards=all&h=uuid`);
+  if (now.length !== 1 || now[0].uuid !== uuid) throw new Error(`${index} is another index by now, so nothing was deleted.`);
   return (await cluster.delete(path`/${index}`, undefined, { timeout: 0 })).acknowledged;
 }
