@@ -41,6 +41,7 @@ mod odd_inputs;
 mod openapi;
 mod pre_filter;
 mod process;
+mod protect;
 mod raft;
 mod reader_contexts;
 mod reindex;

@@ -1,9 +1,11 @@
 //! `tandem demo`.
 
 use super::{LIMIT, Ran, command, run};
+use crate::protect::wait_until_leading;
 use serde_json::Value;
 use std::net::TcpListener;
 use std::process::Command;
+use std::sync::atomic::{AtomicU16, Ordering};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::eventually;
 
@@ -25,8 +27,10 @@ impl Drop for Place {
 
 /// Returns the first port of a free block, above the range of `free_port` and below the ephemeral ports.
 fn free_block() -> u16 {
-    let is_free = |first: &u16| (0..7).chain(100..106).all(|offset| TcpListener::bind(("127.0.0.1", first + offset)).is_ok());
-    let own = u16::try_from(std::process::id() % 40).unwrap();
+    let is_free = |first: &u16| (0..9).chain(100..106).all(|offset| TcpListener::bind(("127.0.0.1", first + offset)).is_ok());
+    // Two tests of this process may look at the same time.
+    static CALLS: AtomicU16 = AtomicU16::new(0);
+    let own = u16::try_from(std::process::id() % 40).unwrap() + 20 * CALLS.fetch_add(1, Ordering::Relaxed);
     (own..own + 40).map(|at| at % 40).map(|at| 31_900 + at / 10 * 200 + at % 10 * 10).find(is_free).unwrap()
 }
 
@@ -58,6 +62,7 @@ fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
     assert_eq!(state["console"], format!("{west_url}/_console"));
     assert_eq!(pids.iter().filter(|pid| is_running(pid)).count(), 6);
     eventually(LIMIT, "the trickle arrives in west", || count(&west) > 100);
+    place.demo("--protected").ends_with(1).says(&["the plain demo"]);
     place.demo("").ends_with(0).says(&["running already", west_url]);
 
     client(&state["control"]).with_header("Origin", "http://example.org").must(403, "POST", "/clusters/east/stop", None);
@@ -78,6 +83,20 @@ fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
     assert!(Command::new("sh").args(["-c", &format!("kill -KILL {}", state["pid"])]).status().unwrap().success());
     eventually(LIMIT, "the nodes end with their supervisor", || !node_pids(&state).iter().any(is_running));
 
+    assert_eq!(place.demo("--clean --json").ends_with(0).json()["removed"], true);
+    assert_eq!(std::fs::read_dir(place.0.path()).unwrap().count(), 0);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn in_the_protected_demo_west_takes_over_by_itself() {
+    let place = Place(tempfile::tempdir().unwrap());
+    let state = place.demo(&format!("--protected --background --json --orders 100 --port {}", free_block())).ends_with(0).json();
+    let (west, control) = (client(&state["clusters"][1]["url"]), client(&state["control"]));
+    assert_eq!(client(&state["witness"]["url"]).must(200, "GET", "/", None)["cluster_name"], "witness");
+    control.must(200, "POST", "/clusters/east/stop", None);
+    wait_until_leading(&west);
+    eventually(LIMIT, "the writes go to west", || control.json("POST", "/documents", None).unwrap().1["cluster"] == "west");
     assert_eq!(place.demo("--clean --json").ends_with(0).json()["removed"], true);
     assert_eq!(std::fs::read_dir(place.0.path()).unwrap().count(), 0);
 }

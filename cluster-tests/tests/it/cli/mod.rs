@@ -45,19 +45,19 @@ impl Ran {
     }
 
     #[track_caller]
-    fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.printed).unwrap_or_else(|error| panic!("{error}: {}", self.printed))
     }
 }
 
 /// Builds a `tandem` command with these arguments, without a terminal.
-fn command(words: &str) -> Command {
+pub(crate) fn command(words: &str) -> Command {
     let mut command = Command::new(NODE);
     command.args(words.split_whitespace()).stdin(Stdio::null()).env_remove("BROWSER").env_remove("CLICOLOR_FORCE");
     command
 }
 
-fn run(command: &mut Command) -> Ran {
+pub(crate) fn run(command: &mut Command) -> Ran {
     Ran::of(command.output().unwrap())
 }
 

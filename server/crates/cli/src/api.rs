@@ -60,6 +60,11 @@ impl Api {
         &self.url
     }
 
+    /// The certificate authorities by which the node is verified, in PEM; `None` without TLS, and for those of the system.
+    pub(crate) fn authorities(&self) -> Option<&[u8]> {
+        self.access.trusted.as_deref().filter(|_| self.url.starts_with("https://"))
+    }
+
     /// Formats a command for the user to run against this node: `tandem WORDS --url URL`.
     pub(crate) fn command(&self, words: &str) -> String {
         format!("tandem {words}{}", self.options)

@@ -25,6 +25,7 @@ mod migrate;
 mod output;
 mod plan;
 mod progress;
+mod protect;
 mod remote;
 mod replication;
 mod req;
@@ -59,7 +60,7 @@ Exit codes:
   0  done, or nothing is wrong
   1  failed, wholly or in part
   2  the command line is wrong
-  3  status, doctor, replication status, remote test or a check of migrate has found something wrong
+  3  status, doctor, replication status, remote test, a dry run or a check of migrate has found something wrong
   4  the plan was not confirmed, and nothing was changed
 
 To see it all at work: tandem demo";
@@ -117,6 +118,8 @@ pub enum Verb {
     Req(req::Arguments),
     /// Loads CSV, JSON and bulk files into an index
     Load(Box<load::Arguments>),
+    /// Makes one cluster the standby of another, and waits until it is ready to take over
+    Protect(Box<protect::Arguments>),
     /// Starts, watches and pauses replication, and fails over and back
     Replication(Box<replication::Arguments>),
     /// Moves from OpenSearch or Elasticsearch while it takes writes, and back
@@ -196,6 +199,7 @@ impl Arguments {
             Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,
             Verb::Man { folder } => manual::man(folder.as_deref(), output),
             Verb::Migrate(arguments) => Box::pin(migrate::run(arguments, output)).await,
+            Verb::Protect(arguments) => Box::pin(protect::run(arguments, output)).await,
             Verb::Remote(arguments) => Box::pin(remote::run(arguments, output)).await,
             Verb::Replication(arguments) => Box::pin(replication::run(arguments, output)).await,
             Verb::Req(arguments) => Box::pin(req::run(arguments, output)).await,

@@ -31,6 +31,16 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
+    /// Adds what has to be put right before the plan can work.
+    pub(crate) fn name_missing(&mut self, missing: &[String]) {
+        self.fields["missing"] = missing.into();
+        if !missing.is_empty() {
+            self.subject.gap();
+            self.subject.toned(Tone::Heading, "Missing");
+        }
+        missing.iter().for_each(|one| self.subject.toned(Tone::Bad, &format!("  {one}")));
+    }
+
     fn page(&self) -> Page {
         let mut page = self.subject.clone();
         page.gap();

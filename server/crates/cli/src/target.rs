@@ -26,25 +26,25 @@ const LEADER_HEADING: &str = "Connection to the leader";
 pub(crate) struct Target {
     /// The URL of a node; default: $TANDEM_URL, or port 9200 of this machine
     #[arg(long, global = true, help_heading = HEADING)]
-    url: Option<String>,
+    pub(crate) url: Option<String>,
     /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, the local node's, or the system's
     #[arg(long, value_name = "FILE", global = true, help_heading = HEADING)]
-    cacert: Option<PathBuf>,
+    pub(crate) cacert: Option<PathBuf>,
     /// Who signs in; default: $TANDEM_USER, or admin. The password may also be in $TANDEM_PASSWORD
     #[arg(long, short, value_name = "NAME[:PASSWORD]", global = true, help_heading = HEADING)]
-    user: Option<String>,
+    pub(crate) user: Option<String>,
     /// A file with the password
     #[arg(long, value_name = "FILE", global = true, help_heading = HEADING)]
-    password_file: Option<PathBuf>,
+    pub(crate) password_file: Option<PathBuf>,
     /// A client certificate, in PEM
     #[arg(long, value_name = "FILE", requires = "key", global = true, help_heading = HEADING)]
-    cert: Option<PathBuf>,
+    pub(crate) cert: Option<PathBuf>,
     /// Its key
     #[arg(long, value_name = "FILE", requires = "cert", global = true, help_heading = HEADING)]
-    key: Option<PathBuf>,
+    pub(crate) key: Option<PathBuf>,
     /// The data directory of a node on this machine, for its authority and first password; default: path.data
     #[arg(long, value_name = "FOLDER", global = true, help_heading = HEADING)]
-    data: Option<PathBuf>,
+    pub(crate) data: Option<PathBuf>,
 }
 
 /// The options of a command that also calls the leader's cluster.

@@ -56,6 +56,8 @@ pub const FOLLOWED_STREAMS: u32 = 11;
 pub const STANDBY_PATTERN: u32 = 11;
 /// `alone_after` as an option of a group.
 pub const GROUP_ALONE_AFTER: u32 = 11;
+/// `tandem protect`, and the call that asks a leader what it lacks for a group.
+pub const PROTECTION: u32 = 11;
 /// Putting a group restarts only the replications that it changes.
 pub const UNDISTURBED_MEMBERS: u32 = 11;
 /// Allocation filters that name nodes or are overridden stay with their cluster, and overrides apply without a running shard.

@@ -18,6 +18,7 @@ pub mod groups;
 pub mod lead;
 pub mod operations;
 mod peers;
+pub mod protect;
 pub mod readiness;
 pub mod requests;
 pub mod standby;

@@ -64,6 +64,12 @@ impl Tls {
         self.authority.as_ref()
     }
 
+    /// The certificate of the authority that REST clients trust, in PEM, if the node issues the certificate of that port itself.
+    pub fn authority_for_clients(&self) -> Option<&str> {
+        let authority = self.authority.as_ref().filter(|_| self.is_https() && self.options.http_files.is_none())?;
+        Some(&authority.own().certificate)
+    }
+
     /// Consumes a join token, and returns the authority if the token was valid. Blocks.
     ///
     /// # Errors

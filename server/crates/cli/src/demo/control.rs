@@ -83,7 +83,7 @@ fn failure(error: &Error) -> String {
 
 async fn respond(request: Request<Incoming>, demo: &Demo<'_>) -> http::Result<Response<String>> {
     let mut response = HEADERS.into_iter().fold(Response::builder(), |response, (name, value)| response.header(name, value));
-    let outcome = match admit(request.headers(), demo.ports) {
+    let outcome = match admit(request.headers(), demo.ports, demo.nodes.count) {
         Ok(()) => {
             if let Some(origin) = request.headers().get("origin") {
                 response = response.header("access-control-allow-origin", origin);
@@ -99,11 +99,10 @@ async fn respond(request: Request<Incoming>, demo: &Demo<'_>) -> http::Result<Re
     }
 }
 
-fn admit(headers: &HeaderMap, ports: Ports) -> Result<()> {
+fn admit(headers: &HeaderMap, ports: Ports, nodes: usize) -> Result<()> {
     let [host, origin] = ["host", "origin"].map(|name| headers.get(name).map(|value| value.to_str().unwrap_or_default()));
     let is_at = |authority: &str, port: u16| ["127.0.0.1", "localhost"].iter().any(|host| authority == format!("{host}:{port}"));
-    let is_node =
-        |origin: &str| origin.strip_prefix("http://").is_some_and(|rest| (0..NODES.len()).any(|node| is_at(rest, ports.http(node))));
+    let is_node = |origin: &str| origin.strip_prefix("http://").is_some_and(|rest| (0..nodes).any(|node| is_at(rest, ports.http(node))));
     if is_at(host.unwrap_or_default(), ports.control()) && origin.is_none_or(is_node) {
         return Ok(());
     }
@@ -118,7 +117,9 @@ async fn act(method: &str, path: &str, demo: &Demo<'_>) -> Result<Value> {
     let (mut nodes, verb) = match parts.as_slice() {
         [verb @ ("state" | "documents")] => (0..0, *verb),
         ["clusters", name, verb @ ("start" | "stop")] => (nodes_of(position(&CLUSTERS, name).ok_or_else(unknown)?), *verb),
-        ["nodes", name, verb @ ("start" | "stop")] => (position(&NODES, name).map(|node| node..node + 1).ok_or_else(unknown)?, *verb),
+        ["nodes", name, verb @ ("start" | "stop")] => {
+            (position(&NODES[..demo.nodes.count], name).map(|node| node..node + 1).ok_or_else(unknown)?, *verb)
+        }
         _ => return Err(unknown()),
     };
     match (method, verb) {
@@ -145,7 +146,7 @@ mod tests {
         let is_admitted = |headers: &str| {
             let pairs = headers.lines().map(|line| line.split_once(": ").unwrap());
             let request = pairs.fold(Request::builder(), |request, (name, value)| request.header(name, value));
-            admit(request.headers_ref().unwrap(), Ports(9_200)).is_ok()
+            admit(request.headers_ref().unwrap(), Ports(9_200), 6).is_ok()
         };
         assert!(is_admitted("Host: 127.0.0.1:9206"));
         assert!(is_admitted("host: localhost:9206\r\nOrigin: http://localhost:9205"));

@@ -103,6 +103,12 @@ impl Folder {
         Ok(fs::write_durably(&self.path.join(NOTES), format!("{notes}\n").as_bytes())?)
     }
 
+    /// Whether the folder is that of a protected demo; `None` if no demo has started in it.
+    pub(super) fn is_protected(&self) -> Option<bool> {
+        let notes = self.notes();
+        notes["started"].is_object().then(|| notes["protected"] == true)
+    }
+
     /// The ports of the last start.
     pub(super) fn ports(&self) -> Option<Ports> {
         let first = self.notes()["started"]["port"].as_i64().filter(|port| (1..=FIRST_MAX).contains(port))?;

@@ -1,4 +1,4 @@
-//! `tandem demo`: two clusters of three nodes on loopback, with sample data and replication.
+//! `tandem demo`: two clusters of three nodes on loopback, with sample data and replication; with `--protected` also a witness.
 //!
 //! The process that this command starts is the supervisor. Each node is its child, and a parent-death signal kills the nodes however the
 //! supervisor exits. That signal is tied to the thread that spawned the child, so the supervisor runs as one task on the main thread.
@@ -52,6 +52,9 @@ pub struct Arguments {
     /// How many sample orders the first start loads
     #[arg(long, default_value_t = 5_000, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=orders::SAMPLE_MAX))]
     orders: u64,
+    /// Make west the standby of all of east, with a witness at PORT+7 and PORT+8, so that it takes over by itself
+    #[arg(long)]
+    protected: bool,
     /// Return when all is ready, and leave the demo running
     #[arg(long, short)]
     background: bool,
@@ -89,6 +92,9 @@ pub(crate) async fn run(arguments: &Arguments, node: &NodeArguments, output: Out
     }
     if arguments.stop || arguments.clean {
         end(&folder, arguments.clean, output).await?;
+    } else if arguments.protected && folder.is_protected() == Some(false) {
+        let clean = arguments.command("--clean");
+        return Err(Error::illegal_argument(format!("the folder has the plain demo; name another with --data, or first: {clean}")));
     } else if let Some(state) = state_of_running(&folder).await? {
         if !node.set.is_empty() || arguments.port.is_some_and(|port| state["port"] != port) {
             return Err(Error::illegal_argument(format!("the demo is running; to change it, first: {}", arguments.command("--stop"))));
@@ -121,10 +127,15 @@ impl Arguments {
     /// Prints the URLs, and opens the first.
     fn announce(&self, state: &Value, headline: &str, output: Output) {
         let mut page = Page::default();
-        page.line(&format!("{headline}, with sample orders and replication."));
+        let witness = state["witness"]["url"].as_str();
+        let replication = if witness.is_some() { "a standby that takes over by itself" } else { "replication" };
+        page.line(&format!("{headline}, with sample orders and {replication}."));
         page.toned(Tone::Heading, &format!("  console  {}", text(&state["console"])));
         for cluster in items(&state["clusters"]) {
             page.line(&format!("  {:<7}  {}", text(&cluster["name"]), text(&cluster["url"])));
+        }
+        if let Some(url) = witness {
+            page.line(&format!("  witness  {url}"));
         }
         page.line(&format!("  data     {}", text(&state["data"])));
         page.line(&format!("Try: {} replication status --watch --url {}", program(), text(&state["clusters"][1]["url"])));
@@ -176,11 +187,12 @@ async fn start_in_background(arguments: &Arguments, folder: &Folder, settings: &
     let mut command = Command::new(std::env::current_exe()?);
     command.args(["demo", "--detached", "--json", "--orders", &arguments.orders.to_string(), "--data"]).arg(folder.path());
     command.args(arguments.port.map(|port| format!("--port={port}"))).args(settings.iter().flat_map(|setting| ["-E", setting.as_str()]));
+    command.args(arguments.protected.then_some("--protected"));
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
     let printed = child.stdout.take();
     let line = blocking::run(move || Ok(printed.and_then(|printed| BufReader::new(printed).lines().next()).transpose()?));
     let line = tokio::select! {
-        line = progress::during("starting six nodes", line) => line?.unwrap_or_default(),
+        line = progress::during("starting the nodes", line) => line?.unwrap_or_default(),
         () = stopped => {
             // Its nodes end with it.
             child.kill()?;

@@ -1,8 +1,8 @@
-//! The six node processes.
+//! The node processes.
 
 use super::LOOK_INTERVAL;
 use super::folder::{Folder, SNAPSHOTS};
-use super::ports::{CLUSTERS, NODES, Ports, nodes_of};
+use super::ports::{CLUSTERS, NODES, Ports, WITNESS, nodes_of};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, getppid};
 use std::cell::RefCell;
@@ -68,13 +68,15 @@ pub(super) struct Nodes<'a> {
     ports: Ports,
     program: PathBuf,
     further_settings: &'a [String],
-    children: RefCell<[Option<Child>; 6]>,
+    /// How many of them the demo runs.
+    pub(super) count: usize,
+    children: RefCell<[Option<Child>; NODES.len()]>,
 }
 
 impl<'a> Nodes<'a> {
     /// Creates the set without starting any node.
-    pub(super) fn new(folder: &'a Folder, ports: Ports, further_settings: &'a [String]) -> Result<Self> {
-        Ok(Self { folder, ports, program: std::env::current_exe()?, further_settings, children: RefCell::default() })
+    pub(super) fn new(folder: &'a Folder, ports: Ports, count: usize, further_settings: &'a [String]) -> Result<Self> {
+        Ok(Self { folder, ports, program: std::env::current_exe()?, further_settings, count, children: RefCell::default() })
     }
 
     pub(super) fn pid(&self, node: usize) -> Option<u32> {
@@ -89,21 +91,26 @@ impl<'a> Nodes<'a> {
     /// Paths are relative to the folder, in which the node runs.
     fn settings(&self, node: usize) -> Vec<String> {
         let (cluster, ports) = (node / 3, self.ports);
-        let urls: Vec<String> = (0..NODES.len()).map(|node| ports.url(node)).collect();
+        let urls: Vec<String> = (0..self.count).map(|node| ports.url(node)).collect();
+        let membership = match node {
+            WITNESS => vec![format!("cluster.name={}", NODES[node]), "node.roles=cluster_manager".to_owned()],
+            _ => vec![
+                format!("cluster.name={}", CLUSTERS[cluster]),
+                format!("discovery.seed_hosts={}", ports.seeds(cluster).join(",")),
+                format!("cluster.initial_cluster_manager_nodes={}", NODES[nodes_of(cluster)].join(",")),
+            ],
+        };
         let own = [
-            format!("cluster.name={}", CLUSTERS[cluster]),
             format!("node.name={}", NODES[node]),
             format!("path.data={}", NODES[node]),
             format!("path.repo={SNAPSHOTS}"),
             format!("http.port={}", ports.http(node)),
             format!("transport.port={}", ports.transport(node)),
-            format!("discovery.seed_hosts={}", ports.seeds(cluster).join(",")),
-            format!("cluster.initial_cluster_manager_nodes={}", NODES[nodes_of(cluster)].join(",")),
             format!("console.clusters={}", urls.join(",")),
             format!("console.demo_url={}", ports.control_url()),
             "log.format=text".to_owned(),
         ];
-        own.into_iter().chain(self.further_settings.iter().cloned()).collect()
+        membership.into_iter().chain(own).chain(self.further_settings.iter().cloned()).collect()
     }
 
     /// Starts a node, unless it is already running.

@@ -3,15 +3,17 @@
 use super::folder::Folder;
 use super::nodes::Nodes;
 use super::orders::{self, INDEX};
-use super::ports::{CLUSTERS, NODES, Ports, nodes_of};
+use super::ports::{CLUSTERS, NODES, Ports, WITNESS, nodes_of};
 use super::writer::{self, Writer};
 use super::{Arguments, LOOK_INTERVAL, START_MAX, control, stop_signal};
 use crate::api::Api;
 use crate::client::Access;
 use crate::progress::{self, POLL_INTERVAL};
+use crate::protect::{self, Cluster, Shares};
 use crate::{complain, words};
 use serde_json::{Value, json};
 use std::cell::Cell;
+use std::ops::Range;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, poll_until};
@@ -35,15 +37,18 @@ pub(super) async fn run(folder: Folder, arguments: &Arguments, settings: &[Strin
     let stopped = stop_signal()?;
     folder.refuse_foreign()?;
     // Choose the ports before creating the folder, so that a failure leaves nothing behind.
-    let (ports, listener) = Ports::choose(arguments.port, folder.ports()).await?;
+    let is_protected = folder.is_protected().unwrap_or(arguments.protected);
+    let count = if is_protected { NODES.len() } else { WITNESS };
+    let (ports, listener) = Ports::choose(arguments.port, folder.ports(), count).await?;
     let _lock = folder.claim()?;
+    folder.note("protected", is_protected.into())?;
     folder.note("started", json!({"pid": std::process::id(), "port": ports.0}))?;
-    let nodes = Nodes::new(&folder, ports, settings)?;
+    let nodes = Nodes::new(&folder, ports, count, settings)?;
     let demo = Demo { folder: &folder, ports, nodes, writer: Writer::new(&folder), is_ready: Cell::new(false) };
     let work = async {
-        (0..NODES.len()).try_for_each(|node| demo.nodes.start(node))?;
+        (0..count).try_for_each(|node| demo.nodes.start(node))?;
         let slow = || Error::Timeout { reason: format!("the clusters are not ready; the logs are in {}", folder.path().display()) };
-        progress::during("starting six nodes", clock::timeout(START_MAX, Box::pin(demo.prepare(arguments.orders))))
+        progress::during("starting the nodes", clock::timeout(START_MAX, Box::pin(demo.prepare(arguments.orders))))
             .await
             .ok_or_else(slow)??;
         demo.is_ready.set(true);
@@ -75,11 +80,19 @@ impl Demo<'_> {
         };
         // The follower serves the page, so that it can be reloaded while the leader is down.
         let console = format!("{}/_console", self.ports.url(nodes_of(1).start));
-        json!({
+        let mut state = json!({
             "console": console, "control": self.ports.control_url(), "ready": self.is_ready.get(), "pid": std::process::id(),
             "port": self.ports.0, "data": self.folder.path().to_string_lossy(), "index": INDEX,
             "clusters": (0..CLUSTERS.len()).map(cluster).collect::<Value>(), "writes": self.writer.to_json(),
-        })
+        });
+        if self.is_protected() {
+            state["witness"] = node(WITNESS);
+        }
+        state
+    }
+
+    fn is_protected(&self) -> bool {
+        self.nodes.count > WITNESS
     }
 
     /// Reports nodes that exit on their own. During startup that is an error.
@@ -105,20 +118,24 @@ impl Demo<'_> {
         let is_first = self.folder.notes()["loaded"] != true;
         let (east, west) = (self.api(0), self.api(1));
         let leader = async {
-            self.wait_for_nodes(0).await;
+            self.wait_for(nodes_of(0)).await;
             if is_first { load(&east, sample).await } else { Ok(()) }
         };
-        tokio::join!(leader, self.wait_for_nodes(1)).0?;
+        tokio::join!(leader, self.wait_for(nodes_of(1).start..self.nodes.count)).0?;
         // Connect on every start, because the ports may have changed.
         for (api, other) in [(&east, 1), (&west, 0)] {
-            let seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", CLUSTERS[other]): self.ports.seeds(other)}});
+            let mut seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", CLUSTERS[other]): self.ports.seeds(other)}});
+            if self.is_protected() {
+                seeds["persistent"][format!("cluster.remote.{}.seeds", NODES[WITNESS])] = vec![self.ports.seed(WITNESS)].into();
+            }
             match api.call("PUT", "/_cluster/settings", Some(&seeds)).await {
                 Err(error) if !is_first => complain(&format!("the connection to {} is left as it is: {error}", CLUSTERS[other])),
                 outcome => _ = outcome?,
             }
         }
         if is_first {
-            return follow(&west).await.and_then(|()| self.folder.note("loaded", true.into()));
+            let followed = if self.is_protected() { Box::pin(self.protect()).await } else { follow(&west).await };
+            return followed.and_then(|()| self.folder.note("loaded", true.into()));
         }
         let health = format!("/_cluster/health?wait_for_status=yellow&timeout={}ms", RECOVERY_WAIT.as_millis());
         if let (Err(_), _) | (_, Err(_)) = tokio::join!(east.get(&health), west.get(&health)) {
@@ -127,9 +144,19 @@ impl Demo<'_> {
         Ok(())
     }
 
-    /// Waits until each node of a cluster has joined it.
-    async fn wait_for_nodes(&self, cluster: usize) {
-        for node in nodes_of(cluster) {
+    /// Does what `tandem protect` does. Writes continue without the standby, so that either cluster can be stopped.
+    async fn protect(&self) -> Result<()> {
+        let cluster = |node| Cluster { api: Api::new(self.ports.url(node), Access::default()), seeds: Vec::new() };
+        let clusters = [nodes_of(0).start, nodes_of(1).start, WITNESS].map(cluster);
+        let shares = Shares::plan(&clusters, protect::introductions(&clusters).await?, Some("continue")).await?;
+        shares.apply(|_| ()).await?;
+        let problems = shares.wait(START_MAX).await?;
+        if problems.is_empty() { Ok(()) } else { Err(Error::Timeout { reason: problems.join("; ") }) }
+    }
+
+    /// Waits until each of the nodes has joined its cluster.
+    async fn wait_for(&self, nodes: Range<usize>) {
+        for node in nodes {
             let api = Api::new(self.ports.url(node), Access::default());
             _ = poll_until(LOOK_INTERVAL, Duration::MAX, || api.get("/_health/ready"), |ready| ready.is_ok()).await;
         }

@@ -3,13 +3,13 @@
 use super::{API, FOLLOWER_ROLE, LEADER_ROLE};
 use crate::answer::{entries, items, text, texts};
 use crate::api::{Api, segment};
-use crate::output::{Output, Page, Tone};
+use crate::output::{Output, Page, Tone, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::words::{listed, parse_name, parse_setting, parse_time, quoted};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Define {
@@ -114,8 +114,8 @@ pub(super) struct Definition {
 impl Define {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         match self {
-            Define::Create(definition) => definition.put(api, false, output).await?,
-            Define::Edit(definition) => definition.put(api, true, output).await?,
+            Define::Create(definition) => return definition.put(api, false, output).await,
+            Define::Edit(definition) => return definition.put(api, true, output).await,
             Define::Show { name } => {
                 let response = api.get(&name.as_deref().map_or_else(|| format!("{API}/_group"), path)).await?;
                 let mut page = Page::default();
@@ -157,14 +157,14 @@ fn add_definition(page: &mut Page, definition: &Value) {
 }
 
 impl Definition {
-    async fn put(&self, api: &Api, edits: bool, output: Output) -> Result<()> {
+    async fn put(&self, api: &Api, edits: bool, output: Output) -> Result<ExitCode> {
         let name = &self.name;
         let before = match api.get(&path(name)).await {
             Err(error) if error.status() == 404 && !edits => Value::Null,
             found => found?,
         };
         if let Some(limit) = self.alone_after.as_deref().filter(|_| edits && before["role"] == "leader" && self.edits_only_alone_after()) {
-            return self.set_alone_after(api, limit, output).await;
+            return self.set_alone_after(api, limit, output).await.map(|()| ExitCode::SUCCESS);
         }
         // Putting a group that is led here would reverse its direction.
         if before["role"] == "leader" {
@@ -181,12 +181,14 @@ impl Definition {
         add_definition(&mut plan.subject, &definition);
         plan.steps.push(format!("{} the group {name}.", if edits { "Change" } else { "Follow" }));
         plan.warnings = warnings(api, &before, &definition).await?;
+        let missing = if self.consent.dry_run { missing(api, name, &definition).await? } else { Vec::new() };
+        plan.name_missing(&missing);
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
-            return Ok(());
+            return Ok(trouble_if(!missing.is_empty()));
         }
         let response = api.call("PUT", &path(name), Some(&definition)).await?;
         output.print_line(&response, &format!("group {name} follows {}", text(&definition["leader_alias"])));
-        Ok(())
+        Ok(ExitCode::SUCCESS)
     }
 
     fn edits_only_alone_after(&self) -> bool {
@@ -261,6 +263,14 @@ impl Definition {
 /// Copies the fields of `given` that are not null.
 fn overlay(body: &mut Value, given: &Value) {
     entries(given).filter(|(_, value)| !value.is_null()).for_each(|(key, value)| body[key] = value.clone());
+}
+
+/// Returns what the clusters lack for a definition. A node before 0.11 does not say.
+async fn missing(api: &Api, name: &str, definition: &Value) -> Result<Vec<String>> {
+    match api.call("POST", &format!("{}/_plan", path(name)), Some(definition)).await {
+        Err(error) if error.is(ErrorKind::UnknownRoute) => Ok(Vec::new()),
+        response => Ok(texts(&response?["missing"]).into_iter().map(str::to_owned).collect()),
+    }
 }
 
 /// Returns what this cluster may lose by a definition. `before` is the group as it is, or null.

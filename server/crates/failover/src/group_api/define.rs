@@ -51,6 +51,23 @@ pub struct Joined {
 /// The request is invalid; a permission is missing; the leader is unreachable or refuses; a local index conflicts with a follower.
 #[tandem_common::boxed]
 pub async fn put(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<Joined> {
+    define(services, context, request, Extent::Whole).await
+}
+
+/// Makes the checks of [`put`], and changes nothing.
+pub(super) async fn try_out(services: &CcrServices, context: &Context, request: GroupRequest) -> Result<()> {
+    define(services, context, request, Extent::Checks).await.map(drop)
+}
+
+/// How far a definition is taken.
+#[derive(Clone, Copy, PartialEq)]
+enum Extent {
+    Checks,
+    Whole,
+}
+
+#[tandem_common::boxed]
+async fn define(services: &CcrServices, context: &Context, request: GroupRequest, extent: Extent) -> Result<Joined> {
     let (keeps_failover, keeps_alone_after) = (request.keeps_failover, request.keeps_alone_after);
     let mut group = checked(request)?;
     let state = services.cluster.state();
@@ -66,6 +83,9 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     standby::check_request(services, context, &group)?;
     state.check_room_for(&group)?;
     if !source.takes_part_in_groups() {
+        if extent == Extent::Checks {
+            return Ok(Joined::default());
+        }
         // Such a leader is told nothing, and the group's rule starts the members.
         group.peer = Peer { uuid: there.cluster_uuid, name: there.cluster_name };
         let put = PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
@@ -74,7 +94,9 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
     let wish = Some(std::mem::take(&mut group.options.alone_after)).filter(|_| !keeps_alone_after);
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
-    group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
+    if extent == Extent::Whole {
+        group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
+    }
     group.promotions = leader.promotions.max(before.map_or(0, |before| before.promotions));
     group.peer = Peer { uuid: leader.cluster_uuid, name: leader.cluster_name };
     if !keeps_failover {
@@ -96,6 +118,9 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
         replaced = plan.standby.checked(&group)?;
         put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?);
     }
+    if extent == Extent::Checks {
+        return Ok(Joined::default());
+    }
     let resynced = put.resynced().cloned().collect();
     publish(services, context, GroupCommand::Put(put)).await?;
     standby::log_replaced(&group, &replaced);
@@ -112,7 +137,7 @@ pub async fn put(services: &CcrServices, context: &Context, request: GroupReques
 }
 
 /// Validates a request, and returns its group. Pure.
-fn checked(request: GroupRequest) -> Result<Group> {
+pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     let GroupRequest { rule, options, .. } = request;
     if rule.leader_alias.is_none() {
         return Err(Error::invalid_request("leader_alias is required"));

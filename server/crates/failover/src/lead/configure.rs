@@ -183,6 +183,12 @@ pub(crate) async fn check_here(services: &CcrServices, other: &Peer, witness: &P
     Ok(witness.alias().to_owned())
 }
 
+/// Checks that this cluster reaches a witness, and may use it.
+pub(crate) async fn check_witness(services: &CcrServices, witness: &Peer, limit: Duration) -> Result<()> {
+    let remote = peers::connection_to(services, witness, limit).await?;
+    calls::call(&remote, &Call::Probe, limit).await.map(drop)
+}
+
 /// The other contender can stop this cluster's writes, so it needs the same permission as a synchronous follower.
 pub(super) fn check_consent(state: &ClusterState, other: &Peer) -> Result<()> {
     if is_among(other, &MAY_HOLD_WRITES.get(state)) {
@@ -267,7 +273,7 @@ async fn ask_peer(
 }
 
 /// Whether one of the patterns matches the name or the UUID of a cluster.
-pub(super) fn is_among(cluster: &Peer, patterns: &[String]) -> bool {
+pub(crate) fn is_among(cluster: &Peer, patterns: &[String]) -> bool {
     patterns.iter().any(|one| pattern::matches(one, &cluster.name) || pattern::matches(one, &cluster.uuid))
 }
 

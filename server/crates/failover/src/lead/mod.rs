@@ -15,8 +15,8 @@ mod situation;
 pub mod status;
 mod voting;
 
-pub(crate) use configure::check_here;
 pub use configure::{check, configure, reconfigure, switch_off};
+pub(crate) use configure::{check_here, check_witness, is_among};
 pub use copies::{accepted_heirs, describe_clones, describe_objection, keep, objection_type};
 pub(crate) use promote::{claim, confirm};
 pub(crate) use rejoin_check::check_rejoin;

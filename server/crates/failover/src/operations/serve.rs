@@ -1,6 +1,7 @@
 //! Serves `Region.Operate`.
 
 use super::{change, full_disk, handover, rebuilt, switch};
+use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::{deleted, standby};
 use bytes::Bytes;
@@ -61,6 +62,7 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)
         }
         Call::Describe(group) => calls::Describe::reply(&rebuilt::describe(services, context, state, caller, &group)?),
+        Call::GetMissing(wanted) => calls::GetMissing::reply(&prerequisites::missing_on_leader(services, context, caller, &wanted).await?),
         Call::Remember(definition) => calls::Remember::reply(&rebuilt::remember(services, context, state, caller, definition).await?),
         Call::Replace(Replacement { group, credentials, is_dry_run }) => {
             if rebuilt::check_replace(services, context, state, caller, &group, &credentials).await? && !is_dry_run {

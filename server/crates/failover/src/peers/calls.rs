@@ -12,7 +12,7 @@ use tandem_following::{CcrServices, roles};
 use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::definitions::{Definitions, Digests};
-use tandem_state::groups::Peer;
+use tandem_state::groups::{GroupOptions, Peer};
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
 use tandem_state::{LeaderVersions, UseRoles};
 
@@ -59,6 +59,8 @@ macro_rules! calls {
 calls! {
     /// What the cluster knows of a group.
     Describe(group: String) -> GroupView, "Describe";
+    /// What the cluster lacks to lead such a group for the caller, in sentences. Needs feature level 11.
+    GetMissing(wanted: Box<Wanted>) -> Vec<String>, "Missing";
     /// Keeps the caller's definition of a group.
     Remember(definition: Arc<Definition>) -> (), "Remember";
     /// Puts the caller in the place of a group's lost follower.
@@ -89,6 +91,14 @@ pub(crate) struct Replacement {
     pub(crate) group: String,
     pub(crate) credentials: Credentials,
     pub(crate) is_dry_run: bool,
+}
+
+/// The body of [`GetMissing`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Wanted {
+    pub(crate) options: GroupOptions,
+    /// The witness of the failover, if the caller reaches it.
+    pub(crate) witness: Option<Peer>,
 }
 
 /// The `leader_cluster_role` of a call, and the user who asks, as JSON. Both are empty without security.

@@ -136,6 +136,8 @@ bodies:
   "*/_migration/{alias}/_rollback": Rollback?
   "*/_migration/{alias}/_finish": none
   "PUT */_replication/_group/{name}": Group
+  "*/_group/{name}/_plan": Group
+  "POST */_replication/_protection": Protection
   "*/_group/{name}/_pause": PauseReplication?
   "*/_group/{name}/_resume": ResumeReplication?
   "*/_group/{name}/_promote": PromoteGroup?

@@ -351,6 +351,7 @@ Group:
   forward_writes: boolean
   standby: boolean
   failover: Failover
+Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue}
 AloneAfter: {alone_after!: time}
 Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
 PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean, push_back: boolean, versions: = sequence keep}

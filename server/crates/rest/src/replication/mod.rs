@@ -12,6 +12,7 @@ mod lead;
 pub(crate) mod metrics;
 mod migration;
 mod operations;
+mod protect;
 mod push;
 mod readiness;
 mod request;
@@ -36,6 +37,7 @@ pub(crate) fn routes() -> Vec<Route> {
         stats::routes(),
         groups::routes(),
         lead::routes(),
+        protect::routes(),
         retired::routes(),
         deleted::routes(),
         operations::routes(),

@@ -6,7 +6,7 @@ mod render;
 use super::autofollow::ACTION as DEFINE;
 use super::request::{CHANGE, unread};
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
+use crate::framework::typed::{AcknowledgedJson, Json, non_empty, response};
 use crate::{App, Call};
 use http::Method;
 use render::{GroupJson, GroupPromotionJson, GroupStatusJson, GroupVerifiedJson, GroupsJson, JoinedJson, MomentsJson, ResumedJson};
@@ -22,6 +22,7 @@ pub(super) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::GET], "/_plugins/_replication/_group", STATUS, &[&["include_remembered"]], list),
         Route::typed(&[Method::PUT], PATH, DEFINE, CHANGE, put),
+        Route::typed(&[Method::POST], "/_plugins/_replication/_group/{name}/_plan", DEFINE, &[], plan),
         Route::typed(&[Method::GET], PATH, STATUS, &[], get),
         Route::typed(&[Method::DELETE], PATH, DEFINE, &[&["cluster_manager_timeout", "accept_data_loss"]], delete),
         Route::typed(
@@ -71,6 +72,19 @@ async fn put(app: App, call: Call) -> Result<Json<JoinedJson>> {
     };
     let joined = group_api::put(&app.services, &call.context, request).await?;
     Json::ok(&JoinedJson::of(joined))
+}
+
+/// What is missing for a group to work as it is defined.
+#[response]
+struct GroupPlanJson {
+    missing: Vec<String>,
+}
+
+async fn plan(app: App, call: Call) -> Result<Json<GroupPlanJson>> {
+    match read::group(&call) {
+        Ok(request) => Json::ok(&GroupPlanJson { missing: group_api::missing(&app.services, &call.context, request).await? }),
+        Err(error) => unread(error),
+    }
 }
 
 async fn get(app: App, call: Call) -> Result<Json<GroupJson>> {

@@ -1,0 +1,89 @@
+//! What the command does, refuses and repeats.
+
+use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready};
+use crate::cli::at;
+use serde_json::{Value, json};
+use tandem_cluster_tests::client::Client;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const PROTECTION: &str = "/_plugins/_replication/_protection";
+const PASSWORD: &str = "Of-1-long-passphrase!";
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeover() {
+    let mut clusters = Clusters::start(TestNode::secure);
+    let west = clusters.change_password_of_west("Another-Otter-52-lamp");
+    clusters.protect("").ends_with(1).says(&["--without-standby"]);
+    let plan = clusters.protect("--without-standby continue --dry-run").ends_with(0);
+    plan.says(&["witness trusts the certificates of east", "east connects to west", "west adds east to", "west takes over by itself"]);
+    assert_eq!(west.must(200, "GET", "/_remote/info", None), json!({}));
+    clusters.protect("--without-standby continue").ends_with(0).says(&["Protected: east leads", "tandem-ca.pem"]);
+    assert_eq!(west.must(200, "GET", "/_plugins/_replication/_readiness", None)["ready"], true);
+
+    // An application has one user and one file for both clusters.
+    let user = json!({"password": PASSWORD, "opendistro_security_roles": ["all_access"]});
+    clusters.east.must(201, "PUT", "/_plugins/_security/api/internalusers/app", Some(&user));
+    let authorities = std::fs::read_to_string(clusters.ca_file()).unwrap();
+    assert_eq!((authorities.matches("BEGIN CERTIFICATE").count(), authorities.matches("BEGIN").count()), (2, 2));
+    let apps =
+        [&clusters.east, &clusters.west].map(|node| Client::new(&node.url()).unwrap().trusting(&authorities).as_user("app", PASSWORD));
+    for (id, app) in apps.iter().enumerate() {
+        app.must(201, "PUT", &format!("/orders/_doc/{id}"), Some(&json!({})));
+    }
+    assert_eq!(clusters.protect("--json").ends_with(0).json()["steps"], json!([]));
+
+    clusters.east.kill();
+    wait_until_leading(&west);
+    apps[1].must(200, "GET", "/orders/_doc/0", None);
+    apps[1].must(201, "PUT", "/orders/_doc/2", Some(&json!({})));
+    clusters.east.restart();
+    let east = clusters.east.client();
+    wait_until_ready(&east);
+    let again = clusters.protect("--json").ends_with(0).json();
+    assert_eq!((&again["leader"], &again["steps"]), (&json!("west"), &json!([])));
+
+    let switched = east.must(200, "POST", &format!("{GROUP}/_switchover?wait_for_completion=true&timeout={}s", LIMIT.as_secs()), None);
+    assert_eq!(switched["state"], "done", "{switched}");
+    apps[0].must(200, "GET", "/orders/_doc/2", None);
+    apps[1].must(201, "PUT", "/orders/_doc/3", Some(&json!({})));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
+    let clusters = Clusters::start(|_| ());
+    let (east, west) = (&clusters.east, &clusters.west);
+    west.must(201, "PUT", "/stray/_doc/1", Some(&json!({})));
+    clusters.protect("--dry-run").ends_with(3).says(&["west has indices and east has none", "--without-standby"]);
+    east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    clusters.protect("--without-standby stop").ends_with(4).says(&["are retired: stray"]);
+
+    // A first run was interrupted after the leader's share.
+    let [leader, standby] = [east, west].map(|node| node.must(200, "GET", PROTECTION, None));
+    east.must(200, "POST", PROTECTION, Some(&json!({"leader": leader, "standby": standby, "without_standby": "stop"})));
+    clusters.protect("--without-standby stop --yes").ends_with(0).says(&["east connects to witness", "Protected"]);
+    west.must(200, "GET", "/orders/_doc/1", None);
+    assert_eq!(west.must(200, "GET", "/_plugins/_replication/_retired", None)["retired"][0]["index"], "stray");
+    assert!(!clusters.ca_file().exists());
+
+    east.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"plugins.replication.leader.allowed_forwarders": null}})));
+    clusters.protect("--without-standby continue").ends_with(0).says(&["east adds west to", "writes continue after 5s"]);
+    eventually(LIMIT, "the leader has the new answer", || east.must(200, "GET", PROTECTION, None)["without_standby"] == "continue");
+}
+
+#[test]
+fn the_dry_run_of_a_group_names_all_that_is_missing() {
+    let Clusters { east, west, witness, .. } = &Clusters::start(|_| ());
+    let create =
+        "replication group create all --from east --pattern * --standby --synchronous --forward-writes --witness w --dry-run --json";
+    let missing = || -> Vec<Value> { at(west, create).ends_with(3).json()["missing"].as_array().unwrap().clone() };
+    // Two connections, and the three consents for the way back.
+    assert_eq!(missing().len(), 5, "{:?}", missing());
+    at(west, &format!("remote add east {}", east.seed())).ends_with(0);
+    at(west, &format!("remote add w {}", witness.seed())).ends_with(0);
+    // Three consents on each side, and the leader's two connections.
+    assert_eq!(missing().len(), 8, "{:?}", missing());
+    at(west, "replication group create all --from east --pattern * --dry-run").ends_with(0);
+    west.must(404, "GET", "/_plugins/_replication/_group/all", None);
+}

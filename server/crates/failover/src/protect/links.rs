@@ -1,0 +1,184 @@
+//! What ties this cluster to the others: trust, connections and consents. It only adds to what is there.
+
+use super::{GROUP, Introduction, Request, Role, Share, group};
+use crate::group_api::prerequisites::{Consent, FORWARDER_ROLE, IDENTIFY_LIMIT, lacking_consents};
+use crate::{lead, peers};
+use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use tandem_action::admin::cluster_settings;
+use tandem_action::certificates::trusted;
+use tandem_cluster::transport::{RemoteMode, RemoteSettings};
+use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_SEEDS, WITNESS_ALLOWED_CLUSTERS};
+use tandem_common::{Context, Result, join_all};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::groups::Peer;
+use tandem_state::trust::{DEFAULT_REMOTE_ROLE, trusted_clusters};
+
+/// A connection of this cluster.
+pub(super) struct Connection {
+    alias: String,
+    settings: RemoteSettings,
+    /// The cluster that answers on it.
+    reaches: Option<Peer>,
+}
+
+/// Calls each connection.
+#[tandem_common::boxed]
+pub(super) async fn survey(services: &CcrServices, state: &ClusterState) -> Vec<Connection> {
+    let remotes = services.remotes.list(state);
+    let reached = join_all(remotes.iter().map(|remote| peers::identify(services, remote, IDENTIFY_LIMIT))).await;
+    let mut found = Vec::new();
+    for (remote, reached) in remotes.iter().zip(reached) {
+        found.push(Connection { alias: remote.alias().to_owned(), settings: remote.settings().clone(), reaches: reached.ok() });
+    }
+    found
+}
+
+/// The changes to make.
+#[derive(Default)]
+pub(super) struct Links {
+    /// By cluster UUID.
+    trust: Vec<(String, trusted::Change)>,
+    settings: Map<String, Value>,
+    /// The connection to the other of leader and standby.
+    pub(super) peer_alias: String,
+    pub(super) witness_alias: Option<String>,
+}
+
+impl Links {
+    /// Returns the changes, and adds their steps to `share`. Pure.
+    pub(super) fn plan(state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) -> Self {
+        let mut links = Self::default();
+        let other = match share.role {
+            Role::Leader => &request.standby,
+            Role::Standby => &request.leader,
+            Role::Witness => {
+                links.plan_witness(state, request, share);
+                return links;
+            }
+        };
+        links.trust(state, other, &[DEFAULT_REMOTE_ROLE, FORWARDER_ROLE], share);
+        links.peer_alias = links.connect(state, request, other, connections, share);
+        // The witness calls nobody, so it needs no trust here: the connection is pinned to its authority.
+        if let Some(witness) = &request.witness {
+            links.witness_alias = Some(links.connect(state, request, witness, connections, share));
+        }
+        for consent in lacking_consents(state, &other.peer(), &group::whole_cluster().options) {
+            links.consent(state, consent, &[request.id_of(other)], share);
+        }
+        if let Some(old) = request.replaced().map(|group| &group.peer).filter(|_| share.role == Role::Leader) {
+            let (here, name) = (&state.cluster_name, &old.name);
+            if connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == old.uuid)) {
+                share.obstacles.push(format!("{here} has a standby already, {name}, which answers."));
+            } else {
+                share.warnings.push(format!("{here} gives up its former standby {name}. Make sure that it is gone, and was not promoted."));
+            }
+        }
+        links
+    }
+
+    fn plan_witness(&mut self, state: &ClusterState, request: &Request, share: &mut Share) {
+        let (granted, mut refused) = (WITNESS_ALLOWED_CLUSTERS.get(state), Vec::new());
+        for cluster in [&request.leader, &request.standby] {
+            // Voting needs no role.
+            self.trust(state, cluster, &[], share);
+            // While the setting is empty, it allows every cluster.
+            if !granted.is_empty() && !lead::is_among(&cluster.peer(), &granted) {
+                refused.push(request.id_of(cluster));
+            }
+        }
+        if !refused.is_empty() {
+            self.consent(state, Consent { key: WITNESS_ALLOWED_CLUSTERS.key, granted }, &refused, share);
+        }
+    }
+
+    /// Trusts a cluster with at least these roles. The certificates of one that is trusted already stay, as in a pairing.
+    fn trust(&mut self, state: &ClusterState, cluster: &Introduction, needed: &[&str], share: &mut Share) {
+        let (here, name, facts) = (&state.cluster_name, &cluster.cluster_name, &cluster.facts);
+        let known = trusted_clusters(state).get(&cluster.cluster_uuid);
+        let mut roles: BTreeSet<String> = known.map(|known| known.roles.clone()).unwrap_or_default();
+        let added: Vec<&str> = needed.iter().copied().filter(|role| !roles.contains(*role)).collect();
+        if state.security.is_none() || (known.is_some() && added.is_empty()) {
+            return;
+        }
+        roles.extend(added.iter().map(|role| (*role).to_owned()));
+        let mut change = trusted::Change { roles: Some(roles), ..trusted::Change::default() };
+        if known.is_none() {
+            share.steps.push(format!("{here} trusts the certificates of {name}."));
+            (change.name, change.trusted_cas) = (Some(name.clone()), Some(facts.trusted_cas.clone()));
+            change.nodes_dn = Some(facts.nodes_dn.clone());
+        }
+        if !added.is_empty() {
+            share.steps.push(format!("{here} gives {name} the roles {}.", added.join(", ")));
+        }
+        self.trust.push((cluster.cluster_uuid.clone(), change));
+    }
+
+    /// Returns the alias of a connection to a cluster: one that reaches it, one that was meant to, or a new one.
+    fn connect(&mut self, state: &ClusterState, request: &Request, to: &Introduction, all: &[Connection], share: &mut Share) -> String {
+        let in_use = state.groups.get(GROUP).map(|group| &group.rule.leader_alias);
+        let reaching = all.iter().filter(|one| one.reaches.as_ref().is_some_and(|peer| peer.uuid == to.cluster_uuid));
+        if let Some(found) = reaching.min_by_key(|one| Some(&one.alias) != in_use) {
+            return found.alias.clone();
+        }
+        let name = request.id_of(to).replace(['.', ':', ' '], "-");
+        let follows_another =
+            |alias: &str| state.replications.values().any(|entry| entry.leader_alias == alias && entry.leader_cluster != to.cluster_uuid);
+        let is_meant = |one: &&Connection| {
+            let fits = one.alias == name || one.settings.addresses.iter().any(|address| to.seeds.contains(address));
+            fits && one.reaches.is_none() && !follows_another(&one.alias)
+        };
+        let meant = all.iter().find(is_meant);
+        let alias = meant.map_or_else(|| self.free_alias(state, all, &name), |one| one.alias.clone());
+        let addresses = match meant.filter(|one| one.settings.mode == RemoteMode::Proxy) {
+            Some(proxy) => &proxy.settings.addresses,
+            None => {
+                self.settings.insert(REMOTE_SEEDS.key_for(&alias), to.seeds.clone().into());
+                &to.seeds
+            }
+        };
+        if !to.facts.fingerprints.is_empty() {
+            self.settings.insert(REMOTE_FINGERPRINTS.key_for(&alias), to.facts.fingerprints.clone().into());
+        }
+        share.steps.push(format!("{} connects to {} at {}, as {alias}.", state.cluster_name, to.cluster_name, addresses.join(", ")));
+        alias
+    }
+
+    /// Returns `name`, with a number after it if a connection has that alias.
+    fn free_alias(&self, state: &ClusterState, all: &[Connection], name: &str) -> String {
+        let settings = state.effective_settings();
+        let is_taken = |alias: &str| {
+            // A connection to a REST leader is only in the settings.
+            let is_set = !settings.under(&format!("cluster.remote.{alias}.")).is_empty();
+            is_set || alias == self.peer_alias || all.iter().any(|one| one.alias == alias)
+        };
+        let (mut alias, mut number) = (name.to_owned(), 1);
+        while is_taken(&alias) {
+            number += 1;
+            alias = format!("{name}-{number}");
+        }
+        alias
+    }
+
+    fn consent(&mut self, state: &ClusterState, Consent { key, mut granted }: Consent, ids: &[&str], share: &mut Share) {
+        share.steps.push(format!("{} adds {} to {key}.", state.cluster_name, ids.join(" and ")));
+        granted.extend(ids.iter().map(|id| (*id).to_owned()));
+        self.settings.insert(key.to_owned(), granted.into());
+    }
+
+    #[tandem_common::boxed]
+    pub(super) async fn apply(self, services: &CcrServices, context: &Context) -> Result<()> {
+        for (uuid, change) in self.trust {
+            trusted::put(services, context, &uuid, change).await?;
+        }
+        if self.settings.is_empty() {
+            return Ok(());
+        }
+        // A transient value would hide the new one.
+        let (state, mut transient) = (services.cluster.state(), self.settings.clone());
+        transient.retain(|key, _| state.transient.get(key).is_some());
+        let body = Value::from_iter([("persistent", self.settings), ("transient", transient)]);
+        cluster_settings::update(services, context, body).await.map(drop)
+    }
+}
