@@ -7,6 +7,7 @@ import { SynchronousBadge } from "./followers.jsx";
 import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
 import { AddGroupDialog, EditGroupDialog } from "./group-editor.jsx";
 import { membersOf } from "./missing.js";
+import { ProtectDialog } from "./protect.jsx";
 import { groupPath, PATIENT } from "./requests.js";
 import { ConfirmDialog } from "./setup.jsx";
 
@@ -24,9 +25,12 @@ export function Groups({ model, open, onChanged }) {
   const rank = (group) => (group?.site.isLive ? 1 + group.promotions + (group.isFollowed ? 0.5 : 0) : 0);
   const shown = model.groups.filter((group) => !twinOf(group) || rank(group) >= rank(twinOf(group)));
   const add = (
-    <Button icon="plus" onClick={() => open(AddGroupDialog)}>
-      Add a group
-    </Button>
+    <>
+      <Button onClick={() => open(ProtectDialog)}>Protect…</Button>
+      <Button icon="plus" onClick={() => open(AddGroupDialog)}>
+        Add a group
+      </Button>
+    </>
   );
   return (
     <Panel title="Groups" actions={add}>
