@@ -1,11 +1,17 @@
 #!/usr/bin/env bash
 # Starts the two clusters of docker-compose.yml with a binary that is built already, and says how to sign in.
 #
-#   scripts/compose.sh [BINARY]
+#   scripts/compose.sh [--protected] [BINARY]
 #
+# --protected adds docker-compose.protected.yml: a witness, and the follower as a standby. That set-up has volumes of its own.
 # Without BINARY it takes the newer of the quick and the release build in the target folder, or else the `tandem` on the PATH. It builds
 # only if there is none. The image tandem:latest is replaced; volumes and their data stay.
 set -euo pipefail
+protected=
+if [[ ${1:-} == --protected ]]; then
+  protected=yes
+  shift
+fi
 [[ ${1:-} == -* ]] || binary=${1:+$(realpath -m -- "$1")}
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib/lib.sh
@@ -17,6 +23,10 @@ if docker compose version > /dev/null 2>&1; then
 else
   need docker-compose "Compose: sudo apt-get install docker-compose"
   compose=(docker-compose)
+fi
+if [[ -n $protected ]]; then
+  COMPOSE_PROJECT_NAME=${COMPOSE_PROJECT_NAME:-tandem}-protected
+  compose+=(-p "$COMPOSE_PROJECT_NAME" -f docker-compose.yml -f docker-compose.protected.yml)
 fi
 refusal=$(docker ps 2>&1 > /dev/null) || die "$refusal"$'\n'"Start the container engine, and run this with sudo or as a member of the group docker."
 # What root writes here is for the user who has called sudo.
@@ -60,6 +70,13 @@ sign_in() {
 }
 sign_in leader 9200
 sign_in follower 9210
+if [[ -n $protected ]]; then
+  protect=$("${compose[@]}" ps --all --quiet protect)
+  [[ $(docker wait "$protect") == 0 ]] || die "the clusters are not protected: $(docker logs --tail 20 "$protect" 2>&1)"
+  authorities=$PWD/dist/compose/$COMPOSE_PROJECT_NAME-ca.pem
+  docker cp "$protect:/data/tandem-ca.pem" "$authorities" > /dev/null
+  printf '\n%s\n  Clients trust both with %s.\n' "$(docker logs "$protect" 2> /dev/null | grep '^Protected' | tail -n 1)" "$authorities"
+fi
 echo
 echo "A browser warns of the certificates until it trusts those ca.pem files."
 echo "\`${compose[*]} down\` stops the clusters; with -v it also removes their data."

@@ -56,6 +56,14 @@ case $PAGE in
     values[scripts/compose.sh]=:
     values[scripts/check.sh]=:
     ;;
+  docs/replication/protect.md)
+    # The page starts its own clusters, and a reader is slower than their first election.
+    before() {
+      local one
+      [[ $1 -eq 2 ]] || return 0
+      for one in east:9200 west:9210 witness:9220; do "$BINARY" health --ready --data "${one%:*}" --url "https://localhost:${one#*:}"; done
+    }
+    ;;
   docs/start/configuration.md)
     three_hosts
     ;;

@@ -20,7 +20,7 @@ cluster() { start -E "cluster.name=$1" -E "path.data=$PWD/$1" -E "http.port=$2" 
 as_typed() {
   case ${1:--} in
     -* | witness) start "$@" ;;
-    demo) if [[ $# -eq 1 ]]; then "$BINARY" demo --background --no-browser; else "$BINARY" "$@"; fi ;;
+    demo) if [[ $# -eq 1 || ${*:2} == --protected ]]; then "$BINARY" "$@" --background --no-browser; else "$BINARY" "$@"; fi ;;
     *) "$BINARY" "$@" ;;
   esac
 }

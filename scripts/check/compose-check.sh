@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the containers as a user runs them: builds the image, starts both clusters, runs the demo and the failover runbook against them,
-# and removes everything. $STATIC_TANDEM names a binary to use instead of building one.
+# starts the protected set-up, and removes everything. $STATIC_TANDEM names a binary to use instead of building one.
 # As root, starts an installed container engine if none is running. The exit status is 69 where no engine can run containers.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -62,4 +62,14 @@ until [[ $(states | grep -cxF "healthy 1000:1000 true [ALL]") == 6 ]]; do
   sleep 0.5
 done
 docker exec "${nodes[0]}" /tandem req GET / --user admin:admin --expect 401 --quiet
+
+# The protected set-up has the same ports. Its script fails unless the standby is ready.
+$compose down --volumes --timeout 1
+compose+=" -p $COMPOSE_PROJECT_NAME-protected -f docker-compose.yml -f docker-compose.protected.yml"
+$compose down --volumes --timeout 1
+scripts/compose.sh --protected "$binary" > dist/compose-protected.log
+for port in 9200 9210; do
+  dist/tandem req GET / --url "https://127.0.0.1:$port" --cacert "dist/compose/$COMPOSE_PROJECT_NAME-protected-ca.pem" --expect 401 --quiet
+done
 tail -qn 1 dist/compose-ccr.log dist/compose-failover.log
+grep '^Protected' dist/compose-protected.log
