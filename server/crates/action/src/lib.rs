@@ -26,6 +26,7 @@ pub mod snapshots;
 pub mod streams;
 pub mod task_manager;
 pub mod tenants;
+pub mod trials;
 pub mod vectors;
 pub mod write;
 

@@ -111,7 +111,7 @@ crate::requests! {
 }
 
 /// The handlers of the gRPC method `Ask`.
-pub const ALL: &[&[Handler<Services>]] = &[HANDLERS, super::copies::HANDLERS, super::snapshots::HANDLERS];
+pub const ALL: &[&[Handler<Services>]] = &[HANDLERS, super::copies::HANDLERS, super::snapshots::HANDLERS, super::trials::HANDLERS];
 
 /// The statistics of one shard copy.
 #[derive(Clone, Debug, Serialize, Deserialize)]

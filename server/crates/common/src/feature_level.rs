@@ -44,6 +44,8 @@ pub const FIELD_NAMES: u32 = 11;
 pub const USED_FOLDERS: u32 = 11;
 /// The request for the statistics of a node without those of its shards.
 pub const STATS_WITHOUT_SHARDS: u32 = 11;
+/// The trials of readiness, and the requests between nodes and clusters that they need.
+pub const TRIALS: u32 = 11;
 /// The lineage of the cluster state, and the positions in it that followers keep.
 pub const STATE_LINEAGE: u32 = 11;
 /// Followers keep what they delete on their leader's word.

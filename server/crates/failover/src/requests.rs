@@ -1,9 +1,14 @@
 //! The requests about failover that a node handles.
 
-use crate::{activity, groups, lead, synchronous};
+use crate::{activity, groups, lead, readiness, synchronous};
 use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
 /// Their handlers, for the gRPC method `AskReplication`.
-pub const ALL: &[&[Handler<CcrServices>]] =
-    &[activity::HANDLERS, groups::requests::HANDLERS, lead::requests::HANDLERS, synchronous::requests::HANDLERS];
+pub const ALL: &[&[Handler<CcrServices>]] = &[
+    activity::HANDLERS,
+    groups::requests::HANDLERS,
+    lead::requests::HANDLERS,
+    readiness::trials::HANDLERS,
+    synchronous::requests::HANDLERS,
+];

@@ -15,6 +15,7 @@ pub fn start(services: &CcrServices) {
     operations::start(services);
     delay::start(services);
     readiness::start(services);
+    readiness::trials::start(services);
     deleted::start(services);
     groups::start(services);
     synchronous::start(services);

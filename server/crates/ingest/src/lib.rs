@@ -20,6 +20,7 @@ pub mod search;
 mod service;
 pub mod simulate;
 mod template;
+pub mod trial;
 
 pub use document::{Document, Metadata};
 pub use execution::{Execution, Verdict};

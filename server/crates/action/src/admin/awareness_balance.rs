@@ -5,7 +5,7 @@ use tandem_common::settings::replicas;
 use tandem_common::{Error, Result, Settings};
 
 /// Checks the number of replicas in `index` against the forced awareness values of `cluster`.
-pub(super) fn check(cluster: &Settings, index: &Settings) -> Result<()> {
+pub(crate) fn check(cluster: &Settings, index: &Settings) -> Result<()> {
     if !AWARENESS_BALANCE.get(cluster) {
         return Ok(());
     }

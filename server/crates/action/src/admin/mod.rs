@@ -1,7 +1,7 @@
 //! Administrative actions: changes to indices, mappings and settings, and refresh, flush and force merge.
 
 pub mod aliases;
-mod awareness_balance;
+pub(crate) mod awareness_balance;
 pub mod block;
 pub mod broadcast;
 pub mod clear_cache;

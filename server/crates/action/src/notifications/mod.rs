@@ -6,6 +6,7 @@
 pub mod channels;
 pub mod events;
 mod message;
+pub(crate) mod trial;
 mod webhook;
 
 pub use message::Message;

@@ -158,7 +158,7 @@ fn undelivered(status: u16, url: &Url, why: &str) -> Error {
 }
 
 /// Rereads the trusted authorities, so that renewed ones need no restart.
-async fn client(services: &Services) -> Result<reqwest::Client> {
+pub(super) async fn client(services: &Services) -> Result<reqwest::Client> {
     let (settings, folder) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned());
     outside::read_files("the authorities of webhooks", move || {
         let files = WEBHOOK_AUTHORITIES.get(&settings).iter().map(|path| fs::read(&folder.join(path))).collect::<Result<Vec<_>, _>>()?;

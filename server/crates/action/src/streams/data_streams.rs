@@ -54,7 +54,7 @@ fn validate_name(name: &str) -> Result<()> {
 }
 
 /// Builds a backing index from the stream's template.
-pub(super) fn backing_index(state: &ClusterState, stream: &str, generation: u64, timestamp_field: &str) -> Result<CreateIndex> {
+pub(crate) fn backing_index(state: &ClusterState, stream: &str, generation: u64, timestamp_field: &str) -> Result<CreateIndex> {
     let name = backing_index_name(stream, generation);
     index_names::validate(&name)?;
     let mut layers = state.templates.layers_of(state.templates.for_stream(stream)?.0);

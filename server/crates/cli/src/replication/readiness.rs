@@ -32,6 +32,9 @@ impl Readiness {
             items(&one["problems"])
                 .iter()
                 .for_each(|problem| page.toned(Tone::Warning, &format!("{subject}: {}", text(&problem["reason"]))));
+            if one["reachable"] == true && one["trials"]["compared"] == false {
+                page.line(&format!("{subject}: the leader has not run the trials, so not everything was compared"));
+            }
         }
         let retired: Vec<&str> = items(&response["retired"]).iter().map(|one| text(&one["index"])).collect();
         if !retired.is_empty() {

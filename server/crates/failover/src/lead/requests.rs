@@ -17,7 +17,7 @@ tandem_action::requests! {
 }
 
 /// Asks the cluster manager, until the context's deadline.
-pub(super) async fn ask_manager<R>(services: &CcrServices, context: &Context, request: R) -> Result<R::Response>
+pub(crate) async fn ask_manager<R>(services: &CcrServices, context: &Context, request: R) -> Result<R::Response>
 where
     R: ask::Request<Services = CcrServices>,
 {

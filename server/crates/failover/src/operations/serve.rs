@@ -3,6 +3,7 @@
 use super::{change, full_disk, handover, rebuilt, switch};
 use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
+use crate::readiness::trials;
 use crate::{deleted, standby};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -57,6 +58,11 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             let group = standby_group(services, context, state, caller, &role)?;
             calls::GetStandbyDigests::reply(&standby::definitions(state, group).await?.without_contents())
         }
+        Call::GetNeeds(role) => {
+            let group = standby_group(services, context, state, caller, &role)?;
+            calls::GetNeeds::reply(&trials::needs_of_standby(services, context, state, group).await?)
+        }
+        Call::RunTrials(role, asked) => calls::RunTrials::reply(&trials::run_for_follower(services, context, state, &role, &asked).await?),
         Call::RestoreOnLeader(role, command) => {
             standby_group(services, context, state, caller, &role)?;
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)

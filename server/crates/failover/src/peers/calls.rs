@@ -4,8 +4,10 @@ use super::retry_once;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::trials::{Failing, Trial};
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::{CcrServices, roles};
@@ -81,6 +83,10 @@ calls! {
     GetStandbyDigests(role: String) -> Definitions, "StandbyDigests";
     /// The same for the templates without their filters that name nodes. Needs feature level 11.
     GetTemplateDigests(role: String) -> Digests, "TemplateDigests";
+    /// The trials of its settings and connections, for the standby with this `leader_cluster_role`. Needs feature level 11.
+    GetNeeds(role: String) -> BTreeSet<Trial>, "Needs";
+    /// The outcomes of trials, as far as that role may see them. Needs feature level 11.
+    RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`.
     RestoreOnLeader(role: String, command: RestoreDefinition) -> (), "RestoreDefinition";
 }

@@ -6,6 +6,7 @@ mod digests;
 mod last_seen;
 mod members;
 mod placement;
+pub mod trials;
 
 pub use digests::Differences;
 pub use last_seen::{remotes_as_last_seen, start};
@@ -46,8 +47,8 @@ pub struct Problem {
 
 impl Problem {
     /// The kinds of problem.
-    pub const KINDS: [&'static str; 8] =
-        ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover", "rejoin"];
+    pub const KINDS: [&'static str; 9] =
+        ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover", "rejoin", "trial"];
 }
 
 /// What is reported both of a group and of a leader.
@@ -67,6 +68,8 @@ pub struct Findings {
     pub not_followed: BTreeMap<String, String>,
     /// The definitions that differ, by kind; `None` if they could not be compared.
     pub definitions: Option<BTreeMap<String, Differences>>,
+    /// The last result of the trials; `None` if there is none, or nothing to try.
+    pub trials: Option<trials::Trials>,
 }
 
 /// The readiness of a followed group.
@@ -228,6 +231,9 @@ async fn check_leader(
     }
     findings.add_definitions(&survey, &|_, _| true);
     findings.add_index_filters(&state, singles.iter().filter(|name| is_shown(name)));
+    if !singles.is_empty() {
+        findings.add_trials(services, context, None, source).await;
+    }
     let asked = followed.iter().map(|group| check_group(services, context, group, &survey, lag_max, source));
     let mut groups = Vec::new();
     for (group, checked) in followed.iter().zip(tandem_common::join_all(asked).await) {
@@ -275,6 +281,8 @@ async fn check_group(
     }
     findings.add_lacks(&state, group);
     findings.add_group_filters(&state, group, &kept);
+    findings.add_left_out(&state, group, listed, &roles::shown(services, context));
+    findings.add_trials(services, context, Some(group), source).await;
     let synchronous = part.filter(|_| group.options.synchronous).map(|part| part.weakest.state);
     if let Some(part) = synchronous.as_deref().filter(|part| *part != "complete") {
         findings.add("synchronous", format!("the leader may have acknowledged writes without this cluster, which is [{part}]"));

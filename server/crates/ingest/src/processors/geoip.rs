@@ -157,7 +157,17 @@ fn validate(config: &Config<'_>, name: &str, wanted: &[String]) -> Result<()> {
 
 /// Says why the database of a processor with these options cannot be used on this node.
 pub(crate) fn missing_database(options: &Json) -> Option<Error> {
-    database(options["database_file"].as_str().unwrap_or(USUAL_DATABASES[0])).err()
+    require_database(database_file(options)).err()
+}
+
+/// Returns the name of the database of a processor with these options.
+pub(crate) fn database_file(options: &Json) -> &str {
+    options["database_file"].as_str().unwrap_or(USUAL_DATABASES[0])
+}
+
+/// Checks that a database can be used on this node.
+pub(crate) fn require_database(name: &str) -> Result<()> {
+    database(name).map(drop)
 }
 
 fn database(name: &str) -> Result<Arc<Database>> {

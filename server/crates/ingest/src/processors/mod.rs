@@ -17,7 +17,7 @@ mod strings;
 mod user_agent;
 
 pub use self::grok::grok_patterns;
-pub(crate) use geoip::missing_database;
+pub(crate) use geoip::{database_file, missing_database, require_database};
 pub(crate) use script::IngestScript;
 
 use super::Document;

@@ -5,7 +5,9 @@ use crate::framework::typed::{Json, Named, Nullable, response};
 use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
+use tandem_common::units::iso_time;
 use tandem_common::{Action, Result};
+use tandem_failover::readiness::trials::{FailedTrial, Trials};
 use tandem_failover::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem};
 use tandem_security::access;
 
@@ -66,6 +68,42 @@ struct FindingsJson {
     not_followed: BTreeMap<String, String>,
     /// The differences by kind; `null` if the definitions could not be compared.
     definitions: Nullable<Named<DifferencesJson>>,
+    /// Absent if the trials have no result yet, and for a leader without followers outside groups.
+    trials: Option<TrialsJson>,
+}
+
+/// The last result of the trials.
+#[response]
+struct TrialsJson {
+    tried_at: String,
+    age_seconds: f64,
+    count: usize,
+    /// Whether the leader has run all that it had to.
+    compared: bool,
+    /// The first 100 that fail here and not on the leader.
+    failed: Vec<FailedTrialJson>,
+}
+
+#[response]
+struct FailedTrialJson {
+    trial: &'static str,
+    subject: String,
+    reason: String,
+}
+
+impl TrialsJson {
+    fn of(trials: &Trials) -> Self {
+        const LISTED_MAX: usize = 100;
+        let failed =
+            |one: &FailedTrial| FailedTrialJson { trial: one.kind.name(), subject: one.subject.clone(), reason: one.reason.clone() };
+        Self {
+            tried_at: iso_time(trials.tried_at_millis),
+            age_seconds: trials.age.as_secs_f64(),
+            count: trials.count,
+            compared: trials.is_compared,
+            failed: trials.failed.iter().take(LISTED_MAX).map(failed).collect(),
+        }
+    }
 }
 
 #[response]
@@ -93,6 +131,7 @@ impl FindingsJson {
             lag: ReadinessLagJson { operations: findings.lag.operations, seconds: findings.lag.seconds },
             not_followed: findings.not_followed.clone(),
             definitions: findings.definitions.clone().map(|kinds| kinds.into_iter().map(of_kind).collect()),
+            trials: findings.trials.as_ref().map(TrialsJson::of),
         }
     }
 }

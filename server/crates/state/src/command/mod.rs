@@ -28,6 +28,7 @@ mod nodes;
 pub mod notifications;
 pub mod operations;
 mod overrides;
+mod placement_trial;
 mod put_mapping;
 mod replicas;
 mod replication;

@@ -1,0 +1,133 @@
+//! Trials: a cluster finds out whether it can do a piece of work, without doing it. A follower and its leader run the same code, and
+//! readiness compares the outcomes.
+//!
+//! A trial stores nothing, sends no message and is counted in no statistics. Each has one cause of failure if it can, so that a failure
+//! that both clusters have hides no other.
+
+mod catalogue;
+mod indices;
+mod node;
+mod settings;
+
+pub use catalogue::{About, Kind};
+pub use indices::FileUsers;
+pub use node::{destinations_of, sign_in_files};
+pub use tandem_ingest::trial::databases_of;
+
+use crate::Services;
+use crate::ask::{self, ask};
+use catalogue::Nodes;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result, feature_level};
+use tandem_state::DiscoveryNode;
+
+/// How long a node may take for its trials.
+pub const NODE_LIMIT: Duration = Duration::from_secs(20);
+
+/// One thing to try.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Trial {
+    /// What is tried.
+    pub kind: Kind,
+    /// The name of the index, definition, file, connection or setting; empty if the trial is about the cluster.
+    pub subject: String,
+    /// What the leader has there: the UUID of the cluster behind a connection, or the value of a setting.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub wanted: String,
+}
+
+impl Trial {
+    /// Creates a trial that needs nothing of the leader.
+    pub fn of(kind: Kind, subject: &str) -> Self {
+        Self { kind, subject: subject.to_owned(), wanted: String::new() }
+    }
+}
+
+/// On how many of its nodes a trial has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Failing {
+    /// On none.
+    Nowhere,
+    /// On some.
+    Somewhere,
+    /// On all.
+    Everywhere,
+}
+
+/// The trials that have failed, each with its extent and a reason.
+pub type Failures = BTreeMap<Trial, (Failing, String)>;
+
+crate::requests! {
+    HANDLERS by ask, |services: &Services, context|
+
+    /// Runs trials once the node has this version of the cluster state. Returns those that fail, with the reasons.
+    RunTrials { version: u64, trials: Vec<Trial> } -> Vec<(Trial, String)>, "Trials/Run" => "Trials/Run" {
+        node::run(services, context, version, trials).await
+    }
+    /// The trials that another node passes if its settings allow what those of this node allow.
+    GetSettingTrials -> Vec<Trial>, "Trials/Settings" => "Trials/Settings" { Ok(settings::trials(services)) }
+}
+
+/// Runs trials, each on the nodes that would do its work.
+///
+/// # Errors
+/// A node runs an earlier release, or does not finish in time.
+#[tandem_common::boxed]
+pub async fn run(services: &Services, context: &Context, trials: &[Trial]) -> Result<Failures> {
+    let (state, here) = (services.cluster.state(), services.cluster.local_node());
+    state.require_feature_level(feature_level::TRIALS, "trials")?;
+    let mut asked = Vec::new();
+    for node in state.nodes.values() {
+        let trials = trials.iter().filter(|trial| trial.kind.nodes().has(node, here)).cloned().collect();
+        asked.push(ask_node(services, context, node, RunTrials { version: state.version, trials }));
+    }
+    let responses = tandem_common::join_all(asked).await;
+    let mut failed: BTreeMap<Trial, (usize, &str, String)> = BTreeMap::new();
+    for (node, response) in state.nodes.values().zip(responses) {
+        for (trial, reason) in response? {
+            failed.entry(trial).or_insert((0, node.name.as_str(), reason)).0 += 1;
+        }
+    }
+    let mut failures = Failures::new();
+    for (trial, (count, node, reason)) in failed {
+        let tried_on = state.nodes.values().filter(|node| trial.kind.nodes().has(node, here)).count();
+        let failure =
+            if count < tried_on { (Failing::Somewhere, format!("on node [{node}]: {reason}")) } else { (Failing::Everywhere, reason) };
+        failures.insert(trial, failure);
+    }
+    Ok(failures)
+}
+
+/// Returns the trials that another cluster passes if its settings allow what those of this cluster's nodes allow.
+///
+/// # Errors
+/// As [`run`].
+#[tandem_common::boxed]
+pub async fn of_settings(services: &Services, context: &Context) -> Result<BTreeSet<Trial>> {
+    let state = services.cluster.state();
+    state.require_feature_level(feature_level::TRIALS, "trials")?;
+    let mut asked = Vec::new();
+    for node in state.nodes.values() {
+        if Nodes::Serving.has(node, services.cluster.local_node()) {
+            asked.push(ask_node(services, context, node, GetSettingTrials));
+        }
+    }
+    let mut trials = BTreeSet::new();
+    for response in tandem_common::join_all(asked).await {
+        trials.extend(response?);
+    }
+    Ok(trials)
+}
+
+/// Bounds the local node too, and names the node in an error.
+async fn ask_node<R>(services: &Services, context: &Context, node: &DiscoveryNode, request: R) -> Result<R::Response>
+where
+    R: ask::Request<Services = Services>,
+{
+    let response = clock::timeout(NODE_LIMIT, ask(services, context, &node.id, request, NODE_LIMIT)).await;
+    let response = response.unwrap_or_else(|| Err(node::too_slow()));
+    response.map_err(|error| Error::unreachable(format!("node [{}] has not run its trials: {error}", node.name)))
+}

@@ -1,0 +1,165 @@
+//! Runs trials on this node: those that compute one after the other on one thread, and those that wait for something outside together.
+
+use super::indices::IndexTrials;
+use super::{Kind, NODE_LIMIT, Trial, settings};
+use crate::{Services, notifications};
+use serde_json::Value;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::blocking::{self, Lane};
+use tandem_common::env::{clock, fs};
+use tandem_common::settings::catalogue::{DATA_PATH, DISK_FLOOD, DISK_THRESHOLD};
+use tandem_common::{Context, Error, Result, outside};
+use tandem_ingest::trial::{load_database, run_pipeline};
+use tandem_state::allocation::watermarks;
+use tandem_state::{ClusterState, DiskLevel, resolve};
+
+/// How long a trial waits for a store, a file or another cluster.
+const OUTSIDE_LIMIT: Duration = Duration::from_secs(5);
+/// How many trials wait at once.
+const AT_ONCE: usize = 64;
+
+/// Returns the trials that fail, with the reasons.
+#[tandem_common::boxed]
+pub(super) async fn run(services: &Services, context: &Context, version: u64, trials: Vec<Trial>) -> Result<Vec<(Trial, String)>> {
+    services.cluster.wait_for(context, |state| (state.version >= version).then_some(())).await.ok_or_else(too_slow)?;
+    let state = services.cluster.state();
+    let (own, own_state) = (services.clone(), Arc::clone(&state));
+    let mut outcomes = blocking::run_stoppable(Lane::Requests, move || compute_all(&own, &own_state, trials)).await?;
+    let mut waiting = Vec::new();
+    for (trial, outcome) in &mut outcomes {
+        if outcome.is_none() {
+            let state: &ClusterState = &state;
+            waiting.push(async move {
+                let reached = clock::timeout(OUTSIDE_LIMIT, reach(services, state, trial)).await;
+                *outcome = Some(reached.unwrap_or_else(|| Err(too_slow())));
+            });
+        }
+    }
+    tandem_common::join_in_batches(AT_ONCE, waiting).await;
+    Ok(outcomes.into_iter().filter_map(|(trial, outcome)| Some((trial, with_cause(&outcome?.err()?)))).collect())
+}
+
+pub(super) fn too_slow() -> Error {
+    Error::Timeout { reason: "there is no answer in time".to_owned() }
+}
+
+/// The outcome of a trial; `None` while it is left to [`reach`].
+type Outcome = Option<Result<()>>;
+
+/// Runs the trials that need only this node. It blocks.
+fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) -> Result<Vec<(Trial, Outcome)>> {
+    let (deadline, settings) = (clock::now() + NODE_LIMIT, settings::of_node(services));
+    let mut indices = IndexTrials::new(state, services.cluster.local_node());
+    let mut outcomes = Vec::with_capacity(trials.len());
+    for trial in trials {
+        if clock::now() > deadline {
+            return Err(too_slow());
+        }
+        let name = trial.subject.as_str();
+        let outcome = match trial.kind {
+            Kind::ClusterBlock => Some(resolve::refuse_read_only(state)),
+            Kind::Disk => Some(check_disk(services)),
+            Kind::IndexBlock => Some(indices.blocks(name)),
+            Kind::Copies => Some(indices.copies(name)),
+            Kind::Analyzers => Some(indices.analyzers(name)),
+            Kind::Pipeline => Some(run_pipeline(&services.ingest, state, name)),
+            Kind::GeoipDatabase => Some(load_database(name)),
+            Kind::NewIndex => Some(indices.without_template()),
+            Kind::IndexTemplate => Some(indices.of_template(name)),
+            Kind::LegacyTemplate => Some(indices.of_legacy_template(name)),
+            Kind::DataStream => Some(indices.of_stream(name)),
+            Kind::Setting => Some(settings::check(&settings, name, &trial.wanted)),
+            Kind::Repository | Kind::Snapshots | Kind::Channel | Kind::Destination | Kind::SignInFile | Kind::Connection => None,
+        };
+        outcomes.push((trial, outcome));
+    }
+    Ok(outcomes)
+}
+
+/// Runs a trial that waits for something outside the process.
+#[tandem_common::boxed]
+async fn reach(services: &Services, state: &ClusterState, trial: &Trial) -> Result<()> {
+    let name = trial.subject.as_str();
+    match trial.kind {
+        Kind::Repository | Kind::Snapshots => {
+            let repository = services.repositories.get(state, name).await?;
+            let catalog = repository.catalog().await?;
+            if trial.kind == Kind::Snapshots && catalog.finished.is_empty() {
+                return Err(Error::illegal_argument("it has no snapshots here, so it is another folder or bucket"));
+            }
+            Ok(())
+        }
+        Kind::Channel => notifications::trial::channel(services, name).await,
+        Kind::Destination => {
+            let policy = state.lifecycle.policies.get(name).ok_or_else(|| missing(name))?;
+            for destination in destinations_of(&policy.definition) {
+                notifications::trial::destination(services, destination).await?;
+            }
+            Ok(())
+        }
+        Kind::SignInFile => {
+            // Another cluster chooses the subject, and must not learn of other files.
+            if !sign_in_files(state).contains(&name) {
+                return Err(missing(name));
+            }
+            let path = services.authenticator.folder().join(name);
+            outside::read_files(name, move || fs::read(&path).map(drop).map_err(Error::from)).await
+        }
+        Kind::Connection => {
+            // A connection of its own shows that one can be made, and leaves the figures of the one in use alone.
+            let settings = state.effective_settings();
+            let reached = services.remotes.try_out(state, &settings, name).await?;
+            if reached.cluster_uuid != trial.wanted {
+                return Err(Error::illegal_argument(format!("it leads to another cluster here, [{}]", reached.cluster_name)));
+            }
+            Ok(())
+        }
+        _ => Err(Error::internal("the trial waits for nothing")),
+    }
+}
+
+pub(super) fn missing(name: &str) -> Error {
+    Error::ResourceNotFound { reason: format!("[{name}] does not exist") }
+}
+
+/// Looks at the disk itself, because the cluster state learns of a watermark only at the next poll.
+fn check_disk(services: &Services) -> Result<()> {
+    let (settings, space) = (services.cluster_settings(), fs::disk_space(Path::new(&DATA_PATH.get(&services.settings)))?);
+    let pressure = watermarks::pressure(&settings, space.total, space.available);
+    if DISK_THRESHOLD.get(&settings) && pressure.is_some_and(|pressure| pressure.level == DiskLevel::Flood) {
+        return Err(Error::Rejected { reason: format!("it is beyond [{DISK_FLOOD}]") });
+    }
+    Ok(())
+}
+
+/// Returns the text of an error, and that of its root cause if it adds anything.
+fn with_cause(error: &Error) -> String {
+    let root = std::iter::successors(Some(error), |error| error.cause()).last().unwrap_or(error).to_string();
+    let text = error.to_string();
+    if text.contains(&root) { text } else { format!("{text}: {root}") }
+}
+
+/// Returns the receivers that a lifecycle policy names without a channel.
+pub fn destinations_of(policy: &Value) -> Vec<&Value> {
+    values_under(policy, "destination").into_iter().filter(|destination| destination.is_object()).collect()
+}
+
+/// Returns the files that the sign-in configuration names.
+pub fn sign_in_files(state: &ClusterState) -> Vec<&str> {
+    let named = state.security.iter().flat_map(|security| values_under(&security.config, "pemtrustedcas_filepath"));
+    named.filter_map(Value::as_str).filter(|path| !path.is_empty()).collect()
+}
+
+/// Returns the values whose keys end in `suffix`, at any depth.
+fn values_under<'a>(root: &'a Value, suffix: &str) -> Vec<&'a Value> {
+    let (mut found, mut open) = (Vec::new(), vec![root]);
+    while let Some(value) = open.pop() {
+        open.extend(value.as_array().into_iter().flatten());
+        for (key, inner) in value.as_object().into_iter().flatten() {
+            if key.ends_with(suffix) { found.push(inner) } else { open.push(inner) }
+        }
+    }
+    found
+}

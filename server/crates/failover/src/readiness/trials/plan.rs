@@ -1,0 +1,174 @@
+//! Chooses the trials that a cluster state calls for, and tells when they must be run again. Pure.
+
+use crate::readiness::{groups_from, leaders_of};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_action::trials::{self, FileUsers, Kind, Trial};
+use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
+use tandem_following::roles;
+use tandem_state::definitions::{self, Needed, with_needs};
+use tandem_state::groups::Group;
+use tandem_state::streams::split_backing_name;
+use tandem_state::{ClusterState, IndexMetadata, IndexState};
+
+/// What has a result of its own: a group, or the followers of a leader that are in none.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Scope {
+    /// The connection to the leader.
+    pub(super) alias: String,
+    pub(super) group: Option<String>,
+}
+
+/// The trials of one scope.
+pub(super) struct Plan {
+    pub(super) scope: Scope,
+    /// The `leader_cluster_role` to ask with.
+    pub(super) role: String,
+    /// Whether the leader adds trials of its connections and settings.
+    pub(super) is_standby: bool,
+    /// Each trial, with the name that the leader has for its subject.
+    pub(super) trials: BTreeMap<Trial, String>,
+}
+
+/// Returns the plans of all scopes.
+pub(super) fn all(state: &ClusterState) -> Vec<Plan> {
+    let (mut plans, mut file_users) = (Vec::new(), FileUsers::default());
+    for (alias, use_roles) in leaders_of(state) {
+        let of_leader = state.replications.iter().filter(|(_, entry)| entry.leader_alias == *alias);
+        let singles: Vec<&String> = of_leader.map(|(name, _)| name).filter(|name| state.group_of_follower(name).is_none()).collect();
+        if !singles.is_empty() {
+            let mut plan = Plan::new(Scope { alias: alias.clone(), group: None }, roles::leader_role(use_roles));
+            let indices: Vec<_> = singles.into_iter().filter_map(|name| state.indices.get(name)).collect();
+            plan.add_indices(state, &indices, &mut file_users);
+            plans.push(plan);
+        }
+        for group in groups_from(state, alias) {
+            let scope = Scope { alias: alias.clone(), group: Some(group.name.clone()) };
+            let mut plan = Plan::new(scope, roles::leader_role(group.rule.roles.as_ref()));
+            plan.add_indices(state, &state.members_of(group), &mut file_users);
+            plan.add_kept(state, group);
+            if group.options.standby {
+                plan.add_whole_cluster(state);
+            }
+            plans.push(plan);
+        }
+    }
+    plans
+}
+
+impl Plan {
+    fn new(scope: Scope, role: String) -> Self {
+        let mut plan = Self { scope, role, is_standby: false, trials: BTreeMap::new() };
+        plan.add(Kind::ClusterBlock, "");
+        plan.add(Kind::Disk, "");
+        plan
+    }
+
+    /// Adds a trial whose subject has the same name on the leader.
+    fn add(&mut self, kind: Kind, subject: &str) {
+        self.trials.insert(Trial::of(kind, subject), subject.to_owned());
+    }
+
+    /// Adds the steps of a write to each open follower, and the next index of those that a data stream writes to.
+    fn add_indices(&mut self, state: &ClusterState, indices: &[&Arc<IndexMetadata>], file_users: &mut FileUsers) {
+        let mut pipelines = Vec::new();
+        for index in indices.iter().filter(|index| index.state == IndexState::Open) {
+            let Some(there) = state.replications.get(&index.name).map(|entry| entry.leader_name()) else { continue };
+            for kind in [Kind::IndexBlock, Kind::Copies].into_iter().chain(file_users.has(index).then_some(Kind::Analyzers)) {
+                self.trials.insert(Trial::of(kind, &index.name), there.to_owned());
+            }
+            if let Some((stream, (stream_there, _))) = state.stream_writing_to(&index.name).zip(split_backing_name(there)) {
+                self.trials.insert(Trial::of(Kind::DataStream, stream), stream_there.to_owned());
+            }
+            let named = [DEFAULT_PIPELINE.get(&index.settings), FINAL_PIPELINE.get(&index.settings)];
+            pipelines.extend(named.map(|id| (definitions::Kind::IngestPipeline, id)));
+        }
+        let body_of = |_: definitions::Kind, id: &str| state.ingest_pipelines.get(id).map(|body| Value::clone(body));
+        for (_, id) in with_needs(pipelines, &body_of).iter().filter(|(kind, _)| *kind == definitions::Kind::IngestPipeline) {
+            self.add_pipeline(state, id);
+        }
+    }
+
+    /// A pipeline that is missing is a problem of the definitions.
+    fn add_pipeline(&mut self, state: &ClusterState, id: &str) {
+        if let Some(definition) = state.ingest_pipelines.get(id) {
+            self.add(Kind::Pipeline, id);
+            trials::databases_of(definition).into_iter().for_each(|name| self.add(Kind::GeoipDatabase, name));
+        }
+    }
+
+    /// Adds a new index, and the pipelines and templates that a group keeps.
+    fn add_kept(&mut self, state: &ClusterState, group: &Group) {
+        let (kept, templates) = (Needed::by(state, group), &state.templates);
+        self.add(Kind::NewIndex, "");
+        state.ingest_pipelines.keys().filter(|id| kept.has("ingest_pipelines", id)).for_each(|id| self.add_pipeline(state, id));
+        templates.composable.keys().filter(|name| kept.has("index_templates", name)).for_each(|name| self.add(Kind::IndexTemplate, name));
+        templates.legacy.keys().filter(|name| kept.has("legacy_templates", name)).for_each(|name| self.add(Kind::LegacyTemplate, name));
+    }
+
+    /// Adds what only a standby takes over.
+    fn add_whole_cluster(&mut self, state: &ClusterState) {
+        self.is_standby = true;
+        for name in state.snapshots.repositories.keys() {
+            self.add(Kind::Repository, name);
+            self.add(Kind::Snapshots, name);
+        }
+        state.notification_channels.keys().for_each(|id| self.add(Kind::Channel, id));
+        for (id, policy) in &state.lifecycle.policies {
+            if !trials::destinations_of(&policy.definition).is_empty() {
+                self.add(Kind::Destination, id);
+            }
+        }
+        trials::sign_in_files(state).into_iter().for_each(|path| self.add(Kind::SignInFile, path));
+    }
+}
+
+/// Whether the trials of one state stand for another. Mappings, moments and the progress of policies change all the time, and do not count.
+pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
+    let is_same_index = |one: &IndexMetadata, other: &IndexMetadata| {
+        one.uuid == other.uuid && one.state == other.state && is_same(&one.settings, &other.settings)
+    };
+    let is_same_group = |one: &Group, other: &Group| one.epoch == other.epoch && one.side == other.side;
+    tried.version == now.version
+        || (tried.nodes == now.nodes
+            && tried.disks == now.disks
+            && [&tried.configured, &tried.persistent, &tried.transient] == [&now.configured, &now.persistent, &now.transient]
+            && are_alike(&tried.groups, &now.groups, is_same_group)
+            && tried.replications.keys().eq(now.replications.keys())
+            && are_alike(&tried.indices, &now.indices, is_same_index)
+            && are_alike(&tried.routing, &now.routing, PartialEq::eq)
+            && are_alike(&tried.data_streams, &now.data_streams, PartialEq::eq)
+            && are_alike(&tried.ingest_pipelines, &now.ingest_pipelines, PartialEq::eq)
+            && are_alike(&tried.snapshots.repositories, &now.snapshots.repositories, PartialEq::eq)
+            && are_alike(&tried.notification_channels, &now.notification_channels, PartialEq::eq)
+            && are_alike(&tried.lifecycle.policies, &now.lifecycle.policies, PartialEq::eq)
+            && is_same(&tried.templates, &now.templates)
+            && is_same(&tried.scripts, &now.scripts)
+            && is_same(&tried.analysis_files, &now.analysis_files)
+            && trials::sign_in_files(tried) == trials::sign_in_files(now))
+}
+
+fn is_same<T: PartialEq>(one: &Arc<T>, other: &Arc<T>) -> bool {
+    Arc::ptr_eq(one, other) || one == other
+}
+
+fn are_alike<K: Ord, T>(one: &BTreeMap<K, Arc<T>>, other: &BTreeMap<K, Arc<T>>, is_alike: impl Fn(&T, &T) -> bool) -> bool {
+    one.keys().eq(other.keys()) && one.values().zip(other.values()).all(|(one, other)| Arc::ptr_eq(one, other) || is_alike(one, other))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_new_pipeline_or_setting_outdates_the_trials_and_a_new_version_alone_does_not() {
+        let (tried, later) = (ClusterState::default(), || ClusterState { version: 1, ..ClusterState::default() });
+        let (mut with_pipeline, mut with_setting) = (later(), later());
+        with_pipeline.ingest_pipelines.insert("p".into(), Arc::new(json!({})));
+        with_setting.transient.set("cluster.max_shards_per_node", "1");
+        assert_eq!([later(), with_pipeline, with_setting].map(|now| stands_for(&tried, &now)), [true, false, false]);
+    }
+}
