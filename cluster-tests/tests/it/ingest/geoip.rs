@@ -30,7 +30,7 @@ fn encoded_as(key: &str, value: &Value) -> Vec<u8> {
 }
 
 /// A database with one node: the addresses from 128.0.0.0 on have `record`, and the others nothing.
-fn database(kind: &str, record: &Value) -> Vec<u8> {
+pub(crate) fn database(kind: &str, record: &Value) -> Vec<u8> {
     let metadata = json!({
         "binary_format_major_version": 2, "binary_format_minor_version": 0, "build_epoch": 1, "database_type": kind,
         "description": {"en": "test"}, "ip_version": 4, "languages": ["en"], "node_count": 1, "record_size": 24,

@@ -1,7 +1,7 @@
 //! Ingest pipelines on a cluster, and the limits of one document.
 
 mod attachment;
-mod geoip;
+pub(crate) mod geoip;
 mod permissions;
 
 use crate::NODE;

@@ -4,6 +4,7 @@ mod files;
 mod open;
 mod secured;
 mod snapshots;
+mod trials;
 
 use crate::NODE;
 use serde_json::{Value, json};
