@@ -169,6 +169,7 @@ fn the_channels_of_events_hear_of_a_paused_follower_a_takeover_and_a_failed_snap
     eventually(LIMIT, "the refused message is sent again", || receiver.count("/flaky") == 2);
     node.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"pattern": "taken"})));
     assert_eq!(receiver.gets_json("/flaky", "takeover")["details"]["indices"], json!(["taken"]));
+    assert_eq!(receiver.gets_json("/flaky", "two_leaders")["details"]["indices"], json!(["taken"]));
 
     let nowhere = json!({"settings": {"index.routing.allocation.require._name": "nowhere"}});
     node.must(200, "PUT", "/unassigned?wait_for_active_shards=0", Some(&nowhere));

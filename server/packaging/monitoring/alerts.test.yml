@@ -14,6 +14,16 @@ tests:
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="TandemLeaderUnreachable"}', value: 1}
+  - name: two leaders raise an alert at once
+    interval: 1m
+    input_series:
+      - {series: 'tandem_replication_two_leaders{job="tandem-west",instance="a"}', values: 0 2}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 0m, exp_samples: []}
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="TandemTwoLeaders"}', value: 1}
   - name: a group that is not ready for ten minutes raises an alert
     interval: 1m
     input_series:

@@ -136,6 +136,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }} acknowledges writes to {{ $labels.index }} without {{ $labels.follower_cluster }}."
           action: Losing the leader now loses writes. Run `tandem doctor` on the follower.
+      - alert: TandemTwoLeaders
+        expr: max by (job) (tandem_replication_two_leaders) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} and another cluster both take writes to the same indices."
+          action: Point all writers at the promoted cluster. `tandem doctor` names it, and how the other rejoins.
       - alert: TandemGroupWithoutHeir
         expr: max by (job, group) (tandem_replication_lead_heirs) < 2
         for: 5m

@@ -9,6 +9,7 @@ pub(crate) mod deleted;
 mod further_followers;
 mod left_behind;
 mod old_leader;
+mod outage;
 mod placement;
 mod replacements;
 mod retired;

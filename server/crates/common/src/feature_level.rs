@@ -48,6 +48,10 @@ pub const STATS_WITHOUT_SHARDS: u32 = 11;
 pub const TRIALS: u32 = 11;
 /// The lineage of the cluster state, and the positions in it that followers keep.
 pub const STATE_LINEAGE: u32 = 11;
+/// Promotions are recorded, and clusters tell each other of them.
+pub const PROMOTION_RECORDS: u32 = 11;
+/// The cluster state keeps the last readiness.
+pub const LAST_READINESS: u32 = 11;
 /// Followers keep what they delete on their leader's word.
 pub const KEPT_DELETIONS: u32 = 11;
 /// A follower keeps the sources of an index until it has copied that index.

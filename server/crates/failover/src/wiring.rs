@@ -1,6 +1,6 @@
 //! What a node takes from failover: its tasks, and what it adds to following.
 
-use crate::{delay, deleted, groups, lead, operations, readiness, synchronous};
+use crate::{delay, deleted, groups, lead, operations, readiness, synchronous, two_leaders};
 use tandem_common::{Context, Result};
 use tandem_following::promote::Promoted;
 use tandem_following::sections::{DelayStatus, SynchronousStatus};
@@ -17,6 +17,8 @@ pub fn start(services: &CcrServices) {
     readiness::start(services);
     readiness::trials::start(services);
     deleted::start(services);
+    readiness::start_keeping(services);
+    two_leaders::start(services);
     groups::start(services);
     synchronous::start(services);
 }

@@ -4,7 +4,7 @@ use super::calls::{leader_policy, lease_of, shard_ref};
 pub use super::reports::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
 pub use super::services::StartRequest;
 pub use super::status::status;
-use super::{CcrServices, lineage, names, overrides, retired, roles};
+use super::{CcrServices, lineage, names, overrides, promote, retired, roles};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
@@ -17,9 +17,11 @@ use tandem_common::{
     Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, Subject, feature_level, log, planted, retry,
 };
 use tandem_proto::history as wire;
+use tandem_state::command::promotions::PromotionCommand;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
 };
+use tandem_state::promotions::{Cause, Occasion};
 use tandem_state::{
     ClusterState, IndexMetadata, IndexOrigin, ReplicationEntry, ReplicationState, index_names, resolve, settings as index_settings,
 };
@@ -157,12 +159,15 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
         refuse_member(&state, context, index, "_promote")?;
     }
     services.failover.check_stop(services, context, index).await?;
-    open(services, context, index).await
+    // With a leader that answers, a stop is meant to leave two indices. Without one, it is a failover.
+    let entry = entry_of(&state, index)?;
+    let is_failover = entry.rest.is_none() && !promote::does_leader_answer(services, &state, entry).await;
+    open(services, context, index, is_failover.then_some(Occasion::from(Cause::Stop))).await
 }
 
-/// Turns a follower into a regular index, even if writes on its leader wait for it.
+/// Turns a follower into a regular index, even if writes on its leader wait for it. With an occasion, that is recorded as a promotion.
 #[tandem_common::boxed]
-pub async fn open(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+pub async fn open(services: &CcrServices, context: &Context, index: &str, occasion: Option<Occasion>) -> Result<()> {
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let entry = entry_of(&state, index)?.clone();
@@ -175,7 +180,11 @@ pub async fn open(services: &CcrServices, context: &Context, index: &str) -> Res
         highest_op_term: op_terms.into_values().next().unwrap_or(PrimaryTerm(0)),
         term_offset: rng::next_u64(),
     };
-    let after = services.cluster.submit(context, Command::StopReplication(command)).await?;
+    let command = match occasion.filter(|_| state.feature_level >= feature_level::PROMOTION_RECORDS) {
+        Some(occasion) => Command::Promotion(Box::new(PromotionCommand::Open(command, occasion))),
+        None => Command::StopReplication(command),
+    };
+    let after = services.cluster.submit(context, command).await?;
     let Some(follower) = follower else { return Ok(()) };
     finish_stop(services, context, (&state, &after), &entry, &follower).await
 }

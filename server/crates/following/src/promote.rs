@@ -11,11 +11,12 @@ use super::status::{ShardStatus, of_shards};
 use super::{CcrServices, api, names, roles, withheld};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::env::{clock, rng};
 use tandem_common::{Context, Error, Result, join_in_batches, planted};
 use tandem_proto::history::DescribeIndexResponse;
 use tandem_security::access;
 use tandem_state::definitions::Lacks;
+use tandem_state::promotions::{Cause, Occasion};
 use tandem_state::{ClusterState, ReplicationEntry, resolve};
 
 /// How many indices are promoted at once.
@@ -52,16 +53,10 @@ pub struct PromoteRequest {
 #[tandem_common::boxed]
 pub async fn promote(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
     let state = services.cluster.state();
-    resolve::refuse_read_only(&state)?;
-    let chosen = chosen(&state, &request);
-    // Reject a pattern that exceeds the user's permissions, whether or not it matches any followers.
-    let is_own = |asked: &String| access::allows_index(&services.access, context, &[PROMOTE], asked);
-    if let Some(asked) = request.pattern.iter().find(|asked| matches!(chosen, Err(Error::ResourceNotFound { .. })) && !is_own(asked)) {
-        return Err(access::refusal(&services.access, context, &[PROMOTE], std::slice::from_ref(asked)));
-    }
-    let chosen = chosen?;
-    roles::require_each(services, context, PROMOTE, &chosen)?;
-    let mut opened = join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, &request, &chosen))).await;
+    let (chosen, occasion) =
+        (permitted(services, context, &state, &request)?, Occasion { cause: Cause::Promote, request: rng::next_u64() });
+    let mut opened =
+        join_in_batches(AT_ONCE, chosen.iter().map(|index| promote_one(services, context, index, (&request, occasion), &chosen))).await;
     let now = services.cluster.state();
     opened.retain(|one| one.promoted.failure.is_none() || !was_replaced(&state, &now, &one.promoted.index, &chosen));
     let open: &Vec<String> = &opened.iter().filter(|one| one.promoted.failure.is_none()).map(|one| one.promoted.index.clone()).collect();
@@ -83,6 +78,48 @@ pub async fn promote(services: &CcrServices, context: &Context, request: Promote
         promoted
     });
     Ok(join_in_batches(DESCRIBED_AT_ONCE, described).await)
+}
+
+/// Reports on the selected indices as [`promote`] would, and changes nothing.
+///
+/// # Errors
+/// As [`promote`].
+#[tandem_common::boxed]
+pub async fn dry_run(services: &CcrServices, context: &Context, request: PromoteRequest) -> Result<Vec<Promoted>> {
+    let state = services.cluster.state();
+    let chosen = permitted(services, context, &state, &request)?;
+    Ok(join_in_batches(DESCRIBED_AT_ONCE, chosen.iter().map(|index| foresee(services, context, &state, index))).await)
+}
+
+#[tandem_common::boxed]
+async fn foresee(services: &CcrServices, context: &Context, state: &ClusterState, index: &str) -> Promoted {
+    let mut promoted = match promotable(services, context, state, index) {
+        Ok(entry) => services.source_of(entry).drain(services, context, index, Duration::ZERO).await,
+        Err(refusal) => return Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() },
+    };
+    describe(services, state, &mut promoted).await;
+    promoted
+}
+
+/// Returns the selected indices, if the caller may promote them all.
+fn permitted(services: &CcrServices, context: &Context, state: &ClusterState, request: &PromoteRequest) -> Result<Vec<String>> {
+    resolve::refuse_read_only(state)?;
+    let chosen = chosen(state, request);
+    // Reject a pattern that exceeds the user's permissions, whether or not it matches any followers.
+    let is_own = |asked: &String| access::allows_index(&services.access, context, &[PROMOTE], asked);
+    if let Some(asked) = request.pattern.iter().find(|asked| matches!(chosen, Err(Error::ResourceNotFound { .. })) && !is_own(asked)) {
+        return Err(access::refusal(&services.access, context, &[PROMOTE], std::slice::from_ref(asked)));
+    }
+    let chosen = chosen?;
+    roles::require_each(services, context, PROMOTE, &chosen)?;
+    Ok(chosen)
+}
+
+/// Returns the replication of an index that can be promoted by itself.
+fn promotable<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, index: &str) -> Result<&'a ReplicationEntry> {
+    api::refuse_member(state, context, index, "_promote")?;
+    services.failover.check_promote(state, index)?;
+    api::entry_of(state, index)
 }
 
 /// Whether `index` was a source in `before`, and has been deleted since in favour of a copy among `chosen`. Pure.
@@ -142,10 +179,15 @@ struct Opened {
 }
 
 /// Drains and opens an index.
-async fn promote_one(services: &CcrServices, context: &Context, index: &str, request: &PromoteRequest, chosen: &[String]) -> Opened {
+async fn promote_one(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    (request, occasion): (&PromoteRequest, Occasion),
+    chosen: &[String],
+) -> Opened {
     let before = services.cluster.state();
-    let allowed = api::refuse_member(&before, context, index, "_promote").and_then(|()| services.failover.check_promote(&before, index));
-    let source = match allowed.and_then(|()| api::entry_of(&before, index)) {
+    let source = match promotable(services, context, &before, index) {
         Ok(entry) => services.source_of(entry),
         Err(refusal) => {
             let promoted = Promoted { index: index.to_owned(), failure: Some(refusal), ..Promoted::default() };
@@ -163,8 +205,8 @@ async fn promote_one(services: &CcrServices, context: &Context, index: &str, req
     let mut promoted = source.drain(services, context, index, limit).await;
     let opening = context.within(OPEN_LIMIT);
     promoted.failure = match request.pushes_back {
-        true => open_and_push_back(services, &opening, index, request.keeps_versions).await.err(),
-        false => api::open(services, &opening, index).await.err(),
+        true => open_and_push_back(services, &opening, index, request.keeps_versions, occasion).await.err(),
+        false => api::open(services, &opening, index, Some(occasion)).await.err(),
     };
     if promoted.failure.is_none()
         && let Some(missing) = missing_copy(&before, &services.cluster.state(), index)
@@ -192,13 +234,19 @@ async fn is_being_copied(services: &CcrServices, context: &Context, index: &str)
 }
 
 /// Opens a follower for writes, and pushes them to its leader index. If only the push cannot begin, it stays paused, with a warning.
-async fn open_and_push_back(services: &CcrServices, context: &Context, index: &str, keeps_versions: bool) -> Result<()> {
+async fn open_and_push_back(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    keeps_versions: bool,
+    occasion: Occasion,
+) -> Result<()> {
     let before = services.cluster.state();
-    planted!(PushLeaseAfterOpen, api::open(services, context, index).await?);
+    planted!(PushLeaseAfterOpen, api::open(services, context, index, Some(occasion)).await?);
     let sink = services.source(&api::entry_of(&before, index)?.leader_alias).sink()?;
     sink.prepare(services, context, &before, index, keeps_versions).await?;
     if services.cluster.state().replications.contains_key(index) {
-        api::open(services, context, index).await?;
+        api::open(services, context, index, Some(occasion)).await?;
     }
     sink.begin(services, context, index).await;
     Ok(())
@@ -238,7 +286,7 @@ async fn count_missing(services: &CcrServices, context: &Context, before: &Clust
 pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
     let Some(entry) = before.replications.get(&promoted.index) else { return };
     let described = describe_leader(services, before, entry).await;
-    let is_leader_reachable = matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })));
+    let is_leader_reachable = is_answer(described.as_ref());
     let now = described.and_then(Result::ok).filter(|_| promoted.leader_answered).map(|response| response.policy);
     let (policy, state) = (now.or_else(|| entry.leader_policy.clone()).unwrap_or_default(), services.cluster.state());
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
@@ -249,6 +297,16 @@ pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &
             false => "the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable",
         });
     }
+}
+
+/// Whether the leader's cluster answers a question about its index.
+#[tandem_common::boxed]
+pub(crate) async fn does_leader_answer(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> bool {
+    is_answer(describe_leader(services, state, entry).await.as_ref())
+}
+
+fn is_answer(described: Option<&Result<DescribeIndexResponse>>) -> bool {
+    matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })))
 }
 
 /// Asks the leader about its index. Returns `None` if there is no connection, or no answer in time.

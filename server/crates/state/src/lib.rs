@@ -22,6 +22,7 @@ pub mod health;
 pub mod incarnation;
 mod index;
 pub mod index_names;
+pub mod last_readiness;
 pub mod lead;
 pub mod lifecycle;
 pub mod lineage;
@@ -32,6 +33,7 @@ pub mod notifications;
 pub mod operations;
 pub mod pause_cause;
 mod persistent_task;
+pub mod promotions;
 pub mod push;
 mod replication;
 pub mod resolve;
@@ -133,6 +135,12 @@ pub struct ClusterState {
     /// Switchovers, failbacks and rejoins.
     #[serde(default, skip_serializing_if = "operations::Operations::is_empty")]
     pub operations: Arc<operations::Operations>,
+    /// The promotions of this cluster, and the splits between it and others.
+    #[serde(default, skip_serializing_if = "promotions::Promotions::is_empty")]
+    pub promotions: Arc<promotions::Promotions>,
+    /// The last readiness for each leader by its alias, and for each group by the name of its rule.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub last_readiness: BTreeMap<String, Arc<last_readiness::LastReadiness>>,
     /// The pushes to other clusters, by index.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pushes: BTreeMap<IndexUuid, Arc<push::Push>>,

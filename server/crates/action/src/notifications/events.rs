@@ -5,6 +5,7 @@
 
 use super::{Message, Recipient};
 use crate::Services;
+use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::clock;
@@ -111,7 +112,36 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
         let text = format!("Replication of {} has ended by a promotion or a stop, and writes are taken here.", listed(&opened));
         events.push(Event { kind: "takeover", title: "A follower was taken over", text, details: json!({"indices": opened}) });
     }
+    events.extend(two_leaders(before, after));
     events
+}
+
+/// The `details` of `two_leaders`.
+#[derive(Default, Serialize)]
+struct TwoLeaders<'a> {
+    other_cluster: &'a str,
+    groups: Vec<&'a str>,
+    indices: Vec<&'a str>,
+}
+
+/// Returns an event for each other cluster that turns out to take writes to the same groups or indices. Pure.
+fn two_leaders(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
+    let mut found = BTreeMap::<&str, TwoLeaders<'_>>::new();
+    for (id, split) in after.promotions.splits.iter().filter(|(_, split)| split.two_leaders_since().is_some()) {
+        if before.promotions.splits.get(id).is_none_or(|old| old.two_leaders_since().is_none()) {
+            let details = found.entry(&split.peer.uuid).or_default();
+            details.other_cluster = &split.peer.name;
+            details.groups.extend(split.group());
+            details.indices.extend(split.indices().map(|(here, _)| here.name.as_str()));
+        }
+    }
+    let event = |details: &TwoLeaders<'_>| {
+        let (other, names) = (details.other_cluster, listed(&[details.groups.as_slice(), details.indices.as_slice()].concat()));
+        let text =
+            format!("This cluster and [{other}] both take writes to {names}, and neither gets those of the other. Run tandem doctor.");
+        Event { kind: "two_leaders", title: "Two clusters lead", text, details: serde_json::to_value(details).unwrap_or_default() }
+    };
+    found.values().map(event).collect()
 }
 
 fn listed(names: &[&str]) -> String {

@@ -15,6 +15,7 @@ use tandem_following::{api, write_aliases};
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
 use tandem_state::migration::{MigratedIndex, Phase};
+use tandem_state::promotions::Cause;
 use tandem_state::resolve::IndexNames;
 
 /// Writes are stopped only when no shard is further behind than this.
@@ -204,7 +205,7 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
     let (services, context, migration) = (work.services, &work.context, &*work.migration);
     let mut following = work.names();
     following.retain(|name| inventory::is_followed(&services.cluster.state(), work.connection.alias(), name));
-    for_each(following, |name| async move { api::open(services, context, &name).await }).await?;
+    for_each(following, |name| async move { api::open(services, context, &name, Some(Cause::Cutover.into())).await }).await?;
     let state = services.cluster.state();
     let (mut write_indices, mut blocked, mut commands) = (BTreeMap::new(), Vec::new(), Vec::new());
     for (id, definition) in &migration.policies {

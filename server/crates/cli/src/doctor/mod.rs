@@ -11,6 +11,7 @@ mod replication;
 mod served;
 mod set_aside;
 mod shards;
+mod two_leaders;
 
 pub use served::{Diagnosis, diagnose};
 
@@ -135,6 +136,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     shards::check(facts, &mut report);
     copy_to::check(facts, &mut report);
     set_aside::check(facts, &mut report);
+    two_leaders::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);
     copies::check(facts, &mut report);

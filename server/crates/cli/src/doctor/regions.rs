@@ -4,7 +4,7 @@ use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::answer::{items, text};
 use crate::api::segment;
-use crate::replication::{Group, Overview, subjects};
+use crate::replication::{Group, Overview, last_known, subjects};
 use crate::words::{listed, quoted};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -57,8 +57,10 @@ fn readiness(facts: &Facts, report: &mut Report<'_>) {
         // `--max-lag` decides about the lag.
         let problems = items(&one["problems"]).iter().filter(|problem| problem["kind"] != "lag");
         let reasons: Vec<&str> = problems.map(|problem| text(&problem["reason"])).collect();
-        if !reasons.is_empty() {
-            let of = one["group"].as_str().map(|name| format!(" of the group {name}")).unwrap_or_default();
+        let of = one["group"].as_str().map(|name| format!(" of the group {name}")).unwrap_or_default();
+        if let Some(known) = last_known(one) {
+            report.add(Warning, "not_ready", format!("the leader{of} cannot be compared now. {known}")).command("replication readiness");
+        } else if !reasons.is_empty() {
             let message =
                 format!("if {} were lost now, something{of} would be missing: {}", text(&one["leader_alias"]), reasons.join("; "));
             report

@@ -107,7 +107,7 @@ fn followers_and_leases_get_the_remedy_of_the_runbook() {
         |age: u64, left: u64| json!([{"follower_cluster": "w", "shards": [{"renewed_millis_ago": age, "expires_in_millis": left}]}]);
     let followed = [("old".to_owned(), lease(40_000, 10_000)), ("fresh".to_owned(), lease(1_000, 49_000))].into_iter().collect();
     let facts = Facts {
-        replication: Overview { followers, followed, groups: Vec::new() },
+        replication: Overview { followers, followed, ..Overview::default() },
         remotes: json!({"east": {"connected": false}}),
         ..Facts::default()
     };
@@ -126,7 +126,7 @@ fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
     let followed = [("a".to_owned(), alone.clone()), ("b".to_owned(), alone)].into_iter().collect();
     let voters = json!([{"name": "east", "role": "leader"}, {"name": "w", "role": "witness", "reachable": false, "error": "refused"}]);
     let groups = vec![Group { name: "shop".to_owned(), status: json!({"tandem": {"lead": {"state": "leading", "voters": voters}}}) }];
-    let facts = Facts { replication: Overview { followers: Vec::new(), followed, groups }, ..Facts::default() };
+    let facts = Facts { replication: Overview { followed, groups, ..Overview::default() }, ..Facts::default() };
     assert_finds(&facts, &[&["problem synchronous_alone", "west: a, b"], &["problem witness_lost", "[w] of the group shop"]]);
 }
 

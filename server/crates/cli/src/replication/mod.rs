@@ -9,6 +9,7 @@ mod keep;
 mod operations;
 mod overview;
 mod promote;
+mod promotions;
 mod readiness;
 mod retired;
 mod side;
@@ -21,7 +22,8 @@ mod watch;
 pub(crate) use follower::Follower;
 pub(crate) use group::Group;
 pub(crate) use overview::Overview;
-pub(crate) use readiness::subjects;
+pub(crate) use promotions::TwoLeaders;
+pub(crate) use readiness::{last_known, subjects};
 
 use super::answer::{items, text};
 use super::api::{Api, segment};
@@ -51,7 +53,7 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Verb {
-    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is paused, has failed or is cut off
+    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is paused, has failed or is cut off, or two clusters lead
     Status(watch::Status),
     /// Makes this cluster follow indices of another, and waits until they are copied
     Start(start::Start),
@@ -69,6 +71,10 @@ enum Verb {
     Switchover(Box<switch::Switch>),
     /// Makes a former leader, or a cluster that was rebuilt, follow
     Rejoin(Box<switch::Switch>),
+    /// Lists the promotions of this cluster
+    Promotions,
+    /// Declares that a promoted cluster and its former leader are both meant to take writes
+    Separate(promotions::Separate),
     /// Chooses this cluster over a copy that has run with the same identity
     Keep(keep::Keep),
     /// Lists, watches and cancels switchovers, failbacks and rejoins
@@ -99,6 +105,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Failback(switch) => Box::pin(switch.run("_failback", &api, &arguments.target, output)).await,
         Verb::Switchover(switch) => Box::pin(switch.run("_switchover", &api, &arguments.target, output)).await,
         Verb::Rejoin(switch) => Box::pin(switch.run("_rejoin", &api, &arguments.target, output)).await,
+        Verb::Promotions => Box::pin(promotions::list(&api, output)).await,
+        Verb::Separate(separate) => Box::pin(separate.run(&api, output)).await,
         Verb::Keep(keep) => Box::pin(keep.run(&api, output)).await,
         Verb::Operations(operations) => Box::pin(operations.run(&api, output)).await,
         Verb::Readiness(readiness) => Box::pin(readiness.run(&api, output)).await,

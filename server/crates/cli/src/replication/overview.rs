@@ -2,7 +2,7 @@
 
 use super::follower::{self, Follower};
 use super::group::{self, Group};
-use super::{API, matches};
+use super::{API, matches, promotions};
 use crate::answer::{entries, items, number, text};
 use crate::api::Api;
 use crate::output::{Page, Tone};
@@ -20,13 +20,16 @@ pub(crate) struct Overview {
     pub(crate) followed: Map<String, Value>,
     /// The groups that it follows or leads.
     pub(crate) groups: Vec<Group>,
+    /// The splits in which both clusters take writes.
+    pub(crate) two_leaders: Vec<Value>,
 }
 
 impl Overview {
     /// Fetches the state of the indices that match `patterns`, or of all indices if there are no patterns.
     pub(crate) async fn of(api: &Api, patterns: &[String]) -> Result<Self> {
         let path = format!("{API}/_followers");
-        let (followers, followed, groups) = tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)));
+        let (followers, followed, groups, splits) =
+            tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)), Box::pin(promotions::splits(api)));
         // The built-in role of a follower cluster has no permission for the leader-side API.
         let followed = followed.or_else(|error| if error.status() == 403 { Ok(Value::Null) } else { Err(error) })?;
         let is_meant = |index: &str| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, index));
@@ -35,6 +38,7 @@ impl Overview {
             followers: followers?.into_iter().filter(|follower| is_meant(&follower.index)).collect(),
             followed: followed.map(|(index, list)| (index.to_owned(), list.clone())).collect(),
             groups: groups?.into_iter().filter(|_| patterns.is_empty()).collect(),
+            two_leaders: splits?.into_iter().filter(|split| split["two_leaders"] == true && is_meant(text(&split["index"]))).collect(),
         })
     }
 
@@ -43,17 +47,19 @@ impl Overview {
         let group = Group::named(api, name).await?;
         let mut followed = if group.is_followed() { Map::new() } else { Box::pin(Self::of(api, &[])).await?.followed };
         followed.retain(|index, _| group.has(index));
-        Ok(Self { followers: group.followers(), followed, groups: vec![group] })
+        let two_leaders = items(&group.status["tandem"]["two_leaders"]).to_vec();
+        Ok(Self { followers: group.followers(), followed, groups: vec![group], two_leaders })
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty()
+        self.followers.is_empty() && self.followed.is_empty() && self.groups.is_empty() && self.two_leaders.is_empty()
     }
 
-    /// Whether replication is healthy: no follower is paused, failed or disconnected, every group is healthy, and no synchronous follower
-    /// is missing.
+    /// Whether replication is healthy: no follower is paused, failed or disconnected, every group is healthy, no synchronous follower
+    /// is missing, and nothing has two leaders.
     pub(crate) fn is_healthy(&self) -> bool {
         !self.followers.iter().any(|follower| (follower.is_halted() || follower.is_cut_off()) && !self.is_held_deletion(follower))
+            && self.two_leaders.is_empty()
             && self.groups.iter().all(Group::is_healthy)
             && !self.leases().any(|(_, follower)| matches!(Self::part(follower), "alone" | "away"))
     }
@@ -101,10 +107,15 @@ impl Overview {
         let mut headings = vec!["LEADER", "FOLLOWER", ">RETAINED OPS", ">BYTES", ">LEASE LEFT"];
         headings.extend(is_synchronous.then_some("SYNCHRONOUS"));
         page.table(&headings, &self.leases().map(row).collect::<Vec<_>>());
+        promotions::add_two_leaders(page, &self.two_leaders);
     }
 
     pub(crate) fn to_json(&self) -> Value {
         let (followers, groups) = (follower::to_json(&self.followers), group::to_json(&self.groups));
-        json!({"healthy": self.is_healthy(), "followers": followers, "leaders": self.followed, "groups": groups})
+        let mut all = json!({"healthy": self.is_healthy(), "followers": followers, "leaders": self.followed, "groups": groups});
+        if !self.two_leaders.is_empty() {
+            all["two_leaders"] = self.two_leaders.clone().into();
+        }
+        all
     }
 }

@@ -1,7 +1,7 @@
 //! `tandem replication promote`: failover.
 
 use super::follower::{self, Follower};
-use super::{API, Group, Rule, Selection, matches, names, one_selection, require_each};
+use super::{API, Group, Rule, Selection, matches, names, one_selection, readiness, require_each};
 use crate::answer::{entries, items, number, reason, text, texts};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if};
@@ -64,7 +64,13 @@ impl Promote {
                 let name = self.group.as_deref().unwrap_or_default();
                 way_back(&api.call("POST", &Group::path(name, "_promote?dry_run=true"), Some(&body)).await?, !body["indices"].is_null())
             }
-            None => self.plan(&[followers.as_slice(), members.as_slice()].concat(), &groups, &rules),
+            None => {
+                let mut plan = self.plan(&[followers.as_slice(), members.as_slice()].concat(), &groups, &rules);
+                let of_groups = groups.iter().map(|group| text(&group.status["leader_alias"]));
+                let aliases: Vec<&str> = followers.iter().map(Follower::alias).chain(of_groups).collect();
+                plan.warnings.extend(Box::pin(readiness::plan_warnings(api, &aliases, &groups)).await);
+                plan
+            }
         };
         if !self.consent.is_given(&plan, output)? {
             return Ok(ExitCode::SUCCESS);

@@ -141,6 +141,10 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
             Err(error) if request.dry_run && error.is(ErrorKind::SwitchoverNotAllowed) => warnings.push(("no_consent", error.to_string())),
             checked => warnings.extend(checked?.map(|status| ("leader", status.detail))),
         }
+        if request.dry_run && !operation.steps.contains(&Step::Follow) {
+            let missing = readiness::missing_after_switchover(services, context, &operation.alias, operation.scope.group()).await;
+            warnings.extend(missing.into_iter().map(|reason| ("missing", format!("Something will be missing in {here}: {reason}."))));
+        }
         let status = if operation.scope.group().is_some() { 503 } else { 403 };
         warnings.push(("writers", format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then.")));
     }

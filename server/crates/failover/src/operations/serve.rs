@@ -4,7 +4,7 @@ use super::{change, full_disk, handover, rebuilt, switch};
 use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::readiness::trials;
-use crate::{deleted, standby};
+use crate::{deleted, standby, two_leaders};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, Subject};
@@ -67,6 +67,7 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             standby_group(services, context, state, caller, &role)?;
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)
         }
+        Call::CompareSplits(report) => calls::CompareSplits::reply(&two_leaders::answer(services, context, caller, report).await?),
         Call::Describe(group) => calls::Describe::reply(&rebuilt::describe(services, context, state, caller, &group)?),
         Call::GetMissing(wanted) => calls::GetMissing::reply(&prerequisites::missing_on_leader(services, context, caller, &wanted).await?),
         Call::Remember(definition) => calls::Remember::reply(&rebuilt::remember(services, context, state, caller, definition).await?),

@@ -16,6 +16,7 @@ use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::definitions::{Definitions, Digests};
 use tandem_state::groups::{GroupOptions, Peer};
 use tandem_state::operations::{Definition, Operation, Outcome, Scope};
+use tandem_state::promotions::Report;
 use tandem_state::{LeaderVersions, UseRoles};
 
 /// The timeout of a call that waits for nothing but a commit.
@@ -77,6 +78,8 @@ calls! {
     Abandon(id: String) -> (), "Abandon";
     /// How far an operation is.
     GetStatus(id: String) -> Status, "Status";
+    /// Exchanges what the two clusters know of their splits. Needs feature level 11.
+    CompareSplits(report: Report) -> Report, "CompareSplits";
     /// The digests of the definitions, for a follower with this `leader_cluster_role`.
     GetDigests(role: String) -> Digests, "Digests";
     /// The same for the standby of the called cluster, of all that it takes.

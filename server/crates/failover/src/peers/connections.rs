@@ -29,11 +29,16 @@ impl Connections {
 
 /// Asks which cluster a connection reaches.
 pub(crate) async fn identify(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<Peer> {
+    identify_with_level(services, remote, limit).await.map(|(peer, _)| peer)
+}
+
+/// As [`identify`], with the feature level of that cluster. Releases before level 11 give 0.
+pub(crate) async fn identify_with_level(services: &CcrServices, remote: &Arc<RemoteCluster>, limit: Duration) -> Result<(Peer, u32)> {
     let described = clock::timeout(limit, retry_once(|| describe(remote, limit))).await;
     let described = described.unwrap_or_else(|| Err(Error::unreachable(format!("[{}] cannot be reached in time", remote.alias()))))?;
     let known = (Arc::downgrade(remote), described.cluster_uuid.clone());
     services.memory::<Connections>().0.lock().insert(remote.alias().to_owned(), known);
-    Ok(Peer { uuid: described.cluster_uuid, name: described.cluster_name })
+    Ok((Peer { uuid: described.cluster_uuid, name: described.cluster_name }, described.feature_level))
 }
 
 async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<DescribeClusterResponse> {

@@ -3,7 +3,7 @@
 pub(crate) mod calls;
 mod connections;
 
-pub(crate) use connections::{connection_to, forget, identify, is_replaced};
+pub(crate) use connections::{connection_to, forget, identify, identify_with_level, is_replaced};
 
 use tandem_common::{Error, Result};
 

@@ -1,8 +1,9 @@
 //! What this node last saw of other clusters, for the metrics. A scrape neither calls them nor adds to the calls that hang.
 //!
 //! One task looks at a fixed pace, and only while the node is being scraped, so that an unwatched node costs its leaders nothing.
+//! The cluster manager also looks for the last readiness, through [`look_now`].
 
-use super::{ACTION, Survey, digests, leaders_of, survey};
+use super::{ACTION, LeaderReadiness, Survey, digests, leaders_of, of_cluster_as_last_heard, survey};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::monitor::remote_info::{self, RemoteInfo};
@@ -67,6 +68,16 @@ async fn look(services: &CcrServices) {
     let asked = leaders.into_iter().map(|(alias, use_roles)| look_at_leader(services, &context, alias, use_roles));
     tokio::join!(look_at_remotes(services, &context), tandem_common::join_all(asked));
     services.memory::<LastSeen>().seen.send_modify(|seen| seen.has_looked = true);
+}
+
+/// Asks the leaders, and returns the readiness for each without a call for every shard. Those behind REST connections are spared.
+#[tandem_common::boxed]
+pub(super) async fn look_now(services: &CcrServices) -> Vec<LeaderReadiness> {
+    let (state, context) = (services.cluster.state(), Context::background(ACTION));
+    let mut leaders = leaders_of(&state);
+    leaders.retain(|alias, _| services.source(alias).takes_part_in_groups());
+    tandem_common::join_all(leaders.into_iter().map(|(alias, use_roles)| look_at_leader(services, &context, alias, use_roles))).await;
+    of_cluster_as_last_heard(services, &context).await
 }
 
 #[tandem_common::boxed]

@@ -20,6 +20,8 @@ use tandem_state::{ClusterState, ReplicationEntry, ReplicationState, UseRoles};
 const LIST_LIMIT: Duration = Duration::from_secs(10);
 /// How many followers are asked at once. Each batch waits a second for a silent leader.
 const AT_ONCE: usize = 1_024;
+/// Why a follower does not follow, if all that it lacks is an answer.
+pub(super) const CUT_OFF: &str = "does not reach its leader index";
 
 /// Where the progress of followers comes from.
 #[derive(Clone, Copy)]
@@ -101,11 +103,7 @@ impl Members {
                     let operations = known.leader_checkpoint - known.follower_checkpoint;
                     members.lags.push((name.clone(), Lag { operations, bytes: known.bytes_behind, seconds: known.seconds_behind }));
                     let is_being_copied = !is_whole || entry.is_resyncing();
-                    let why = if is_being_copied {
-                        "is being copied, or has a primary shard that is not active"
-                    } else {
-                        "does not reach its leader index"
-                    };
+                    let why = if is_being_copied { "is being copied, or has a primary shard that is not active" } else { CUT_OFF };
                     (is_being_copied || known.unheard > 0).then(|| why.to_owned())
                 }
             };
@@ -133,7 +131,7 @@ fn obstacle(state: &ClusterState, name: &str, shards: &[ShardStatus]) -> Option<
     let of_shard = |shard: &ShardStatus| match shard {
         ShardStatus::Bootstrapping { failure: Some(failure), .. } => Some(format!("is being copied: {failure}")),
         ShardStatus::Bootstrapping { .. } => Some("is being copied".to_owned()),
-        ShardStatus::Syncing { leader, .. } => (!leader.is_reachable).then(|| "does not reach its leader index".to_owned()),
+        ShardStatus::Syncing { leader, .. } => (!leader.is_reachable).then(|| CUT_OFF.to_owned()),
     };
     let is_whole = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| index.shards.len() == shards.len());
     shards.iter().find_map(of_shard).or_else(|| (!is_whole).then(|| "has a primary shard that is not active".to_owned()))

@@ -3,14 +3,19 @@
 //! Whatever cannot be checked is a problem, so `ready` never rests on a guess.
 
 mod digests;
+mod kept;
 mod last_seen;
 mod members;
+mod missing;
 mod placement;
 pub mod trials;
 
 pub use digests::Differences;
+pub(crate) use kept::start_keeping;
 pub use last_seen::{remotes_as_last_seen, start};
 pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, refuse_lost_history};
+pub use missing::missing_after_promotion;
+pub(crate) use missing::{missing_after_switchover, withhold};
 
 use super::{groups, lead, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +30,7 @@ use tandem_proto::history::WatchedIndex;
 use tandem_security::access;
 use tandem_state::definitions::{Lacks, Needed};
 use tandem_state::groups::{Group, Peer};
+use tandem_state::last_readiness::LastReadiness;
 use tandem_state::pause_cause::PUT_BACK;
 use tandem_state::{ClusterState, UseRoles};
 
@@ -60,6 +66,10 @@ pub struct Findings {
     pub cluster_name: String,
     /// Whether it has answered.
     pub is_reachable: bool,
+    /// If it has not: what was found when it last did.
+    pub last_known: Option<LastReadiness>,
+    /// A sentence for each thing that a promotion now would be without. Only the answers to requests have this and `last_known`.
+    pub will_be_missing: Vec<String>,
     /// Why this cluster is not ready.
     pub problems: Vec<Problem>,
     /// The missing operations, and the age of the oldest.
@@ -124,13 +134,14 @@ pub async fn of_group(services: &CcrServices, context: &Context, name: &str, lag
     let (state, (group, _)) = (services.cluster.state(), groups::get(services, context, name)?);
     state.followed_group(name)?;
     let survey = survey(services, context, &group.rule.leader_alias, group.rule.roles.as_ref()).await;
-    Ok(check_group(services, context, &group, &survey, lag_max, Source::Leader).await)
+    let checked = check_group(services, context, &group, &survey, lag_max, Source::Leader).await;
+    Ok(kept::complete_group(services, context, lag_max, checked).await)
 }
 
 /// Returns the readiness for each cluster that this one follows, as far as the caller may see its indices.
 #[tandem_common::boxed]
 pub async fn of_cluster(services: &CcrServices, context: &Context, lag_max: Duration) -> Vec<LeaderReadiness> {
-    check_leaders(services, context, lag_max, Source::Leader).await
+    kept::complete_leaders(services, context, lag_max, check_leaders(services, context, lag_max, Source::Leader).await).await
 }
 
 /// As [`of_cluster`], from what the shards and the task behind [`remotes_as_last_seen`] last heard. It calls no leader.
@@ -311,8 +322,7 @@ impl Findings {
         let count = members.not_followed.len();
         findings.not_followed = members.not_followed.into_iter().filter(|(index, _)| is_shown(index)).collect();
         if count > 0 {
-            let each: Vec<String> = findings.not_followed.iter().take(NAMED_MAX).map(|(index, why)| format!("[{index}] {why}")).collect();
-            findings.add("not_followed", with_rest(each.join("; "), count - each.len()));
+            findings.add("not_followed", missing::describe_not_followed(&findings.not_followed, count));
         }
         findings
     }

@@ -127,6 +127,7 @@ bodies:
   "*/_replication/_promote": Promote
   "PUT */_replication/{index}/_push": Push
   "*/_push/*": none
+  "*/_separate": none
   "POST /{index}/_changes": ReadChanges?
   "PUT /{index}/_changes/*": ChangesConsumer?
   "*/_migration/{alias}/_plan": Migration?

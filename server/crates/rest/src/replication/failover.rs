@@ -7,8 +7,10 @@ use crate::framework::typed::{ErrorJson, Json, Named, Nullable, non_empty, respo
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::{Action, Error, Result};
+use tandem_failover::readiness;
 use tandem_following::promote::{self, PromoteRequest, Promoted, PromotedShard};
 use tandem_following::verify::{self, Depth, Difference, VerifiedShard};
 use tandem_state::definitions::Lacks;
@@ -24,7 +26,7 @@ pub(super) fn routes() -> Vec<Route> {
             &[Method::POST],
             "/_plugins/_replication/_promote",
             Action("indices:admin/plugins/replication/index/promote"),
-            &[&["cluster_manager_timeout", "drain_timeout"]],
+            &[&["cluster_manager_timeout", "drain_timeout", "dry_run"]],
             promote,
         ),
         Route::typed(
@@ -42,6 +44,15 @@ async fn promote(app: App, call: Call) -> Result<Json<PromotionJson>> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
+    if call.params.bool("dry_run", false)? {
+        let (planned, state) = (promote::dry_run(&app.services, &call.context, request).await?, app.services.cluster.state());
+        let aliases: BTreeSet<&String> = planned.iter().filter_map(|one| Some(&state.replications.get(&one.index)?.leader_alias)).collect();
+        let mut missing = Vec::new();
+        for alias in aliases {
+            missing.extend(readiness::missing_after_promotion(&app.services, &call.context, alias, None).await);
+        }
+        return Json::ok(&PromotionJson::of(&planned).into_dry_run(missing));
+    }
     let promoted = promote::promote(&app.services, &call.context, request).await?;
     Json::ok(&PromotionJson::of(&promoted))
 }
@@ -72,18 +83,21 @@ pub(super) struct PromotionJson {
     promoted: usize,
     failed: usize,
     indices: Named<PromotedJson>,
+    dry_run: Option<bool>,
+    /// In a dry run: what else the leader has and this cluster will be without, in sentences.
+    will_be_missing: Option<Vec<String>>,
 }
 
 impl PromotionJson {
     pub(super) fn of(promoted: &[Promoted]) -> Self {
         let indices = promoted.iter().map(|one| (one.index.clone(), PromotedJson::of(one))).collect();
         let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
-        Self { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices }
+        Self { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices, dry_run: None, will_be_missing: None }
     }
 
     /// Turns a report into that of a dry run, in which nothing was promoted.
-    pub(super) fn into_dry_run(mut self) -> Self {
-        self.promoted = 0;
+    pub(super) fn into_dry_run(mut self, missing: Vec<String>) -> Self {
+        (self.promoted, self.dry_run, self.will_be_missing) = (0, Some(true), Some(missing));
         self.indices.values_mut().for_each(|index| index.promoted = false);
         self
     }

@@ -80,6 +80,8 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
     text.leads(services);
+    let count = tandem_failover::promotions::with_two_leaders(services, &Context::background(ACTION)).len().to_string();
+    text.series("two_leaders", "gauge", "Groups and indices that take writes both here and in another cluster.", [(String::new(), count)]);
     text.readiness(&ready);
     text.0.push_str(&crate::certificates::metrics(&app, &call).await);
     Ok(Response::text(text.0))

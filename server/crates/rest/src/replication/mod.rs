@@ -12,6 +12,7 @@ mod lead;
 pub(crate) mod metrics;
 mod migration;
 mod operations;
+mod promotions;
 mod protect;
 mod push;
 mod readiness;
@@ -41,6 +42,7 @@ pub(crate) fn routes() -> Vec<Route> {
         retired::routes(),
         deleted::routes(),
         operations::routes(),
+        promotions::routes(),
         readiness::routes(),
         changes::routes(),
         push::routes(),

@@ -10,6 +10,7 @@ use tandem_common::{Action, Result};
 use tandem_failover::readiness::trials::{FailedTrial, Trials};
 use tandem_failover::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem};
 use tandem_security::access;
+use tandem_state::last_readiness::LastReadiness;
 
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
 
@@ -62,6 +63,10 @@ struct FindingsJson {
     leader_alias: String,
     cluster_name: String,
     reachable: bool,
+    /// If the leader does not answer: what was found when it last did.
+    last_known: Option<LastKnownJson>,
+    /// What a promotion now would be without, in sentences.
+    will_be_missing: Vec<String>,
     ready: bool,
     problems: Vec<ProblemJson>,
     lag: ReadinessLagJson,
@@ -107,8 +112,35 @@ impl TrialsJson {
 }
 
 #[response]
-struct ProblemJson {
-    kind: &'static str,
+struct LastKnownJson {
+    at: String,
+    ready: bool,
+    problems: Vec<ProblemJson>,
+    lag: ReadinessLagJson,
+    not_covered: Vec<String>,
+    not_followed: BTreeMap<String, String>,
+}
+
+impl LastKnownJson {
+    fn of(kept: &LastReadiness) -> Self {
+        Self {
+            at: iso_time(kept.at_millis),
+            ready: kept.problems.is_empty(),
+            problems: problems_of(kept),
+            lag: ReadinessLagJson { operations: kept.lag_operations, seconds: kept.lag_millis as f64 / 1e3 },
+            not_covered: kept.not_covered.clone(),
+            not_followed: kept.not_followed.clone(),
+        }
+    }
+}
+
+pub(super) fn problems_of(kept: &LastReadiness) -> Vec<ProblemJson> {
+    kept.problems.iter().cloned().map(|(kind, reason)| ProblemJson { kind, reason }).collect()
+}
+
+#[response]
+pub(super) struct ProblemJson {
+    kind: String,
     reason: String,
 }
 
@@ -120,12 +152,14 @@ struct ReadinessLagJson {
 
 impl FindingsJson {
     fn of(findings: &Findings) -> Self {
-        let problem = |problem: &Problem| ProblemJson { kind: problem.kind, reason: problem.reason.clone() };
+        let problem = |problem: &Problem| ProblemJson { kind: problem.kind.to_owned(), reason: problem.reason.clone() };
         let of_kind = |(kind, differences): (String, Differences)| (kind, DifferencesJson::of(differences));
         Self {
             leader_alias: findings.leader_alias.clone(),
             cluster_name: findings.cluster_name.clone(),
             reachable: findings.is_reachable,
+            last_known: findings.last_known.as_ref().map(LastKnownJson::of),
+            will_be_missing: findings.will_be_missing.clone(),
             ready: findings.problems.is_empty(),
             problems: findings.problems.iter().map(problem).collect(),
             lag: ReadinessLagJson { operations: findings.lag.operations, seconds: findings.lag.seconds },

@@ -1,5 +1,6 @@
 //! `_status` of follower indices.
 
+use super::promotions::{SplitJson, two_leaders};
 use super::sections::{ConfirmedJson, DelayJson, RestLeaderJson};
 use crate::framework::routes::Route;
 use crate::framework::typed::{FailureJson, Json, Named, Nullable, non_empty, response};
@@ -34,18 +35,26 @@ async fn status(app: App, call: Call) -> Result<Json<StatusJson>> {
 
 async fn status_of_all(app: App, call: Call) -> Result<Json<StatusesJson>> {
     let verbose = call.params.bool("verbose", false)?;
-    Json::ok(&StatusesJson::of(&of_all_followers(&app.services, &call.context).await?, verbose))
+    let statuses = StatusesJson::of(&of_all_followers(&app.services, &call.context).await?, verbose);
+    let tandem = two_leaders(&app, &call, None).map(|two_leaders| OwnStatusesJson { two_leaders });
+    Json::ok(&StatusesJson { tandem, ..statuses })
 }
 
 /// The status of several indices.
 #[response]
 pub(super) struct StatusesJson {
     indices: Named<StatusJson>,
+    tandem: Option<OwnStatusesJson>,
+}
+
+#[response]
+struct OwnStatusesJson {
+    two_leaders: Vec<SplitJson>,
 }
 
 impl StatusesJson {
     pub(super) fn of(found: &[(String, ReplicationStatus)], verbose: bool) -> Self {
-        Self { indices: found.iter().map(|(name, status)| (name.clone(), StatusJson::of(status, verbose))).collect() }
+        Self { indices: found.iter().map(|(name, status)| (name.clone(), StatusJson::of(status, verbose))).collect(), tandem: None }
     }
 }
 

@@ -15,6 +15,9 @@ impl Command {
         if matches!(self, Command::NoteLeaderPosition(_) | Command::RestoreDefinition(_) | Command::PurgeDefinitions(_)) {
             state.require_feature_level(feature_level::KEPT_DELETIONS, "deleted indices and definitions")?;
         }
+        if matches!(self, Command::Promotion(_)) {
+            state.require_feature_level(feature_level::PROMOTION_RECORDS, "the records of promotions")?;
+        }
         if matches!(self, Command::NoteContact(_) | Command::NoteReplacements(_)) {
             state.require_feature_level(feature_level::REPLACEMENTS, "the contacts and replacements of followers")?;
         }

@@ -66,6 +66,8 @@ fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
     state.leader_positions.clear();
     state.groups.clear();
     state.kept_open.clear();
+    state.last_readiness.clear();
+    state.promotions = Arc::default();
     state.pushes.clear();
     state.migrations.clear();
     (state.synchronous, state.leads, state.operations) = Default::default();

@@ -29,6 +29,7 @@ pub mod notifications;
 pub mod operations;
 mod overrides;
 mod placement_trial;
+pub mod promotions;
 mod put_mapping;
 mod replicas;
 mod replication;
@@ -182,6 +183,8 @@ pub enum Command {
     RestoreRetired(RestoreRetired),
     /// Changes a switchover, a failback or a rejoin.
     Operation(Box<operations::OperationCommand>),
+    /// Promotes a follower on record, or changes the splits or the last readiness.
+    Promotion(Box<promotions::PromotionCommand>),
     /// Changes notification channels.
     Channel(Box<notifications::ChannelCommand>),
     /// Changes the push of an index.
@@ -256,6 +259,7 @@ impl Command {
             | Command::RestoreDefinition(_)
             | Command::PurgeDefinitions(_)
             | Command::Operation(_)
+            | Command::Promotion(_)
             | Command::Push(_)
             | Command::Migration(_)
             | Command::PutFollowRule(_)
@@ -330,6 +334,7 @@ impl Command {
             Command::Lead(command) => command.apply(state, facts),
             Command::RestoreRetired(command) => command.apply(state, facts),
             Command::Operation(command) => command.apply(state, facts),
+            Command::Promotion(command) => command.apply(state, facts),
             Command::Channel(command) => command.apply(state),
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),

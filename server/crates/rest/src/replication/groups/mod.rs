@@ -4,6 +4,7 @@ mod read;
 mod render;
 
 use super::autofollow::ACTION as DEFINE;
+use super::promotions::two_leaders;
 use super::request::{CHANGE, unread};
 use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, non_empty, response};
@@ -11,7 +12,7 @@ use crate::{App, Call};
 use http::Method;
 use render::{GroupJson, GroupPromotionJson, GroupStatusJson, GroupVerifiedJson, GroupsJson, JoinedJson, MomentsJson, ResumedJson};
 use tandem_common::{Action, Result};
-use tandem_failover::{group_api, groups, operations};
+use tandem_failover::{group_api, groups, operations, readiness};
 
 const PATH: &str = "/_plugins/_replication/_group/{name}";
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
@@ -139,7 +140,11 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
     };
     let (name, dry_run) = (call.value("name"), request.dry_run);
     let body = GroupPromotionJson::of(name, &group_api::promote(&app.services, &call.context, name, request).await?);
-    Json::ok(&if dry_run { body.into_dry_run() } else { body })
+    if !dry_run {
+        return Json::ok(&body);
+    }
+    let alias = app.services.cluster.state().group(name)?.rule.leader_alias.clone();
+    Json::ok(&body.into_dry_run(readiness::missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await))
 }
 
 async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
@@ -150,7 +155,8 @@ async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
 
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
     let verbose = call.params.bool("verbose", false)?;
-    Json::ok(&GroupStatusJson::of(&group_api::status(&app.services, &call.context, call.value("name")).await?, verbose))
+    let status = group_api::status(&app.services, &call.context, call.value("name")).await?;
+    Json::ok(&GroupStatusJson::of(&status, two_leaders(&app, &call, Some(&status.group.name)), verbose))
 }
 
 async fn moments(app: App, call: Call) -> Result<Json<MomentsJson>> {

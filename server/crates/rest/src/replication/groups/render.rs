@@ -4,6 +4,7 @@ use super::super::autofollow::RuleOptionsJson;
 use super::super::failover::{PromotionJson, VerifiedJson};
 use super::super::lead::{FailoverJson, LeadJson};
 use super::super::operations::PeerJson;
+use super::super::promotions::SplitJson;
 use super::super::retired::RetiredJson;
 use super::super::sections::{DelayJson, GroupSynchronousJson, MomentLabelJson};
 use super::super::status::StatusJson;
@@ -137,6 +138,7 @@ struct OwnGroupStatusJson {
     synchronous: Option<GroupSynchronousJson>,
     delay: Option<DelayJson>,
     lead: Option<LeadJson>,
+    two_leaders: Option<Vec<SplitJson>>,
 }
 
 /// Only a follower shows its progress.
@@ -149,7 +151,7 @@ struct GroupDetailsJson {
 }
 
 impl GroupStatusJson {
-    pub(super) fn of(status: &GroupStatus, verbose: bool) -> Self {
+    pub(super) fn of(status: &GroupStatus, two_leaders: Option<Vec<SplitJson>>, verbose: bool) -> Self {
         let group = &status.group;
         let details = GroupDetailsJson {
             progress: group.is_followed().then(|| GroupProgressJson::of(status)),
@@ -171,6 +173,7 @@ impl GroupStatusJson {
                 synchronous: status.synchronous.as_ref().map(GroupSynchronousJson::of),
                 delay: status.delay.as_ref().map(DelayJson::of),
                 lead: status.lead.as_ref().map(LeadJson::of),
+                two_leaders,
             },
             indices: status.indices.iter().map(|(name, index)| (name.clone(), of_index(index))).collect(),
         }
@@ -256,7 +259,6 @@ pub(super) struct GroupPromotionJson {
     group: String,
     not_promoted: Option<Named<&'static str>>,
     way_back: Option<WayBackJson>,
-    dry_run: Option<bool>,
 }
 
 impl GroupPromotionJson {
@@ -266,12 +268,11 @@ impl GroupPromotionJson {
             group: name.to_owned(),
             not_promoted: non_empty(report.not_promoted.clone()),
             way_back: report.way_back.as_ref().map(WayBackJson::of),
-            dry_run: None,
         }
     }
 
-    pub(super) fn into_dry_run(self) -> Self {
-        Self { promotion: self.promotion.into_dry_run(), dry_run: Some(true), ..self }
+    pub(super) fn into_dry_run(self, missing: Vec<String>) -> Self {
+        Self { promotion: self.promotion.into_dry_run(missing), ..self }
     }
 }
 

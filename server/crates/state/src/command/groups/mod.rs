@@ -71,7 +71,9 @@ impl GroupCommand {
             GroupCommand::SetAloneAfter(command) => command.apply(&mut changed),
             GroupCommand::Pause(command) => command.apply(&mut changed, facts),
             GroupCommand::Resume(command) => command.apply(&mut changed, facts),
-            GroupCommand::Promote(command) => command.apply(&mut changed, facts),
+            GroupCommand::Promote(command) => {
+                command.apply(&mut changed, facts).map(|()| super::promotions::record_group(state, &mut changed, facts, command))
+            }
             GroupCommand::NoteMoment(command) => command.apply(&mut changed),
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),

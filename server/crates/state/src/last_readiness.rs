@@ -1,0 +1,34 @@
+//! The readiness of a follower cluster when its leader last answered. During an outage nothing else knows what the leader had.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// What was found about a leader or a group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastReadiness {
+    /// When, in epoch milliseconds.
+    pub at_millis: i64,
+    /// The kind and the reason of each problem.
+    pub problems: Vec<(String, String)>,
+    /// How many operations were missing.
+    pub lag_operations: i64,
+    /// The age of the oldest, in milliseconds.
+    pub lag_millis: u64,
+    /// The first of the leader's indices that were in no group and had no follower.
+    pub not_covered: Vec<String>,
+    /// The first of the indices that should have followed and did not, each with the reason.
+    pub not_followed: BTreeMap<String, String>,
+}
+
+impl LastReadiness {
+    /// Whether both have the same findings. Figures that change with every look do not count, nor do the reasons that may quote them.
+    pub fn agrees_with(&self, other: &Self) -> bool {
+        let is_same = |(one, other): (&(String, String), &(String, String))| {
+            one.0 == other.0 && (one.1 == other.1 || !matches!(one.0.as_str(), "not_covered" | "definitions"))
+        };
+        self.problems.len() == other.problems.len()
+            && self.problems.iter().zip(&other.problems).all(is_same)
+            && self.not_covered == other.not_covered
+            && self.not_followed.keys().eq(other.not_followed.keys())
+    }
+}
