@@ -12,7 +12,7 @@ async function disasterAndBack(page, index, press, look) {
   await Promise.all([settled(east), settled(west)]);
   await create(east, index, { aliases: { [`${index}-write`]: { is_write_index: true } } });
   await open(page, "replication", urlOf("west-1"));
-  await summary.getByText("Replication is healthy").waitFor();
+  await summary.getByText(/Replication (is healthy|runs)/).waitFor();
 
   await press(button("Follow indices"));
   await press(dialog.getByRole("checkbox", { name: index }));
@@ -51,7 +51,7 @@ async function disasterAndBack(page, index, press, look) {
   await dialog.getByText(/that only east had are saved in .*dropped/).waitFor();
   await look("failback-done");
   await press(button("Done", dialog));
-  await summary.getByText("Replication is healthy").waitFor();
+  await summary.getByText(/Replication (is healthy|runs)/).waitFor();
   await rowOf(index).getByText("east → west").waitFor();
 
   await arrived(east, index, "meanwhile");

@@ -129,7 +129,7 @@ browserTest("the page tells what the loss of the leader would cost", async (/** 
   await group.getByText("Would not happen").waitFor();
   assert.equal(await page.locator(".readiness .ok, .headline.ok").count(), 0);
   await press("Resume the group shop");
-  await summary.getByText("Replication is healthy").waitFor();
+  await summary.getByText("Replication runs, but something would be missing").waitFor();
 
   await press("Edit the group shop");
   await dialog.getByLabel("Standby").check();

@@ -111,6 +111,36 @@ test("a row names what is missing, and does not call the unknown none", () => {
   assert.deepEqual([blind.indices.text, blind.definitions.text, blind.lag.detail], ["Unknown", "Unknown", "0 operations or more"]);
 });
 
+test("the first line is not green above a leader that is not ready", () => {
+  const problems = [{ kind: "not_covered", reason: "[stray] has no follower" }];
+  const leaders = [{ ...READY, ready: false, problems, leader_alias: "east", groups: [{ ...READY, group: "shop" }] }];
+  const { tone, text, isFollowing } = summary(following({ answers: { readiness: { leaders } } }));
+  assert.deepEqual([tone, text, isFollowing], ["warn", "[stray] has no follower", true]);
+});
+
+test("without the leader, the page names the index that is lost and not those that are safe", () => {
+  const silent = { ...READY, ready: false, reachable: false, not_followed: { a: "does not reach its leader index" }, will_be_missing: [] };
+  const known = { at: "2026-05-04T14:04:59Z", ready: true, problems: [] };
+  const lost = { last_known: { ...known, ready: false, not_covered: ["stray"] }, will_be_missing: ["[stray] has no follower"] };
+  const leaders = [{ ...silent, ...lost, leader_alias: "east", groups: [{ ...silent, group: "shop", last_known: known }] }];
+  const model = following({ second: { tandem: { leader: "unreachable" } }, answers: { readiness: { leaders } } });
+  const [group, whole] = missingOf(model)[0].rows;
+  assert.deepEqual([group.verdict.text, group.indices.text, whole.indices.detail, whole.asOf], ["Was ready", "None", "stray", known.at]);
+  assert.match(summary(model).text, /will be missing: \[stray\]/);
+});
+
+test("a browser that saw nothing learns of a promotion and of two leaders from one cluster", () => {
+  /** @param {boolean} both */
+  const first = (both) => {
+    const splits = [{ index: "a", peer_index: "a", peer: { cluster_name: "east" }, promoted_here: true, two_leaders: both }];
+    const answers = { remotes: { east: {} }, indices: { indices: [{ name: "a" }] }, promotions: { promotions: [], splits } };
+    const { tone, title } = summary(overview([view("west", answers)], []));
+    return [tone, title];
+  };
+  assert.deepEqual(first(false), ["warn", "west has taken over a"]);
+  assert.deepEqual(first(true), ["bad", "Both east and west take writes to a"]);
+});
+
 test("the first line shows an operation that this page has not started", () => {
   const steps = [
     { description: "Follow", state: "done" },

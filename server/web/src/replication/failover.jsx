@@ -6,6 +6,7 @@ import { Choice, useRoles, useSwitchover, Verdict } from "./choice.jsx";
 import { API } from "./model.js";
 import { usePlan } from "./plan.jsx";
 import { PromotedDialog } from "./promoted.jsx";
+import { WillBeMissing } from "./readiness.jsx";
 import { PATIENT } from "./requests.js";
 
 /** `only` names the index that is chosen at first; without it all are. */
@@ -42,6 +43,7 @@ export function PromoteDialog({ model, link: opened, only, open, onChanged, onCl
         columns={{ "A promotion now loses": ({ loss }) => <Verdict of={loss} /> }}
       />
       {followers.length < all.length && <small>Indices of groups, and indices that are still being copied, are left out.</small>}
+      {!switches && <WillBeMissing site={site} alias={all[0].raw.leader_alias} />}
       {switchField}
       {switches ? (
         roleFields

@@ -7,6 +7,7 @@ import { ErrorNote, Field, FormDialog, Note, Scroll } from "../ui/index.js";
 import { useSwitchover, Verdict } from "./choice.jsx";
 import { usePlan } from "./plan.jsx";
 import { PromotedDialog } from "./promoted.jsx";
+import { WillBeMissing } from "./readiness.jsx";
 import { groupPath, PATIENT } from "./requests.js";
 
 export function GroupPromoteDialog({ model, group: opened, open, onChanged, onClose }) {
@@ -66,6 +67,7 @@ export function GroupPromoteDialog({ model, group: opened, open, onChanged, onCl
       ) : (
         <Losses followers={followers} />
       )}
+      {!switches && <WillBeMissing site={site} alias={definition.leader_alias} group={name} />}
       {!moment && switchField}
       {!switches && (!hasVotes || forces) && (
         <Note tone="warn">

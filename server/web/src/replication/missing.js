@@ -14,6 +14,7 @@ import { count, plural, seconds } from "../lib/format.js";
  * @property {string} [group] absent in the row of the whole leader
  * @property {Cell} verdict
  * @property {string[]} problems
+ * @property {string} [asOf] when the leader last answered, if the row tells of that time
  * @property {Cell} lag
  * @property {Cell} indices
  * @property {Cell} definitions
@@ -74,11 +75,37 @@ export function missingOf(model) {
  * @returns {Readiness}
  */
 function together(leader) {
+  const all = [leader, ...leader.groups];
+  /** @param {(Pick<Readiness, "not_followed"> | undefined)[]} parts */
+  const notFollowed = (parts) => Object.fromEntries(parts.flatMap((one) => Object.entries(one?.not_followed ?? {})));
   return {
     ...leader,
-    not_followed: Object.fromEntries([leader, ...leader.groups].flatMap((one) => Object.entries(one.not_followed ?? {}))),
+    not_followed: notFollowed(all),
+    last_known: leader.last_known && {
+      ...leader.last_known,
+      ready: all.every((one) => one.last_known?.ready),
+      not_followed: notFollowed(all.map((one) => one.last_known)),
+    },
   };
 }
+
+/**
+ * Returns what `site` will be without once it has promoted these followers, and when their leader last answered if it is silent.
+ *
+ * @param {Site} site
+ * @param {string} alias the connection to the leader
+ * @param {(string | undefined)[]} groups
+ * @returns {{sentences: string[], asOf?: string} | undefined} nothing while it is not known
+ */
+export function outlookOf(site, alias, groups) {
+  const leader = site.errors.readiness ? undefined : site.answers.readiness?.leaders.find((one) => one.leader_alias === alias);
+  if (!leader?.will_be_missing) return undefined;
+  const all = [...leader.groups.filter(({ group }) => groups.includes(group)), leader];
+  return { sentences: [...new Set(all.flatMap((one) => one.will_be_missing ?? []))], asOf: leader.last_known?.at };
+}
+
+/** @param {string} time */
+export const timeOf = (time) => new Date(time).toLocaleString("en-GB");
 
 /** @param {Follower[]} followers */
 function doubtsOf(followers) {
@@ -93,6 +120,7 @@ function doubtsOf(followers) {
  */
 function rowOf(answer, doubts) {
   if (!answer) return { verdict: UNKNOWN, problems: doubts, lag: UNKNOWN, indices: UNKNOWN, definitions: UNKNOWN, takeover: UNKNOWN };
+  if (!answer.reachable && answer.last_known) return lastKnownRow(answer, answer.last_known);
   const isReady = answer.ready && !doubts.length;
   /** @param {string} kind */
   const toneOf = (kind) => (answer.problems.some((problem) => problem.kind === kind) ? "warn" : "muted");
@@ -103,6 +131,26 @@ function rowOf(answer, doubts) {
     indices: indicesOf(answer),
     definitions: definitionsOf(answer, toneOf("definitions")),
     takeover: takeoverOf(answer, isReady, toneOf("takeover")),
+  };
+}
+
+/**
+ * Returns the row of a leader that does not answer. Only the lag and the takeover are of the present.
+ *
+ * @param {Readiness} answer
+ * @param {NonNullable<Readiness["last_known"]>} known
+ * @returns {Row}
+ */
+function lastKnownRow(answer, known) {
+  const differing = known.problems.filter(({ kind }) => kind === "definitions").map(({ reason }) => reason);
+  return {
+    verdict: known.ready ? { tone: "info", text: "Was ready" } : { tone: "bad", text: "Was not ready" },
+    asOf: known.at,
+    problems: known.problems.map(({ reason }) => reason),
+    lag: lagOf(answer, "warn"),
+    indices: indicesOf({ ...known, reachable: true }),
+    definitions: differing.length ? { tone: "warn", text: "Some", detail: differing.join("; ") } : { tone: "muted", text: "None" },
+    takeover: takeoverOf(answer, false, "warn"),
   };
 }
 
@@ -120,7 +168,9 @@ function lagOf({ lag, reachable }, tone) {
  * @param {Readiness} answer
  * @returns {Cell}
  */
-function indicesOf({ not_covered: uncovered, not_followed: unfollowed = {}, problems }) {
+function indicesOf({ not_covered: uncovered, not_followed: unfollowed = {}, problems, reachable }) {
+  // Without the leader, `not_followed` names the followers that wait for it, which are the safe ones.
+  if (!reachable) return UNKNOWN;
   const names = [...new Set([...(uncovered ?? []), ...Object.keys(unfollowed)])];
   if (names.length) return { tone: "warn", text: plural(names.length, "index", "indices"), detail: some(names) };
   // Only the leader knows which indices it has.
@@ -162,7 +212,7 @@ function takeoverOf({ takeover }, isReady, tone) {
 }
 
 /** @param {string[]} names */
-function some(names) {
+export function some(names) {
   const more = names.length - NAMES_MAX;
   return names.slice(0, NAMES_MAX).join(", ") + (more > 0 ? ` and ${count(more)} more` : "");
 }

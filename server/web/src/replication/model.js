@@ -114,6 +114,9 @@ function groupsOf(sites, site) {
 function groupSplitsOf(groups) {
   return groups
     .filter(({ name, site, peer, isFollowed, promotions }) => {
+      const { promotions: records = [], splits = [] } = site.answers.promotions ?? {};
+      // A recorded promotion whose split has ended: the former leader has followed, or the two were separated.
+      if (records.some(({ group }) => group === name) && !splits.some(({ group }) => group === name)) return false;
       const there = groups.find((other) => other.site === peer && other.name === name);
       const followsBack = there?.isFollowed && there.promotions >= promotions;
       return site.isLive && !isFollowed && !followsBack && promotions > (there?.promotions ?? 0);
@@ -214,8 +217,8 @@ export function pairKey({ site, index, leader, leaderIndex }) {
 }
 
 /**
- * Returns the former followers that take writes while their former leader does not follow them. No cluster records a promotion, so they
- * are known from this browser's memory, or from a lease that the leader still keeps.
+ * Returns the former followers that take writes while their former leader does not follow them. A cluster records what it has
+ * promoted. Those that were stopped are known from this browser's memory, or from a lease that the leader still keeps.
  */
 function splitsOf(sites, followers, groups, memory) {
   const byId = (id) => sites.find((site) => site.id === id);
@@ -226,11 +229,24 @@ function splitsOf(sites, followers, groups, memory) {
     }),
   );
   const recalled = memory.map((pair) => ({ ...pair, site: byId(pair.site), leader: byId(pair.leader) }));
-  const pairs = new Map([...leased, ...recalled].filter(({ site, leader }) => site && leader).map((pair) => [pairKey(pair), pair]));
+  const recorded = sites.flatMap((site) =>
+    (site.answers.promotions?.splits ?? [])
+      .filter(({ index, promoted_here: isPromotedHere }) => index && isPromotedHere)
+      .map(({ index, peer, peer_index: leaderIndex }) => {
+        const leader =
+          sites.find(({ name }) => name === peer.cluster_name) ??
+          (site.answers.remotes?.[peer.cluster_name] && resolve(sites, site, peer.cluster_name));
+        return { site, index, leader, leaderIndex, isRecorded: true };
+      }),
+  );
+  const wasPromoted = ({ site, index }) => site?.answers.promotions?.promotions.some(({ indices }) => indices.includes(index));
+  const guessed = [...leased, ...recalled].filter((pair) => !wasPromoted(pair));
+  const pairs = new Map([...guessed, ...recorded].filter(({ site, leader }) => site && leader).map((pair) => [pairKey(pair), pair]));
   const taken = new Set(followers.map(({ key }) => key));
   for (const { site, indices } of groups) for (const index of indices) taken.add(`${site.id}/${index}`);
-  return [...pairs.values()].filter(({ site, index, leader, leaderIndex, isDismissed }) => {
-    const bothExist = site.indices.has(index) && (leader.isLive ? leader.indices.has(leaderIndex) : leader.cluster?.state === "down");
+  return [...pairs.values()].filter(({ site, index, leader, leaderIndex, isDismissed, isRecorded }) => {
+    const bothExist =
+      site.indices.has(index) && (leader.isLive ? leader.indices.has(leaderIndex) : isRecorded || leader.cluster?.state === "down");
     return !isDismissed && site.isLive && bothExist && !taken.has(`${site.id}/${index}`) && !taken.has(`${leader.id}/${leaderIndex}`);
   });
 }

@@ -14,6 +14,7 @@ const SOURCES = [
   ["groups", loadGroups, 1500],
   ["operations", `${API}/_operations`, 1000],
   ["readiness", `${API}/_readiness`, 3000],
+  ["promotions", `${API}/_promotions`, 2000],
   ["retired", `${API}/_retired`, 5000],
   ["remotes", "/_remote/info", 2000],
   ["indices", "/_resolve/index/*?expand_wildcards=all", 3000],

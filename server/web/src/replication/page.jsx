@@ -18,6 +18,7 @@ import { Groups } from "./groups.jsx";
 import { pairKey, remembered } from "./model.js";
 import { Monitor } from "./monitor.js";
 import { Operations, ProgressDialog } from "./progress.jsx";
+import { Promotions, SeparateDialog } from "./promotions.jsx";
 import { Readiness } from "./readiness.jsx";
 import { Retired } from "./retired.jsx";
 import { FollowDialog, RuleDialog } from "./setup.jsx";
@@ -43,6 +44,10 @@ function Page({ fleet, onAddCluster }) {
     if (JSON.stringify(updated) !== JSON.stringify(memory)) setMemory(updated);
   });
   const dismiss = (split) => {
+    if (split.isRecorded) {
+      const splits = split.site.answers.promotions.splits.filter(({ index }) => index === split.index);
+      return open(SeparateDialog, { site: split.site, splits });
+    }
     const dismissed = { ...split, site: split.site.id, leader: split.leader.id, isDismissed: true };
     setMemory([dismissed, ...memory.filter((pair) => pairKey(pair) !== pairKey(split))]);
   };
@@ -105,6 +110,7 @@ function Page({ fleet, onAddCluster }) {
             Fail back to {news.splits[0].leader.name}…
           </Button>
         )}
+        {news.twoLeaders && <Button onClick={() => open(SeparateDialog, news.twoLeaders)}>Separate…</Button>}
         {news.rebuilt && (
           <Button kind="primary" onClick={() => open(GroupFailbackDialog, { splits: [news.rebuilt], onlyFollows: true })}>
             Rejoin {news.rebuilt.leader.name}…
@@ -115,7 +121,7 @@ function Page({ fleet, onAddCluster }) {
             Show the progress
           </Button>
         )}
-        {news.tone === "ok" && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
+        {news.isFollowing && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
       </section>
       <Topology {...shared} onAddCluster={onAddCluster} />
       {fleet.config.demo_url && <Demo url={fleet.config.demo_url} model={model} />}
@@ -130,6 +136,7 @@ function Page({ fleet, onAddCluster }) {
       <Groups {...shared} />
       <Followers {...shared} />
       <Operations {...shared} />
+      <Promotions {...shared} />
       <Retired {...shared} />
       <div class="halves">
         <Rules {...shared} />

@@ -1,5 +1,5 @@
 // @ts-check
-// The report of a promotion, which no cluster keeps.
+// The report of a promotion, shard by shard. The cluster keeps only a short record.
 
 import { Button, copy, Dialog, Note } from "../ui/index.js";
 import { reportOf } from "./requests.js";

@@ -3,9 +3,9 @@
 
 import { Badge, Note, Panel } from "../ui/index.js";
 import { Verdict } from "./choice.jsx";
-import { missingOf } from "./missing.js";
+import { missingOf, outlookOf, timeOf } from "./missing.js";
 
-/** @import { PageProps } from "./types.js" */
+/** @import { PageProps, Site } from "./types.js" */
 
 const COLUMNS = /** @type {const} */ ([
   ["lag", "Lag"],
@@ -39,6 +39,11 @@ export function Readiness({ model }) {
               <th scope="row">{row.group ? `group ${row.group}` : `all of ${leader.name}`}</th>
               <td class="state">
                 <Badge tone={row.verdict.tone}>{row.verdict.text}</Badge>
+                {row.asOf && (
+                  <small class="below">
+                    when {leader.name} last answered, at {timeOf(row.asOf)}
+                  </small>
+                )}
                 {row.problems.map((problem) => (
                   <small key={problem} class="below clamp" title={problem}>
                     {problem}
@@ -55,5 +60,21 @@ export function Readiness({ model }) {
         </tbody>
       </table>
     </Panel>
+  ));
+}
+
+/**
+ * The part of the plan of a promotion that says what will be missing.
+ *
+ * @param {{site: Site, alias: string, group?: string}} props
+ */
+export function WillBeMissing({ site, alias, group }) {
+  const outlook = outlookOf(site, alias, [group]);
+  if (!outlook) return <Note tone="warn">What else will be missing is not known.</Note>;
+  if (!outlook.sentences.length && outlook.asOf) return <p>Nothing else was missing at {timeOf(outlook.asOf)}.</p>;
+  return outlook.sentences.map((sentence) => (
+    <Note key={sentence} tone="warn">
+      Something will be missing in {site.name}: {sentence}.
+    </Note>
   ));
 }

@@ -54,6 +54,9 @@ export type Operation = {
 export type Readiness = {
   ready: boolean;
   reachable: boolean;
+  /** What was found when the leader last answered, if it does not answer now. */
+  last_known?: Pick<Readiness, "ready" | "problems" | "lag" | "not_covered" | "not_followed"> & { at: string };
+  will_be_missing?: string[];
   problems: { kind: string; reason: string }[];
   lag?: { operations: number | null; seconds: number | null } | null;
   not_covered?: string[] | null;
@@ -62,6 +65,21 @@ export type Readiness = {
   takeover?: { automatic: boolean; would_happen: boolean; reason: string };
 };
 export type LeaderReadiness = Readiness & { leader_alias: string; cluster_name?: string; groups: (Readiness & { group: string })[] };
+
+/** An entry of `promotions` in `_promotions`. */
+export type PromotionRecord = {
+  number: number;
+  at: string;
+  cause: string;
+  group?: string;
+  leader_alias: string;
+  promoted: number;
+  indices: string[];
+  missing?: Record<string, string>;
+  last_readiness?: { problems: { reason: string }[] };
+};
+/** An entry of its `splits`. */
+export type StoredSplit = { group?: string; index?: string; peer: { cluster_name: string }; promoted_here: boolean; two_leaders: boolean };
 
 // biome-ignore lint/suspicious/noExplicitAny: like JSON.parse, a call leaves the type of its answer to the caller.
 type Json = any;
@@ -90,6 +108,7 @@ export type Site = {
     indices?: unknown;
     retired?: { retired: RetiredIndex[] };
     operations?: { operations: Operation[] };
+    promotions?: { promotions: PromotionRecord[]; splits: StoredSplit[] };
     readiness?: { leaders: LeaderReadiness[] };
   };
   errors: Record<string, Error | undefined>;
