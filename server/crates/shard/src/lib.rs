@@ -14,6 +14,7 @@
 //!   under faults, all in one process.
 #![warn(missing_docs)]
 
+mod branch;
 pub mod delta;
 mod engine;
 mod events;
@@ -35,6 +36,7 @@ mod tests;
 mod translog;
 mod write;
 
+pub use branch::BranchPoint;
 pub use events::ShardEvents;
 pub use operation::{Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult};
 pub use refresh::backlog::IndexBuffer;
@@ -57,8 +59,8 @@ use seqno::{ReplicationTracker, RetentionLeases};
 use settings::{RefreshInterval, ShardSettings};
 use stats::{Counters, Progress, SegmentNumbers};
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use store::codec::Codec;
 use store::directory::NrtDirectory;
@@ -201,6 +203,8 @@ struct Work {
     times: Mutex<Times>,
     /// Shared by the write requests in flight; see [`IndexShard::write_permit`].
     permits: Arc<tokio::sync::RwLock<()>>,
+    /// The first operation that each [`BranchPoint`] needs.
+    branch_points: Mutex<Vec<Weak<SeqNo>>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -231,6 +235,7 @@ impl Work {
             flush_pause: retry_pause::RetryPause::new(),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
             permits: Arc::default(),
+            branch_points: Mutex::default(),
         }
     }
 }

@@ -155,7 +155,7 @@ impl IndexShard {
         Ok(count)
     }
 
-    async fn append_batch(&self, operations: &[LoggedOperation]) -> Result<()> {
+    pub(crate) async fn append_batch(&self, operations: &[LoggedOperation]) -> Result<()> {
         let deadline = clock::now() + BATCH_WAIT;
         loop {
             match self.append_replicated(operations.to_vec(), deadline).await {

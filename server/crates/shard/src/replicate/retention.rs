@@ -39,6 +39,11 @@ impl Inner {
             sequencer.operation_ids.expire(self.global(), now);
             sequencer.operation_ids.lowest()
         };
+        let branched = {
+            let mut points = self.work.branch_points.lock();
+            points.retain(|point| point.strong_count() > 0);
+            points.iter().filter_map(|point| point.upgrade()).map(|first| *first).min()
+        };
         // If the disk space cannot be read, the disk-based limits do not apply.
         let disk = fs::disk_space(&self.path).ok();
         // Hold the lease lock, so that a lease granted later sees which operations were trimmed.
@@ -50,7 +55,7 @@ impl Inner {
                 }
             }
             let joining = self.tracker.lock().lowest_needed();
-            let unleased = retried.into_iter().chain(joining).fold(durable.next(), SeqNo::min);
+            let unleased = retried.into_iter().chain(joining).chain(branched).fold(durable.next(), SeqNo::min);
             let kept_by = |lowest: Option<SeqNo>| match lowest.filter(|lowest| *lowest < unleased) {
                 Some(lowest) => {
                     let without = self.log.bytes_kept(unleased, durable, settings.gc_deletes, now);
