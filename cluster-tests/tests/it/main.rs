@@ -44,6 +44,7 @@ mod process;
 mod protect;
 mod raft;
 mod reader_contexts;
+mod rehearsal;
 mod reindex;
 mod relocation;
 mod replaced;

@@ -70,3 +70,5 @@ pub const UNDISTURBED_MEMBERS: u32 = 11;
 pub const FOLLOWER_PLACEMENT: u32 = 11;
 /// Incarnations, by which voters tell a cluster from its copies; a new identity for a copy.
 pub const INCARNATIONS: u32 = 11;
+/// Rehearsals, and the indices of their branches.
+pub const REHEARSALS: u32 = 11;

@@ -21,6 +21,7 @@ mod peers;
 pub mod promotions;
 pub mod protect;
 pub mod readiness;
+pub mod rehearsal;
 pub mod requests;
 pub mod standby;
 pub mod synchronous;

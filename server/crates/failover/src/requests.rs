@@ -1,6 +1,6 @@
 //! The requests about failover that a node handles.
 
-use crate::{activity, groups, lead, readiness, synchronous};
+use crate::{activity, groups, lead, readiness, rehearsal, synchronous};
 use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
@@ -10,5 +10,6 @@ pub const ALL: &[&[Handler<CcrServices>]] = &[
     groups::requests::HANDLERS,
     lead::requests::HANDLERS,
     readiness::trials::HANDLERS,
+    rehearsal::requests::HANDLERS,
     synchronous::requests::HANDLERS,
 ];

@@ -1,6 +1,6 @@
 //! What a node takes from failover: its tasks, and what it adds to following.
 
-use crate::{delay, deleted, groups, lead, operations, readiness, synchronous, two_leaders};
+use crate::{delay, deleted, groups, lead, operations, readiness, rehearsal, synchronous, two_leaders};
 use tandem_common::{Context, Result};
 use tandem_following::promote::Promoted;
 use tandem_following::sections::{DelayStatus, SynchronousStatus};
@@ -19,6 +19,7 @@ pub fn start(services: &CcrServices) {
     deleted::start(services);
     readiness::start_keeping(services);
     two_leaders::start(services);
+    rehearsal::start(services);
     groups::start(services);
     synchronous::start(services);
 }

@@ -315,7 +315,7 @@ fn candidates(
         }
         let pair = (index.name.clone(), follower);
         let waits = attempts.get(&index.name).is_some_and(|attempt| attempt.retry_millis > now_millis);
-        if state.indices.contains_key(&pair.1) || state.replications.contains_key(&pair.1) {
+        if state.has_real_index(&pair.1) || state.replications.contains_key(&pair.1) {
             taken.push(pair);
         } else if !waits && index.primaries_active {
             start.push(pair);

@@ -200,7 +200,7 @@ async fn leader_names(
 
 fn local_names(state: &ClusterState, asked: &str) -> Vec<String> {
     let is_visible = |index: &IndexMetadata| !index.is_hidden() || state.data_stream_of(&index.name).is_some();
-    let open = state.indices.values().filter(|index| index.state == IndexState::Open && is_visible(index));
+    let open = state.indices.values().filter(|index| index.state == IndexState::Open && is_visible(index) && !index.is_branch());
     open.map(|index| index.name.clone()).filter(|name| names::matches(asked, name)).collect()
 }
 

@@ -40,6 +40,9 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
     Follower::of(&services.access, context, &request.role, &request.user)?.require(VALIDATE, &request.index)?;
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
+    if state.rehearsal_over(&request.index).is_some() {
+        return Err(Error::IndexNotFound { index: request.index });
+    }
     if !state.indices.contains_key(&request.index)
         && let Some(aliased) = state.alias(&request.index).first()
     {
@@ -106,7 +109,7 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
     let indices: Vec<wire::WatchedIndex> = state
         .indices
         .values()
-        .filter(|index| !state.is_retired(index) && follower.lists(state, &index.name))
+        .filter(|index| !state.is_retired(index) && !index.is_branch() && follower.lists(state, &index.name))
         .map(|index| {
             let is_open = index.state == IndexState::Open;
             let mut seen = wire::WatchedIndex {

@@ -89,7 +89,7 @@ impl Source for Native {
         overrides::refuse_other_shards(&request.settings, &described)?;
         context.warnings.extend(warnings(&request.settings));
         let (starting, name) = (context.within(START_LIMIT), &request.follower_index);
-        if state.indices.contains_key(name) {
+        if state.has_real_index(name) {
             let leader = resync::Leader { alias, answer: &response, index: &described, roles: request.roles.as_ref() };
             resync::start(services, context, request, &leader).await?;
             let is_resynced = |state: &ClusterState| state.replications.get(name).is_none_or(|entry| !entry.is_resyncing()).then_some(());

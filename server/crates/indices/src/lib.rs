@@ -51,6 +51,7 @@ pub struct IndicesService {
     pinned: history::files::PinnedCommits,
     searchers: history::digests::PinnedSearchers,
     deltas: history::deltas::PinnedDeltas,
+    branch_points: recovery::branch::BranchPoints,
     leader_reads: history::reads::LeaderReads,
     /// Throttles the recoveries onto this node.
     pace: recovery::pace::RecoveryThrottle,
@@ -143,6 +144,7 @@ impl IndicesService {
             pinned: history::files::pinned_commits(),
             searchers: history::digests::pinned_searchers(),
             deltas: history::deltas::pinned_deltas(),
+            branch_points: recovery::branch::BranchPoints::default(),
             leader_reads: history::reads::LeaderReads::default(),
             streams: Mutex::default(),
             analyzers: analyzers::SharedAnalyzers::default(),

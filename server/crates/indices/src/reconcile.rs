@@ -182,6 +182,7 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
             indices.deltas.expire();
             indices.pinned.expire();
             indices.searchers.expire();
+            indices.release_branch_points();
             tokio::select! {
                 changed = states.changed() => if changed.is_err() { return },
                 changed = changes.changed() => if changed.is_err() { return },
@@ -637,7 +638,8 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
             progress.comes_from(&index.origin);
             recovery::resize::fill(indices, key, index, uuid, &open).await
         }
-        IndexOrigin::Empty | IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. } => {
+        IndexOrigin::Branch { .. } if !desired.forced_empty => recovery::branch::fill(indices, index, key.1, &open).await,
+        IndexOrigin::Empty | IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. } | IndexOrigin::Branch { .. } => {
             IndexShard::create(open()?, shard.history.clone()).await
         }
         // Its shard task makes the first copy.

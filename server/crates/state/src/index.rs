@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS};
-use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings, ShardId, feature_level};
+use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId, feature_level};
 use tandem_mapping::Mapping;
 
 /// The metadata of one index.
@@ -75,6 +75,15 @@ pub enum IndexOrigin {
         index: String,
         /// Its UUID.
         uuid: IndexUuid,
+    },
+    /// The primaries are linked to those of a follower, for a rehearsal. Becomes [`Self::Empty`] once all have started.
+    Branch {
+        /// The id of the rehearsal.
+        rehearsal: String,
+        /// The UUID of the follower.
+        uuid: IndexUuid,
+        /// For each shard, the node that has pinned its commit, and the last operation that it gets.
+        shards: Vec<(NodeId, SeqNo)>,
     },
 }
 

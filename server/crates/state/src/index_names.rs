@@ -1,5 +1,6 @@
 //! Resolves index expressions (names, aliases, data streams, wildcards and exclusions) to concrete indices.
 
+use crate::rehearsals::is_under;
 use crate::{ClusterState, IndexMetadata, IndexState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -97,7 +98,10 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
             wildcard_seen = true;
             let is_meant =
                 |index: &IndexMetadata| is_matched(index, part, options) || options.expands(index.state) && by_stream(index, part);
-            let mut matched = state.indices.values().filter(|index| is_meant(index) && !state.is_retired(index)).peekable();
+            // The wildcards of an application must not find the documents of its rehearsal.
+            let is_in_reach = |index: &IndexMetadata| index.branch_prefix().is_none_or(|prefix| is_under(prefix, part));
+            let mut matched =
+                state.indices.values().filter(|index| is_meant(index) && !state.is_retired(index) && is_in_reach(index)).peekable();
             if matched.peek().is_none() && !options.allow_no_indices {
                 return Err(Error::IndexNotFound { index: part.clone() });
             }

@@ -35,6 +35,7 @@ pub mod pause_cause;
 mod persistent_task;
 pub mod promotions;
 pub mod push;
+pub mod rehearsals;
 mod replication;
 pub mod resolve;
 pub mod retired;
@@ -141,6 +142,9 @@ pub struct ClusterState {
     /// The last readiness for each leader by its alias, and for each group by the name of its rule.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_readiness: BTreeMap<String, Arc<last_readiness::LastReadiness>>,
+    /// Rehearsals, their reports and their schedules.
+    #[serde(default, skip_serializing_if = "rehearsals::Rehearsals::is_empty")]
+    pub rehearsals: Arc<rehearsals::Rehearsals>,
     /// The pushes to other clusters, by index.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pushes: BTreeMap<IndexUuid, Arc<push::Push>>,
@@ -411,7 +415,8 @@ impl ClusterState {
         u32::try_from(self.nodes.values().filter(|node| node.is_data()).count()).unwrap_or(u32::MAX)
     }
 
-    /// Checks that `added` more shard copies fit within `cluster.max_shards_per_node`. Closed indices do not count.
+    /// Checks that `added` more shard copies fit within `cluster.max_shards_per_node`. Closed indices do not count, nor do
+    /// branches, which give way.
     ///
     /// # Errors
     /// `validation_exception` if the limit would be exceeded.
@@ -419,7 +424,7 @@ impl ClusterState {
         let nodes = self.data_nodes() as usize;
         let per_node = MAX_SHARDS_PER_NODE.get(self);
         let most = nodes.saturating_mul(per_node);
-        let open = self.indices.values().filter(|index| index.state == IndexState::Open);
+        let open = self.indices.values().filter(|index| index.state == IndexState::Open && !index.is_branch());
         let present: usize = open.map(|index| index.copies_configured()).sum();
         if nodes == 0 || added == 0 || present.saturating_add(added) <= most {
             return Ok(());

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tandem_common::{Error, Result, feature_level};
 
 /// The start of the name of every backing index.
-const BACKING_PREFIX: &str = ".ds-";
+pub(crate) const BACKING_PREFIX: &str = ".ds-";
 
 /// A data stream.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -186,7 +186,11 @@ impl ClusterState {
                 Some((stream, _)) => !stream.starts_with('.'),
                 None => !index.is_hidden() && !index.name.starts_with('.'),
             };
-            if is_followed && self.is_leader_index(index) && self.may_hold_writes(&asked.cluster_uuid, &asked.cluster_name) {
+            if is_followed
+                && !index.is_branch()
+                && self.is_leader_index(index)
+                && self.may_hold_writes(&asked.cluster_uuid, &asked.cluster_name)
+            {
                 asking.push(follower(&asked.cluster_uuid, &asked.cluster_name, name));
             }
         }
@@ -200,7 +204,7 @@ impl ClusterState {
 
     /// Returns the synchronous followers that an index should have, by part key. Fields that are not known yet are empty.
     pub fn synchronous_followers(&self, index: &IndexMetadata) -> BTreeMap<String, FollowerIndex> {
-        let named = SYNCHRONOUS_FOLLOWERS.explicit(&index.settings).filter(|_| self.is_leader_index(index));
+        let named = SYNCHRONOUS_FOLLOWERS.explicit(&index.settings).filter(|_| self.is_leader_index(index) && !index.is_branch());
         let named = named.into_iter().flatten().map(|cluster| (cluster, FollowerIndex::default()));
         named.chain(self.asking_followers(index).into_iter().map(|follower| (follower.cluster_uuid.clone(), follower))).collect()
     }

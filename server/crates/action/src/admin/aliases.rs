@@ -202,7 +202,13 @@ pub async fn get(services: &Services, indices: IndexNames, names: &[String]) -> 
     let all = names.is_empty() || names.iter().any(|name| name == "_all");
     let mut response = GetAliasesResponse::default();
     let parts = NamePart::read(names);
-    let found = resolve::indices(&services.cluster.state(), &indices, Purpose::Metadata)?;
+    let state = services.cluster.state();
+    let mut found = resolve::indices(&state, &indices, Purpose::Metadata)?;
+    // A request without indices reaches a branch through the prefix of an alias.
+    if indices.names.iter().all(|name| name == "_all" || name == "*") {
+        let rehearsals = names.iter().filter_map(|name| state.rehearsal_over(name));
+        found.extend(rehearsals.flat_map(|rehearsal| state.branch_of(rehearsal)).cloned());
+    }
     for index in &found {
         let asked = index.aliases.iter().filter(|(alias, _)| all || is_asked_for(&parts, alias));
         let matching: BTreeMap<String, AliasMetadata> = asked.map(|(name, alias)| (name.clone(), alias.clone())).collect();

@@ -211,7 +211,8 @@ impl NewIndex<'_> {
         refuse_backing_name(state, self.name)?;
         let own = Settings::from_json(Parts::of(self.body)?.settings)?.with_index_prefix();
         let hidden = INDEX_HIDDEN.get(&own);
-        let template = state.templates.composable_for(self.name, hidden).filter(|_| !state.indices.contains_key(self.name));
+        let matched = state.name_for_templates(self.name);
+        let template = state.templates.composable_for(matched, hidden).filter(|_| !state.indices.contains_key(self.name));
         if let Some((template, _)) = template.filter(|(_, template)| template.data_stream.is_some()) {
             return Err(Error::illegal_argument(format!(
                 "cannot create index with name [{}], because it matches with template [{template}] that creates data streams only, use \
@@ -219,7 +220,7 @@ impl NewIndex<'_> {
                 self.name
             )));
         }
-        let command = self.on_layers(state.templates.layers(self.name, hidden))?;
+        let command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
         super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
         Ok(command)
     }

@@ -9,6 +9,7 @@ use tandem_common::script::StoredScripts;
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Error, Result, budget, json};
 use tandem_script::{NoDocument, Runner, Value, contexts};
+use tandem_state::ClusterState;
 
 /// The maximum size of one page after the script has run.
 const SCRIPTED_BYTES_MAX: usize = 512 << 20;
@@ -46,6 +47,16 @@ pub(super) fn writes(
         writes.push(write);
     }
     Ok(writes)
+}
+
+/// Keeps a script from sending documents into or out of the branch of a rehearsal.
+pub(super) fn confine(state: &ClusterState, operation: &Operation, writes: &mut [Option<DocumentWrite>]) -> Result<()> {
+    let Operation::Reindex(to) = operation else { return Ok(()) };
+    let Some(destination) = &to.index else { return Ok(()) };
+    for write in writes.iter_mut().flatten().filter(|write| write.index != *destination) {
+        write.index = state.confine_write(destination, std::mem::take(&mut write.index))?;
+    }
+    Ok(())
 }
 
 pub(super) fn source_bytes(write: &DocumentWrite) -> usize {

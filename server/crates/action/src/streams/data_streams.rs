@@ -37,7 +37,7 @@ pub(super) async fn create_permitted(services: &Services, context: &Context, nam
     validate_name(name)?;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    let index = backing_index(&state, name, 1, &state.templates.for_stream(name)?.1.timestamp_field)?;
+    let index = backing_index(&state, name, 1, &state.templates.for_stream(state.name_for_templates(name))?.1.timestamp_field)?;
     let uuid = index.uuid.clone();
     let command = StreamCommand::Create { name: name.to_owned(), index: Box::new(index) };
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;
@@ -57,7 +57,8 @@ fn validate_name(name: &str) -> Result<()> {
 pub(crate) fn backing_index(state: &ClusterState, stream: &str, generation: u64, timestamp_field: &str) -> Result<CreateIndex> {
     let name = backing_index_name(stream, generation);
     index_names::validate(&name)?;
-    let mut layers = state.templates.layers_of(state.templates.for_stream(stream)?.0);
+    let (template, _) = state.templates.for_stream(state.name_for_templates(stream))?;
+    let mut layers = state.confine_aliases(&name, state.templates.layers_of(template));
     let (below, above) = timestamp_layers(timestamp_field);
     layers.mappings.insert(0, below);
     layers.mappings.push(above);
@@ -98,7 +99,15 @@ pub(crate) fn matching(state: &ClusterState, names: &[String]) -> Streams {
             None => meant || name == "_all" || pattern::matches(name, stream),
         })
     };
-    state.data_streams.iter().filter(|(name, _)| is_meant(name)).map(|(name, stream)| (name.clone(), Arc::clone(stream))).collect()
+    let is_in_reach = |stream: &str| {
+        state.rehearsal_over(stream).is_none_or(|rehearsal| names.iter().any(|name| name.starts_with(&rehearsal.terms.prefix)))
+    };
+    state
+        .data_streams
+        .iter()
+        .filter(|(name, _)| is_meant(name) && is_in_reach(name))
+        .map(|(name, stream)| (name.clone(), Arc::clone(stream)))
+        .collect()
 }
 
 /// Deletes data streams with their backing indices. As in OpenSearch, an unknown name is not an error.

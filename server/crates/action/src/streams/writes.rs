@@ -13,7 +13,8 @@ use tandem_state::{ClusterState, index_names};
 /// The errors of creating an index or a data stream.
 #[tandem_common::boxed]
 pub async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
-    let created = if services.cluster.state().templates.for_stream(name).is_ok() {
+    let state = services.cluster.state();
+    let created = if state.templates.for_stream(state.name_for_templates(name)).is_ok() {
         data_streams::create_permitted(services, context, name).await.map(drop)
     } else {
         let request = CreateIndexRequest { index: name.to_owned(), ..CreateIndexRequest::default() };
@@ -31,7 +32,7 @@ pub async fn auto_create(services: &Services, context: &Context, name: &str) -> 
 
 /// Returns the settings that templates give the index or data stream which a write to `name` creates.
 pub fn settings_for_new(state: &ClusterState, name: &str) -> Settings {
-    state.templates.layers(name, false).settings
+    state.templates.layers(state.name_for_templates(name), false).settings
 }
 
 /// Keeps data streams append-only: new documents go to the stream, and changes to the backing index that has the document.

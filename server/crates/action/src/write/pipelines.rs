@@ -261,7 +261,7 @@ impl Worker<'_> {
             }
             let index = document.index()?;
             if index != write.index {
-                write.index = date_math_names(index, clock::wall_millis)?;
+                write.index = self.state.confine_write(&write.index, date_math_names(index, clock::wall_millis)?)?;
                 document.set("_index", write.index.as_str().into())?;
                 last = self.plans.of(self.state, &write.index).last;
             }

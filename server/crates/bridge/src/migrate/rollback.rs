@@ -63,7 +63,7 @@ pub(super) async fn push_new_indices(work: &mut Work<'_>) -> Result<()> {
     let mut first = Ok(());
     for (name, index) in &state.indices {
         let migration = &*work.migration;
-        let is_new = index.creation_date >= migration.started_millis && !state.replications.contains_key(name);
+        let is_new = index.creation_date >= migration.started_millis && !state.replications.contains_key(name) && !index.is_branch();
         if migration.pushes && is_new && !migration.has(index) && inventory::selects_index(&migration.patterns, name) {
             let pushed = push_new(work, index).await;
             first = first.and(pushed);

@@ -11,6 +11,7 @@ mod overview;
 mod promote;
 mod promotions;
 mod readiness;
+mod rehearse;
 mod retired;
 mod side;
 mod start;
@@ -81,6 +82,9 @@ enum Verb {
     Operations(operations::Operations),
     /// Shows what would be missing if the leader were lost now; exit code 3 if anything would
     Readiness(readiness::Readiness),
+    /// Opens a writable branch of a group for a test application, ends it, and shows the reports
+    #[command(subcommand)]
+    Rehearse(rehearse::Rehearse),
     /// Creates, edits, shows and deletes replication groups
     #[command(subcommand)]
     Group(define::Define),
@@ -110,6 +114,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Keep(keep) => Box::pin(keep.run(&api, output)).await,
         Verb::Operations(operations) => Box::pin(operations.run(&api, output)).await,
         Verb::Readiness(readiness) => Box::pin(readiness.run(&api, output)).await,
+        Verb::Rehearse(rehearse) => Box::pin(rehearse.run(&api, output)).await,
         Verb::Group(group) => Box::pin(group.run(&api, output)).await,
         Verb::Deleted(deleted) => Box::pin(deleted.run(&api, output)).await,
         Verb::Retired(retired) => Box::pin(retired.run(&api, output)).await,

@@ -77,7 +77,7 @@ async fn rehearse(command: Command, bytes: usize, state: Arc<ClusterState>) -> R
 /// Warns of a new index whose name a followed group may come to need. A standby refuses it instead.
 fn warn_if_covered(state: &ClusterState, context: &Context, command: &Command) {
     let Some(index) = command.created_index() else { return };
-    for group in state.groups.values().filter(|group| group.is_followed() && !group.options.standby && group.would_cover(index)) {
+    for group in state.groups.values().filter(|group| group.is_followed() && !group.options.standby && group.would_cover(state, index)) {
         let (index, name, leader) = (&index.name, &group.name, &group.peer.name);
         context.warnings.extend([format!("[{index}] is retired if [{leader}] creates that index: replication group [{name}] covers it")]);
     }

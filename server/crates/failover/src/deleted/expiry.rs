@@ -7,6 +7,7 @@ use tandem_common::{Action, Context, IndexUuid, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::{Command, DeleteIndex};
+use tandem_state::rehearsals::{Ending, Phase};
 
 const ACTION: Action = Action("internal:replication/deleted/purge");
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,13 +27,14 @@ pub fn start(services: &CcrServices) {
                 continue;
             }
             let mut commands = expired(&state, clock::wall_millis());
-            if commands.is_empty() && clock::now() >= measured {
+            let interval = DISK_CHECK_INTERVAL.get(&owned.cluster_settings()).or_else(|| DISK_CHECK_INTERVAL.default_value());
+            let settling = interval.unwrap_or_default() + SETTLE_TIME;
+            if commands.is_empty() && clock::now() >= measured && !has_dropped_branch(&state, settling) {
                 let uuids = in_the_way(&state, batch);
                 batch = if uuids.is_empty() { 1 } else { batch.saturating_mul(2) };
                 for uuid in &uuids {
                     log::warn!(index = state.retired[uuid].index, "a deleted index is purged early, because a disk needs the room");
-                    let interval = DISK_CHECK_INTERVAL.get(&owned.cluster_settings()).or_else(|| DISK_CHECK_INTERVAL.default_value());
-                    measured = clock::now() + interval.unwrap_or_default() + SETTLE_TIME;
+                    measured = clock::now() + settling;
                 }
                 commands.extend((!uuids.is_empty()).then_some(Command::DeleteIndex(DeleteIndex { uuids })));
             }
@@ -44,6 +46,12 @@ pub fn start(services: &CcrServices) {
             }
         }
     });
+}
+
+/// Whether the branch of a rehearsal has just gone to make room. That may have been enough.
+fn has_dropped_branch(state: &ClusterState, within: Duration) -> bool {
+    let dropped = state.rehearsals.all.iter().filter(|rehearsal| rehearsal.phase == Phase::Ended(Ending::Disk));
+    dropped.filter_map(|rehearsal| rehearsal.ended_millis).any(|ended| clock::wall_since(ended) < within)
 }
 
 /// Returns the commands that purge what has expired. Pure.

@@ -18,11 +18,11 @@ const TELL_LIMIT: Duration = Duration::from_secs(10);
 
 /// A moment as the leader returned it.
 #[derive(Debug, Default)]
-pub(super) struct LeaderMoment {
-    pub(super) at_millis: i64,
+pub(crate) struct LeaderMoment {
+    pub(crate) at_millis: i64,
     /// How long ago the cluster that leads the indices was last known to be at this moment.
     pub(super) age: Duration,
-    pub(super) indices: BTreeMap<IndexUuid, IndexPosition>,
+    pub(crate) indices: BTreeMap<IndexUuid, IndexPosition>,
     /// The index metadata that differs from the newest recorded moment. Present only if the group may hold operations back.
     pub(super) metadata: Vec<Arc<IndexMetadata>>,
     /// The indices that this cluster knows and that no longer exist.
@@ -37,7 +37,7 @@ pub(crate) async fn tell(services: &CcrServices, context: &Context, group: &Grou
 }
 
 /// Asks the leader for a moment of a group of `state`.
-pub(super) async fn take_moment(services: &CcrServices, state: &ClusterState, group: &Group, limit: Duration) -> Result<LeaderMoment> {
+pub(crate) async fn take_moment(services: &CcrServices, state: &ClusterState, group: &Group, limit: Duration) -> Result<LeaderMoment> {
     let request = wire::TakeMomentRequest {
         with_metadata: group.may_hold_back(),
         known: known(state, group),

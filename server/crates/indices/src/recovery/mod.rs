@@ -8,6 +8,7 @@
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
 pub mod bootstrap;
+pub(crate) mod branch;
 mod by_delta;
 mod copy;
 pub mod leased_log;

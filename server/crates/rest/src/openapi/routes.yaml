@@ -144,6 +144,8 @@ bodies:
   "*/_group/{name}/_promote": PromoteGroup?
   "PUT */_group/{name}/_alone_after": AloneAfter
   "PUT */_group/{name}/_failover": Failover
+  "POST */_group/{name}/_rehearsal": Rehearsal?
+  "PUT */_group/{name}/_rehearsal/_schedule": RehearsalSchedule
   "POST */_replication/_autofollow": FollowRule
   "DELETE */_replication/_autofollow": FollowRuleName
   "POST */_replication/_autofollow/*": FollowRuleName

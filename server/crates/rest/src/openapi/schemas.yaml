@@ -353,6 +353,8 @@ Group:
   failover: Failover
 Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue}
 AloneAfter: {alone_after!: time}
+Rehearsal: {prefix: string, ttl: time, timeout: time}
+RehearsalSchedule: {schedule!: object, prefix: string, ttl: time, timeout: time}
 Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
 PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean, push_back: boolean, versions: = sequence keep}
 BulkReplication: {pattern!: string, leader_alias: string, use_roles: UseRoles, filters: {exclude_index: [string]}}

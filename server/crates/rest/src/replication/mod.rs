@@ -16,6 +16,7 @@ mod promotions;
 mod protect;
 mod push;
 mod readiness;
+mod rehearsals;
 mod request;
 mod retired;
 mod sections;
@@ -44,6 +45,7 @@ pub(crate) fn routes() -> Vec<Route> {
         operations::routes(),
         promotions::routes(),
         readiness::routes(),
+        rehearsals::routes(),
         changes::routes(),
         push::routes(),
         migration::routes(),

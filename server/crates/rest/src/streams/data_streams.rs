@@ -42,7 +42,7 @@ async fn get(app: App, call: Call) -> Result<Response> {
         let mut body = stream_json(&state, &name, &stream);
         let status = state.backing_indices(&stream).map(|index| health::of_index(&state, index).0).min().unwrap_or(Health::Green);
         body["status"] = status.as_str().to_uppercase().into();
-        if let Some((template, _)) = state.templates.composable_for(&name, false) {
+        if let Some((template, _)) = state.templates.composable_for(state.name_for_templates(&name), false) {
             body["template"] = template.as_str().into();
         }
         shown.push(body);

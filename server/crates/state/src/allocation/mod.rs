@@ -65,11 +65,12 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
     }
     if routing_nodes.unassigned.copies > 0 {
         // Relocation decisions need the counts from after the assignments.
-        for changed in assign(state, scope, routing_nodes.clone(), facts) {
+        for changed in assign(state, scope, routing_nodes.clone().without_branches(state), facts) {
             changed.apply(state, &mut routing_nodes);
         }
     }
     debug_assert_eq!(routing_nodes, RoutingNodes::of(state), "the routing_nodes is what the state says");
+    routing_nodes = routing_nodes.without_branches(state);
     balance::move_away(state, &mut routing_nodes, facts);
     balance::rebalance(state, &mut routing_nodes, facts);
 }

@@ -102,6 +102,12 @@ impl RoutingNodes {
         routing_nodes
     }
 
+    /// Leaves out the copies of branches, so that a rehearsal neither moves a real copy nor keeps one from its node.
+    pub(crate) fn without_branches(mut self, state: &ClusterState) -> Self {
+        state.branches().flat_map(|index| state.shards(&index.uuid)).for_each(|copies| self.count(copies, true, -1));
+        self
+    }
+
     /// Adds the copies of a shard to the counts if `by` is 1, or subtracts them if it is -1.
     pub(crate) fn count(&mut self, copies: &[ShardRouting], open: bool, by: isize) {
         for copy in copies {

@@ -21,6 +21,9 @@ impl Command {
         if matches!(self, Command::NoteContact(_) | Command::NoteReplacements(_)) {
             state.require_feature_level(feature_level::REPLACEMENTS, "the contacts and replacements of followers")?;
         }
+        if matches!(self, Command::Rehearsal(_)) {
+            state.require_feature_level(feature_level::REHEARSALS, "rehearsals")?;
+        }
         level_11_field(self, state).map_or(Ok(()), |field| state.require_feature_level(feature_level::FIELD_NAMES, &field))
     }
 }

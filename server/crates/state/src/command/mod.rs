@@ -31,6 +31,7 @@ mod overrides;
 mod placement_trial;
 pub mod promotions;
 mod put_mapping;
+pub mod rehearsals;
 mod replicas;
 mod replication;
 mod replication_delta;
@@ -185,6 +186,8 @@ pub enum Command {
     Operation(Box<operations::OperationCommand>),
     /// Promotes a follower on record, or changes the splits or the last readiness.
     Promotion(Box<promotions::PromotionCommand>),
+    /// Changes rehearsals or their schedules.
+    Rehearsal(Box<rehearsals::RehearsalCommand>),
     /// Changes notification channels.
     Channel(Box<notifications::ChannelCommand>),
     /// Changes the push of an index.
@@ -260,6 +263,7 @@ impl Command {
             | Command::PurgeDefinitions(_)
             | Command::Operation(_)
             | Command::Promotion(_)
+            | Command::Rehearsal(_)
             | Command::Push(_)
             | Command::Migration(_)
             | Command::PutFollowRule(_)
@@ -274,7 +278,7 @@ impl Command {
         operations::refuse_fenced(state, self)?;
         let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         let definitions = standby::definitions_before(state, self);
-        self.dispatch(state, facts)?;
+        rehearsals::dispatch_beside_branches(self, state, facts)?;
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
         }
@@ -335,6 +339,7 @@ impl Command {
             Command::RestoreRetired(command) => command.apply(state, facts),
             Command::Operation(command) => command.apply(state, facts),
             Command::Promotion(command) => command.apply(state, facts),
+            Command::Rehearsal(command) => command.apply(state, facts),
             Command::Channel(command) => command.apply(state),
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),

@@ -151,7 +151,8 @@ impl ShardStarted {
 /// its metadata.
 fn forget_origin(state: &mut ClusterState, uuid: &IndexUuid) {
     let filled = |index: &&Arc<IndexMetadata>| {
-        matches!(index.origin, IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. }) && index.all_shards_have_started()
+        matches!(index.origin, IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. } | IndexOrigin::Branch { .. })
+            && index.all_shards_have_started()
     };
     let name = state.index_by_uuid(uuid).filter(filled).map(|index| index.name.clone());
     if let Some(index) = name.and_then(|name| state.indices.get_mut(&name)) {

@@ -98,7 +98,8 @@ impl ClusterState {
     pub fn note_metadata_changes(&mut self, before: &ClusterState) {
         let is_changed =
             |name: &&String| self.indices.get(*name).map(|now| versions(now)) != before.indices.get(*name).map(|then| versions(then));
-        let changed: Vec<String> = differing_keys(&self.indices, &before.indices).filter(is_changed).cloned().collect();
+        let is_real = |name: &&String| self.has_real_index(name) || before.has_real_index(name);
+        let changed: Vec<String> = differing_keys(&self.indices, &before.indices).filter(is_changed).filter(is_real).cloned().collect();
         let has_new_definitions =
             self.standby_group().is_some() && (before.standby_group().is_none() || Definitions::may_differ(self, before));
         for group in self.groups.values_mut().filter(|group| group.confirmed.is_some()) {

@@ -207,10 +207,11 @@ impl Group {
             && self.rule.follower_of(entry.leader_name()).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
     }
 
-    /// Whether the patterns match an index of the leader cluster. Hidden indices are excluded, except backing indices and saved objects.
+    /// Whether the patterns match an index of the leader cluster. Branches are excluded, and hidden indices except backing indices and
+    /// saved objects.
     pub fn covers(&self, index: &IndexMetadata) -> bool {
         let is_hidden = index.is_hidden() && split_backing_name(&index.name).is_none();
-        (!is_hidden && self.covers_name(&index.name)) || self.rule.takes_saved_objects(&index.name)
+        (!is_hidden && !index.is_branch() && self.covers_name(&index.name)) || self.rule.takes_saved_objects(&index.name)
     }
 
     /// Whether the patterns would match a non-hidden index of this name in the leader cluster.

@@ -114,6 +114,9 @@ impl ClusterState {
         if index.is_some_and(|index| self.replications.get(name).is_some_and(|entry| entry.follows(index))) {
             return None;
         }
+        if index.is_none() && self.is_rehearsal_name(name) {
+            return None;
+        }
         let groups = self.groups.values().filter(|group| index.map_or_else(|| group.covers_name(name), |index| group.covers(index)));
         groups.filter_map(|group| self.seat(&group.name)).find(|seat| self.enforces_lead(*seat))
     }

@@ -74,7 +74,7 @@ pub(in crate::write) fn group_for_new<'a>(state: &'a ClusterState, name: &str) -
             && group.covers_name(name)
             && group.rule.follower_of(name).as_deref() == Some(name)
     };
-    state.groups.values().map(|group| &**group).find(|group| takes(group))
+    state.groups.values().map(|group| &**group).find(|group| takes(group) && !state.is_rehearsal_name(name))
 }
 
 /// Asks the leader of `group` to auto-create an index, and waits until it is followed here.

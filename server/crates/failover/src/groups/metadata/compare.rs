@@ -121,7 +121,7 @@ impl<'a> Differences<'a> {
     fn newcomer(&mut self, state: &'a ClusterState, group: &Group, listed: &'a LeaderIndex, is_first: bool) {
         let (Some(name), Some(leader)) = (group.rule.follower_of(&listed.name), &listed.metadata) else { return };
         let is_removed = |index: &IndexMetadata| self.removed.iter().any(|(uuid, _)| *uuid == index.uuid);
-        let present = state.indices.get(&name).filter(|index| !is_removed(index));
+        let present = state.indices.get(&name).filter(|index| !is_removed(index) && !index.is_branch());
         let entry = present.and_then(|index| state.replications.get(&name).filter(|entry| entry.follows(index)));
         // Once the promoted index is deleted, the group follows its leader index again.
         let is_promoted = !is_first && group.promoted.contains(&listed.uuid) && present.is_some();

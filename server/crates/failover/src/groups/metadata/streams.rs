@@ -15,7 +15,7 @@ use tandem_state::{ClusterState, IndexMetadata};
 pub(super) fn local_stream<'a>(state: &ClusterState, index: &'a str) -> Option<&'a str> {
     let (name, _) = split_backing_name(index)?;
     let stream = state.data_streams.get(name)?;
-    state.backing_indices(stream).all(|backing| state.is_leader_index(backing)).then_some(name)
+    state.backing_indices(stream).all(|backing| state.is_leader_index(backing) && !backing.is_branch()).then_some(name)
 }
 
 /// Returns the regular indices that the leader lacks, and that are in a followed stream or have the name of a new one. `begun` has the

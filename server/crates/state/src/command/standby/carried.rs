@@ -66,7 +66,7 @@ impl Command {
         }
         self.carried_definitions(state).map_or(Ok(()), |what| state.refuse_on_standby(&what))?;
         // The leader may create an index of that name at any time. This one would then be retired, with the writes that it has taken.
-        let is_covered = |index: &&CreateIndex| state.feature_level >= feature_level::STANDBY_PATTERN && group.would_cover(index);
+        let is_covered = |index: &&CreateIndex| state.feature_level >= feature_level::STANDBY_PATTERN && group.would_cover(state, index);
         self.created_index().filter(is_covered).map_or(Ok(()), |index| state.refuse_on_standby(&format!("index [{}]", index.name)))
     }
 
@@ -87,9 +87,11 @@ impl Command {
 
 impl Group {
     /// Whether a new index of this cluster has a name that a member could need.
-    pub fn would_cover(&self, index: &CreateIndex) -> bool {
+    pub fn would_cover(&self, state: &ClusterState, index: &CreateIndex) -> bool {
         let is_hidden = INDEX_HIDDEN.get(&index.settings) && split_backing_name(&index.name).is_none();
-        !is_hidden && Group { rule: Arc::new(self.local_rule()), ..Group::default() }.covers_name(&index.name)
+        !is_hidden
+            && !state.is_rehearsal_name(&index.name)
+            && Group { rule: Arc::new(self.local_rule()), ..Group::default() }.covers_name(&index.name)
     }
 }
 

@@ -68,7 +68,7 @@ fn create(name: &str, index: &CreateIndex, state: &mut ClusterState, facts: &mut
         return Err(index_names::name_clash(name));
     }
     // The template may have changed since the submitter read it.
-    state.templates.for_stream(name)?;
+    state.templates.for_stream(state.name_for_templates(name))?;
     index.apply(state, facts)?;
     state.adopt_backing_index(&index.name);
     Ok(())

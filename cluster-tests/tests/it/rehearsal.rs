@@ -1,0 +1,164 @@
+//! Rehearsals between real processes: a branch holds one moment, nothing leaves it, and a takeover does not notice it.
+
+use crate::groups::{clusters, create, definition, has, syncing, write};
+use crate::lead::regions::{self, GROUP, LIMIT, Regions};
+use serde_json::{Value, json};
+use std::sync::atomic::{AtomicBool, Ordering};
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const REHEARSAL: &str = "/_plugins/_replication/_group/shop/_rehearsal";
+const REPORTS: &str = "/_plugins/_replication/_rehearsals";
+
+fn open(node: &TestNode) -> Value {
+    node.must(200, "POST", REHEARSAL, Some(&json!({"prefix": "drill-", "timeout": "50s"})))
+}
+
+fn newest_report(node: &TestNode) -> Value {
+    node.must(200, "GET", REPORTS, None)["rehearsals"][0].take()
+}
+
+/// Returns the sorted ids of the documents that an expression finds.
+fn ids(node: &TestNode, indices: &str) -> Vec<String> {
+    node.must(200, "POST", &format!("/{indices}/_refresh"), None);
+    let found = node.must(200, "GET", &format!("/{indices}/_search?size=10000&_source=false"), None);
+    let mut ids: Vec<String> =
+        found["hits"]["hits"].as_array().unwrap().iter().map(|hit| hit["_id"].as_str().unwrap().to_owned()).collect();
+    ids.sort();
+    ids
+}
+
+#[track_caller]
+fn assert_no_branch(node: &TestNode) {
+    assert_eq!(node.must(200, "GET", "/drill-*?expand_wildcards=all", None), json!({}));
+}
+
+/// Starts east with templates, a pipeline that redirects, a write alias and a data stream, and west as its standby for all names.
+fn standby_of_everything() -> [TestNode; 2] {
+    let [east, west] = clusters(["east", "west"]);
+    for (node, other) in [(&east, "west"), (&west, "east")] {
+        let consents = json!({"plugins.replication": {"standby.allowed_clusters": [other], "leader.allowed_forwarders": [other]}});
+        node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": consents})));
+    }
+    let daily = json!({"aliases": {"days": {}}, "mappings": {"properties": {"n": {"type": "keyword"}}}});
+    for (target, body) in [
+        ("/_index_template/day", json!({"index_patterns": ["day-*"], "template": daily})),
+        ("/_index_template/logs", json!({"index_patterns": ["logs"], "data_stream": {}})),
+        ("/_ingest/pipeline/redirect", json!({"processors": [{"set": {"field": "_index", "value": "orders"}}]})),
+        ("/orders-000001", json!({"aliases": {"orders": {"is_write_index": true}}})),
+    ] {
+        east.must(200, "PUT", target, Some(&body));
+    }
+    write(&east, "orders", "real");
+    east.must(201, "PUT", "/logs/_create/logged", Some(&json!({"@timestamp": 1})));
+    let mut group = definition(&east, &west);
+    (group["pattern"], group["standby"], group["forward_writes"]) = (json!("*"), json!(true), json!(true));
+    west.must(200, "PUT", GROUP, Some(&group));
+    syncing(&west, 2);
+    [east, west]
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn nothing_that_a_test_application_does_leaves_its_branch() {
+    let [east, west] = standby_of_everything();
+    west.must(400, "POST", REHEARSAL, Some(&json!({"prefix": "ord"})));
+    assert_eq!(open(&west)["branch"]["indices"], 2);
+    assert_eq!(ids(&west, "drill-*"), ["logged", "real"]);
+
+    write(&west, "drill-orders", "a");
+    assert_eq!(west.must(200, "POST", "/drill-orders/_rollover", None)["new_index"], "drill-orders-000002");
+    west.must(200, "POST", "/drill-logs/_rollover", None);
+    west.must(201, "PUT", "/drill-logs/_create/b", Some(&json!({"@timestamp": 2})));
+    write(&west, "drill-day-1", "c");
+    assert_eq!(west.must(200, "GET", "/_alias/drill-days", None), json!({"drill-day-1": {"aliases": {"drill-days": {}}}}));
+    let redirected = west.must(201, "PUT", "/drill-day-1/_doc/d?pipeline=redirect", Some(&json!({})));
+    assert_eq!(redirected["_index"], "drill-orders-000002");
+    west.must(400, "PUT", "/drill-day-1/_alias/days", None);
+    assert_eq!(ids(&west, "drill-*"), ["a", "b", "c", "d", "logged", "real"]);
+    for node in [&east, &west] {
+        assert_eq!(ids(node, "*"), ["logged", "real"]);
+    }
+    syncing(&west, 2);
+
+    let report = west.must(200, "DELETE", REHEARSAL, None);
+    assert_eq!((&report["ended_by"], &report["tried"]["total"]["writes"]), (&json!("request"), &json!(4)), "{report}");
+    assert_eq!(report["would_have_lost"]["leader_reachable"], true, "{report}");
+    west.must(400, "PUT", "/drill-orders/_doc/late", Some(&json!({})));
+    assert_no_branch(&east);
+    assert_no_branch(&west);
+
+    open(&west);
+    write(&east, "drill-orders-000001", "namesake");
+    eventually(LIMIT, "the real index has the name", || has(&west, "drill-orders-000001", "namesake"));
+    assert_eq!(ids(&west, "drill-*"), ["namesake"]);
+    assert_eq!(newest_report(&west)["ended_by"], "collision");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_and_ends_one() {
+    let [east, west] = clusters(["east", "west"]);
+    east.must(200, "PUT", "/shop-a", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 0}})));
+    create(&east, "shop-b");
+    west.must(200, "PUT", GROUP, Some(&definition(&east, &west)));
+    syncing(&west, 2);
+    let (id, client, is_done) = (|number: usize| format!("{number:05}"), east.client(), AtomicBool::new(false));
+    let opened = std::thread::scope(|scope| {
+        // Each write begins after the one before was acknowledged, so a moment has the first ones and no gap.
+        scope.spawn(|| {
+            for number in (0..9_000).take_while(|_| !is_done.load(Ordering::Relaxed)) {
+                client.must(201, "PUT", &format!("/shop-{}/_doc/{}", ["a", "b"][number % 2], id(number)), Some(&json!({})));
+            }
+        });
+        eventually(LIMIT, "the writes arrive", || has(&west, "shop-a", &id(10)));
+        let opened = west.client().json("POST", REHEARSAL, Some(&json!({"prefix": "drill-", "timeout": "50s"})));
+        is_done.store(true, Ordering::Relaxed);
+        opened.unwrap()
+    });
+    assert_eq!(opened.0, 200, "{}", opened.1);
+    let found = ids(&west, "drill-*");
+    assert!(found.len() > 10 && found.iter().enumerate().all(|(number, found)| *found == id(number)), "{found:?}");
+    west.must(200, "DELETE", REHEARSAL, None);
+
+    let schedule = json!({"prefix": "drill-", "ttl": "100ms", "schedule": {"interval": {"period": 1, "unit": "seconds"}}});
+    west.must(200, "PUT", &format!("{REHEARSAL}/_schedule"), Some(&schedule));
+    eventually(LIMIT, "a scheduled rehearsal has expired", || {
+        let all = west.must(200, "GET", REPORTS, None);
+        all["rehearsals"].as_array().unwrap().iter().any(|one| one["scheduled"] == true && one["ended_by"] == "ttl")
+    });
+    west.must(200, "DELETE", &format!("{REHEARSAL}/_schedule"), None);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_takeover_during_a_rehearsal_loses_nothing_and_the_former_leader_never_gets_the_branch() {
+    let mut regions = Regions::start();
+    let [east, west] = &regions.sides;
+    create(east, "shop-orders");
+    let failover = json!({"witnesses": ["w"], "lease": "5s"});
+    west.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "east", "pattern": "*", "synchronous": true, "failover": failover})));
+    // On a machine that stalls, the lead may have moved.
+    let lost = regions.leader_with_heir();
+    let (leader, standby) = (&regions.sides[lost], &regions.sides[1 - lost]);
+    regions::write_eventually(leader, 0);
+    open(standby);
+    write(standby, "drill-shop-orders", "before");
+    regions::write_eventually(leader, 1);
+    assert_eq!(regions.leader_with_heir(), lost, "the standby stays an heir");
+
+    regions.sides[lost].kill();
+    let survivor = &regions.sides[1 - lost];
+    regions::write_eventually(survivor, 2);
+    write(survivor, "drill-new", "after");
+    assert_eq!(ids(survivor, "*"), ["0", "1", "2"]);
+
+    regions.sides[lost].restart();
+    regions.leader_with_heir();
+    let (former, survivor) = (&regions.sides[lost], &regions.sides[1 - lost]);
+    write(survivor, "drill-shop-orders", "rejoined");
+    assert_eq!(ids(survivor, "drill-*"), ["0", "after", "before", "rejoined"]);
+    eventually(LIMIT, "the former leader has every write", || has(former, "shop-orders", "2"));
+    assert_eq!(ids(former, "*"), ["0", "1", "2"]);
+    assert_no_branch(former);
+    assert_eq!(newest_report(survivor)["status"], "open");
+}

@@ -1,0 +1,189 @@
+//! `tandem replication rehearse`: opens and ends the branch of a group, schedules that, and shows the reports.
+
+use super::operations::call_new;
+use super::{API, Group};
+use crate::answer::{entries, items, number, text};
+use crate::api::{Api, segment};
+use crate::output::{Output, Page, Tone, trouble_if};
+use crate::words::{counted, grouped, millis, parse_name, parse_time, quoted};
+use serde_json::Value;
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::Result;
+
+/// How much longer than the timeout of a rehearsal its response may take.
+const RESPONSE_MARGIN: Duration = Duration::from_secs(60);
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum Rehearse {
+    /// Opens a branch of a group that this cluster follows
+    Start(Terms),
+    /// Deletes the branch of a group, and shows the report
+    End {
+        /// The group
+        #[arg(value_parser = parse_name)]
+        group: String,
+    },
+    /// Lists the rehearsals and the schedules
+    List,
+    /// Shows one report; exit code 3 if the rehearsal has failed or found a problem
+    Report {
+        /// The id of the rehearsal
+        #[arg(allow_hyphen_values = true, value_parser = parse_name)]
+        id: String,
+    },
+    /// Deletes a report; without reports and schedules, a prefix is free for real indices
+    Forget {
+        /// The id of the rehearsal
+        #[arg(allow_hyphen_values = true, value_parser = parse_name)]
+        id: String,
+    },
+    /// Opens a branch at regular times
+    Schedule {
+        #[command(flatten)]
+        terms: Terms,
+        /// When, such as '0 3 * * sun'
+        #[arg(long, value_name = "EXPRESSION")]
+        cron: String,
+        /// The time zone of --cron
+        #[arg(long, value_name = "ZONE", default_value = "UTC")]
+        timezone: String,
+    },
+    /// Deletes the schedule of a group
+    Unschedule {
+        /// The group
+        #[arg(value_parser = parse_name)]
+        group: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Terms {
+    /// The group
+    #[arg(value_parser = parse_name)]
+    group: String,
+    /// What the names of the branch begin with
+    #[arg(long, default_value = "rehearsal-")]
+    prefix: String,
+    /// How long the branch stays open
+    #[arg(long, default_value = "1h", value_name = "TIME", value_parser = parse_time)]
+    ttl: Duration,
+    /// How long it may take to open
+    #[arg(long, default_value = "30s", value_name = "TIME", value_parser = parse_time)]
+    open_within: Duration,
+}
+
+impl Terms {
+    fn body(&self) -> Value {
+        let time = |time: Duration| format!("{}ms", time.as_millis());
+        Value::from_iter([("prefix", self.prefix.clone()), ("ttl", time(self.ttl)), ("timeout", time(self.open_within))])
+    }
+}
+
+impl Rehearse {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        let (report_path, schedule_path) =
+            (|id: &str| format!("{API}/_rehearsals/{}", segment(id)), |group: &str| Group::path(group, "_rehearsal/_schedule"));
+        match self {
+            Rehearse::Start(terms) => {
+                let (patient, path) = (api.within(terms.open_within + RESPONSE_MARGIN), Group::path(&terms.group, "_rehearsal"));
+                let opened = call_new(&patient, "POST", &path, Some(&terms.body())).await?;
+                let (mut page, end) = (report(&opened), api.command(&format!("replication rehearse end {}", quoted(&terms.group))));
+                page.gap();
+                page.line(&format!("Point the test application at the names that begin with {}. Afterwards: {end}", terms.prefix));
+                output.print(&opened, &page);
+            }
+            Rehearse::End { group } => {
+                let ended = call_new(api, "DELETE", &Group::path(group, "_rehearsal"), None).await?;
+                output.print(&ended, &report(&ended));
+            }
+            Rehearse::List => {
+                let all = call_new(api, "GET", &format!("{API}/_rehearsals"), None).await?;
+                output.print(&all, &overview(&all));
+            }
+            Rehearse::Report { id } => {
+                let one = call_new(api, "GET", &report_path(id), None).await?;
+                output.print(&one, &report(&one));
+                return Ok(trouble_if(has_trouble(&one)));
+            }
+            Rehearse::Forget { id } => output.print_line(&call_new(api, "DELETE", &report_path(id), None).await?, "The report is deleted."),
+            Rehearse::Schedule { terms, cron, timezone } => {
+                let mut body = terms.body();
+                body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
+                output.print_line(&call_new(api, "PUT", &schedule_path(&terms.group), Some(&body)).await?, "The schedule is set.");
+            }
+            Rehearse::Unschedule { group } => {
+                output.print_line(&call_new(api, "DELETE", &schedule_path(group), None).await?, "The schedule is deleted.");
+            }
+        }
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+fn has_trouble(one: &Value) -> bool {
+    one["status"] == "failed" || one["would_have_lost"]["ready"] == false || number(&one["branch"]["left_out_count"]) > 0
+}
+
+fn overview(all: &Value) -> Page {
+    let row = |one: &Value| {
+        let cells = ["id", "group", "prefix", "status", "started_at", "ended_at"].map(|key| text(&one[key]).to_owned());
+        (if has_trouble(one) { Tone::Warning } else { Tone::Plain }, cells.to_vec())
+    };
+    let (rows, mut page): (Vec<_>, _) = (items(&all["rehearsals"]).iter().map(row).collect(), Page::default());
+    if rows.is_empty() {
+        page.line("There has been no rehearsal.");
+    } else {
+        page.table(&["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], &rows);
+    }
+    for one in items(&all["schedules"]) {
+        page.line(&format!("The next rehearsal of {} is at {}.", text(&one["group"]), text(&one["next_at"])));
+    }
+    page
+}
+
+fn report(one: &Value) -> Page {
+    let (mut page, field) = (Page::default(), |key: &str| text(&one[key]).to_owned());
+    let by = one["user"].as_str().map(|user| format!(" by {user}")).unwrap_or_default();
+    page.line(&format!("Rehearsal {} of the group {}, led by {}: {}", field("id"), field("group"), field("leader"), field("status")));
+    page.line(&format!("Started at {}{by}.", field("started_at")));
+    if let Some(took) = one["opened_in_millis"].as_u64() {
+        let (shards, moment) = (counted(number(&one["branch"]["shards"]), "shard"), text(&one["branch"]["moment_at"]));
+        page.line(&format!("The branch opened in {}, with {shards} as they were at {moment}.", millis(took)));
+    }
+    if let Some(at) = one["expires_at"].as_str() {
+        page.line(&format!("It ends at {at}."));
+    }
+    if let Some(at) = one["ended_at"].as_str() {
+        page.line(&format!("Ended at {at}: {}.", field("reason")));
+    }
+    entries(&one["branch"]["left_out"]).for_each(|(index, why)| page.toned(Tone::Warning, &format!("Left out: [{index}] {}", text(why))));
+    add_losses(&mut page, &one["would_have_lost"]);
+    let row = |(index, counts): (&str, &Value)| {
+        let counts = ["writes", "refused_writes", "gets", "shard_searches"].map(|key| grouped(number(&counts[key])));
+        (Tone::Plain, std::iter::once(index.to_owned()).chain(counts).collect::<Vec<_>>())
+    };
+    let rows: Vec<_> = entries(&one["tried"]["indices"]).map(row).collect();
+    if !rows.is_empty() {
+        page.gap();
+        page.table(&["TRIED", ">WRITES", ">REFUSED", ">GETS", ">SHARD SEARCHES"], &rows);
+    }
+    page
+}
+
+fn add_losses(page: &mut Page, lost: &Value) {
+    match lost["acknowledged_writes"].as_bool() {
+        Some(true) if lost["leader_reachable"] == false => {
+            page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.")
+        }
+        Some(true) => {
+            let operations = counted(number(&lost["lag_operations"]), "operation");
+            page.toned(
+                Tone::Warning,
+                &format!("A takeover would have lost {operations}, of the last {}.", millis(number(&lost["lag_millis"]))),
+            );
+        }
+        Some(false) => page.line("A takeover would have lost no acknowledged write of the indices that follow."),
+        None => {}
+    }
+    items(&lost["problems"]).iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", text(&problem["reason"]))));
+}

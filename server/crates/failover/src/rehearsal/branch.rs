@@ -1,0 +1,112 @@
+//! Describes the indices of a branch: the members of a group as a promotion at a moment would open them, under a prefix.
+
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_action::admin::create_index;
+use tandem_common::settings::catalogue::{
+    AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY_ALLOW_DELETE, NUMBER_OF_REPLICAS, NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS, scope_of,
+};
+use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, SettingScope, Settings};
+use tandem_indices::ShardKey;
+use tandem_state::command::CreateIndex;
+use tandem_state::command::rehearsals::Branch;
+use tandem_state::groups::{Group, IndexPosition, Moment};
+use tandem_state::rehearsals::{Contents, Rehearsal, prefixed};
+use tandem_state::standby::holds_saved_objects;
+use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexState, ReplicationEntry, index_names};
+
+/// The node and the checkpoint of the pinned commit of each shard.
+pub(super) type Pinned = BTreeMap<ShardKey, (NodeId, SeqNo)>;
+
+/// Returns why a member cannot be in a branch, as the rest of a sentence.
+fn obstacle(group: &Group, index: &IndexMetadata, entry: &ReplicationEntry) -> Option<String> {
+    if index.state == IndexState::Close {
+        Some("is closed".to_owned())
+    } else if !entry.is_running() && !group.is_paused() {
+        Some(format!("does not follow: {}", entry.reason))
+    } else if !index.all_shards_have_started() || entry.is_resyncing() || index.is_held() {
+        Some("is being copied".to_owned())
+    } else {
+        group.unfollowed.get(&index.name).map(|why| format!("cannot be followed: {why}"))
+    }
+}
+
+/// Returns the members that can be in a branch. Saved objects are no application's data.
+pub(super) fn sources<'a>(state: &'a ClusterState, group: &Group) -> Vec<(&'a IndexMetadata, &'a ReplicationEntry)> {
+    let members = state.followers_of(group).into_iter().filter(|(name, _)| !holds_saved_objects(name));
+    let members = members.filter_map(|(_, entry)| Some((&**state.index_by_uuid(&entry.follower_uuid)?, &**entry)));
+    members.filter(|(index, entry)| obstacle(group, index, entry).is_none()).collect()
+}
+
+/// Returns the branch of a moment, without its op term. If `is_patient`, an index that is still to be copied is an error, and not left out.
+pub(super) fn plan(state: &ClusterState, rehearsal: &Rehearsal, pinned: &Pinned, moment: &Moment, is_patient: bool) -> Result<Branch> {
+    let group = state.followed_group(&rehearsal.group)?;
+    let wait = |index: &str, why: &str| Error::ShardNotReady { reason: format!("[{index}] {why}") };
+    if let Some(replacement) = group.replacements.values().next() {
+        return Err(wait(&replacement.index, "replaces another index, and is being copied"));
+    }
+    let (mut contents, mut indices) = (Contents { moment_millis: moment.at_millis, ..Contents::default() }, Vec::new());
+    let mut taken = BTreeSet::new();
+    for (index, entry) in sources(state, group) {
+        let Some(position) = moment.indices.get(&entry.leader_uuid).filter(|at| at.checkpoints.len() == index.shards.len()) else {
+            continue;
+        };
+        // A delay releases the aliases together with their moment.
+        if !group.may_hold_back() && entry.taken_over.aliases != position.versions.aliases {
+            return Err(wait(&index.name, "has other aliases than at the moment"));
+        }
+        let mut shards = Vec::new();
+        for (number, seq_no) in (0u32..).zip(&position.checkpoints) {
+            let (node, checkpoint) = pinned.get(&(index.uuid.clone(), number)).ok_or_else(|| wait(&index.name, "has just been copied"))?;
+            if checkpoint > seq_no {
+                return Err(wait(&index.name, "is ahead of the group's last common moment, and the leader has given no newer one"));
+            }
+            shards.push((node.clone(), *seq_no));
+        }
+        contents.shards += shards.len();
+        indices.push(describe(rehearsal, index, position, shards)?);
+        taken.insert(&entry.leader_uuid);
+    }
+    for (leader, position) in moment.indices.iter().filter(|(leader, at)| !taken.contains(leader) && !holds_saved_objects(&at.name)) {
+        let name = group.rule.follower_of(&position.name).unwrap_or_else(|| position.name.clone());
+        let why = why_missing(state, group, &name, leader);
+        if is_patient && why.is_none() {
+            return Err(wait(&name, "is being copied"));
+        }
+        contents.leave_out(&name, why.as_deref().unwrap_or("has no complete copy"));
+    }
+    contents.indices = indices.len();
+    if indices.is_empty() {
+        return Err(Error::ShardNotReady { reason: format!("replication group [{}] has no index to branch", group.name) });
+    }
+    Ok(Branch { id: rehearsal.id.clone(), indices, highest_op_term: PrimaryTerm(0), contents })
+}
+
+/// Returns why a branch lacks a leader index, unless waiting may help.
+fn why_missing(state: &ClusterState, group: &Group, name: &str, leader: &IndexUuid) -> Option<String> {
+    let entry = state.replications.get(name).filter(|entry| entry.leader_uuid == *leader);
+    match entry.zip(state.indices.get(name)) {
+        Some((entry, index)) if index.all_shards_have_started() && !entry.is_resyncing() => obstacle(group, index, entry),
+        _ => group.unfollowed.get(name).map(|why| format!("cannot be followed: {why}")),
+    }
+}
+
+fn describe(rehearsal: &Rehearsal, source: &IndexMetadata, position: &IndexPosition, shards: Vec<(NodeId, SeqNo)>) -> Result<CreateIndex> {
+    let prefix = &rehearsal.terms.prefix;
+    let (name, uuid) = (prefixed(prefix, &source.name), IndexUuid::random());
+    index_names::validate(&name)?;
+    // A replica would be a full copy.
+    let dropped = [AUTO_EXPAND_REPLICAS.key, WAIT_FOR_ACTIVE_SHARDS.key, BLOCKS_READ_ONLY_ALLOW_DELETE.key];
+    let copied = source.settings.iter().filter(|(key, _)| !dropped.contains(key) && scope_of(key) != Some(SettingScope::IndexPrivate));
+    let mut settings: Settings = copied.map(|(key, value)| (key.to_owned(), value.clone())).collect();
+    settings.set(NUMBER_OF_REPLICAS.key, "0").set(NUMBER_OF_SHARDS.key, shards.len().to_string());
+    create_index::complete(&mut settings, &name, &uuid);
+    let mut aliases = BTreeMap::new();
+    for (alias, metadata) in &source.aliases {
+        let is_write_index = if position.write_aliases.contains(alias) { Some(true) } else { metadata.is_write_index };
+        let alias = prefixed(prefix, alias);
+        index_names::validate_alias(&alias)?;
+        aliases.insert(alias, AliasMetadata { is_write_index, writes_when_promoted: false, ..metadata.clone() });
+    }
+    let origin = IndexOrigin::Branch { rehearsal: rehearsal.id.clone(), uuid: source.uuid.clone(), shards };
+    Ok(create_index::new_index(name, uuid, settings, Default::default(), aliases, origin))
+}

@@ -1,0 +1,252 @@
+//! The API of rehearsals: `/_plugins/_replication/_group/{name}/_rehearsal` and `/_plugins/_replication/_rehearsals`.
+
+use super::request::CHANGE;
+use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::{App, Call};
+use http::Method;
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+use tandem_common::units::{format_time, iso_time, parse_time};
+use tandem_common::{Action, Error, Result};
+use tandem_failover::rehearsal::{self, RehearsalRequest};
+use tandem_security::access;
+use tandem_state::rehearsals::{Activity, Assessment, Contents, Ending, Phase, Rehearsal, Schedule};
+
+const REHEARSAL: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
+const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
+const REPORT: &str = "/_plugins/_replication/_rehearsals/{id}";
+const PROMOTE: Action = Action("indices:admin/plugins/replication/index/promote");
+const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
+
+/// Returns the routes of this module. Whoever may promote a group may rehearse that.
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::typed(&[Method::POST], REHEARSAL, PROMOTE, CHANGE, open),
+        Route::typed(&[Method::DELETE], REHEARSAL, PROMOTE, CHANGE, end),
+        Route::typed(&[Method::PUT], SCHEDULE, PROMOTE, CHANGE, put_schedule),
+        Route::typed(&[Method::DELETE], SCHEDULE, PROMOTE, CHANGE, delete_schedule),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
+        Route::typed(&[Method::GET], REPORT, STATUS, &[], get),
+        Route::typed(&[Method::DELETE], REPORT, PROMOTE, CHANGE, forget),
+    ]
+}
+
+/// Returns the terms in the body, and its `schedule`.
+fn read(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
+    let wrong = || Error::illegal_argument("the body may only have the text [prefix], the times [ttl] and [timeout], and [schedule]");
+    let (mut request, mut schedule) = (RehearsalRequest::default(), None);
+    for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
+        match (key.as_str(), value) {
+            ("prefix", Value::String(prefix)) => request.prefix.clone_from(prefix),
+            ("ttl", Value::String(time)) => request.ttl = parse_time(time, key)?.unwrap_or_default(),
+            ("timeout", Value::String(time)) => request.timeout = parse_time(time, key)?.unwrap_or_default(),
+            ("schedule", Value::Object(_)) => schedule = Some(value.clone()),
+            _ => return Err(wrong()),
+        }
+    }
+    Ok((request, schedule))
+}
+
+async fn open(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+    let (request, None) = read(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
+    let opened = rehearsal::open(&app.services, &call.context, call.value("name"), request).await?;
+    Json::ok(&RehearsalJson::of(&app, &call, &opened))
+}
+
+async fn end(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+    let ended = rehearsal::end(&app.services, &call.context, call.value("name")).await?;
+    Json::ok(&RehearsalJson::of(&app, &call, &ended))
+}
+
+async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    let (request, Some(schedule)) = read(&call)? else { return Err(Error::illegal_argument("the body lacks [schedule]")) };
+    rehearsal::put_schedule(&app.services, &call.context, call.value("name"), schedule, request).await?;
+    Json::acknowledged()
+}
+
+async fn delete_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    rehearsal::delete_schedule(&app.services, &call.context, call.value("name")).await?;
+    Json::acknowledged()
+}
+
+async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
+    let (rehearsals, schedules) = rehearsal::list(&app.services, &call.context);
+    let schedule = |(group, Schedule { definition, next_millis, terms }): (String, Schedule)| RehearsalScheduleJson {
+        group,
+        schedule: definition,
+        next_at: iso_time(next_millis),
+        prefix: terms.prefix,
+        ttl: format_time(terms.ttl),
+    };
+    Json::ok(&RehearsalsJson {
+        rehearsals: rehearsals.iter().map(|one| RehearsalJson::of(&app, &call, one)).collect(),
+        schedules: schedules.into_iter().map(schedule).collect(),
+    })
+}
+
+async fn get(app: App, call: Call) -> Result<Json<RehearsalJson>> {
+    let found = rehearsal::get(&app.services, &call.context, call.value("id"))?;
+    Json::ok(&RehearsalJson::of(&app, &call, &found))
+}
+
+async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    rehearsal::forget(&app.services, &call.context, call.value("id")).await?;
+    Json::acknowledged()
+}
+
+#[response]
+struct RehearsalsJson {
+    rehearsals: Vec<RehearsalJson>,
+    schedules: Vec<RehearsalScheduleJson>,
+}
+
+#[response]
+struct RehearsalScheduleJson {
+    group: String,
+    schedule: Value,
+    next_at: String,
+    prefix: String,
+    ttl: String,
+}
+
+/// A rehearsal, and its report.
+#[response]
+struct RehearsalJson {
+    id: String,
+    group: String,
+    leader: String,
+    prefix: String,
+    /// `opening`, `open`, `ended` or `failed`.
+    status: &'static str,
+    /// `request`, `ttl`, `disk`, `shard_limit` or `collision`.
+    ended_by: Option<&'static str>,
+    /// What it waits for, or why it has ended.
+    reason: Option<String>,
+    user: Option<String>,
+    scheduled: bool,
+    started_at: String,
+    opened_in_millis: Option<i64>,
+    expires_at: Option<String>,
+    ended_at: Option<String>,
+    open_for_millis: Option<i64>,
+    branch: Option<BranchJson>,
+    would_have_lost: Option<WouldHaveLostJson>,
+    tried: TriedJson,
+}
+
+#[response]
+struct BranchJson {
+    moment_at: String,
+    indices: usize,
+    shards: usize,
+    left_out: BTreeMap<String, String>,
+    left_out_count: usize,
+}
+
+/// The readiness of the group when the branch had opened.
+#[response]
+struct WouldHaveLostJson {
+    at: String,
+    leader_reachable: bool,
+    /// Whether the leader may have acknowledged writes that this cluster lacked.
+    acknowledged_writes: bool,
+    lag_operations: i64,
+    lag_millis: u64,
+    synchronous: Option<String>,
+    automatic_takeover: bool,
+    ready: bool,
+    problems: Vec<RehearsalProblemJson>,
+}
+
+#[response]
+struct RehearsalProblemJson {
+    kind: String,
+    reason: String,
+}
+
+/// The requests to the branch.
+#[response]
+struct TriedJson {
+    total: BranchActivityJson,
+    indices: BTreeMap<String, BranchActivityJson>,
+}
+
+#[response]
+struct BranchActivityJson {
+    writes: u64,
+    refused_writes: u64,
+    gets: u64,
+    shard_searches: u64,
+}
+
+impl RehearsalJson {
+    fn of(app: &App, call: &Call, one: &Rehearsal) -> Self {
+        let (status, ended_by) = match one.phase {
+            Phase::Choosing | Phase::Filling => ("opening", None),
+            Phase::Open => ("open", None),
+            Phase::Ended(Ending::Failure) => ("failed", None),
+            Phase::Ended(Ending::Request) => ("ended", Some("request")),
+            Phase::Ended(Ending::Ttl) => ("ended", Some("ttl")),
+            Phase::Ended(Ending::Disk) => ("ended", Some("disk")),
+            Phase::Ended(Ending::ShardLimit) => ("ended", Some("shard_limit")),
+            Phase::Ended(Ending::Collision) => ("ended", Some("collision")),
+        };
+        let sees_all = access::is_unlimited(&app.services.access, &call.context);
+        let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), BranchActivityJson::of(*activity)));
+        Self {
+            id: one.id.clone(),
+            group: one.group.clone(),
+            leader: one.leader.clone(),
+            prefix: one.terms.prefix.clone(),
+            status,
+            ended_by,
+            reason: Some(one.detail.clone()).filter(|detail| !detail.is_empty()),
+            user: one.terms.user.clone(),
+            scheduled: one.is_scheduled,
+            started_at: iso_time(one.started_millis),
+            opened_in_millis: one.opened_millis.map(|opened| (opened - one.started_millis).max(0)),
+            expires_at: one.expires_millis().filter(|_| one.is_running()).map(iso_time),
+            ended_at: one.ended_millis.map(iso_time),
+            open_for_millis: one.opened_millis.zip(one.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
+            branch: one.contents.as_ref().map(BranchJson::of),
+            would_have_lost: one.observed.assessment.as_ref().map(|assessment| WouldHaveLostJson::of(assessment, sees_all)),
+            tried: TriedJson { total: BranchActivityJson::of(one.observed.total), indices: by_index.collect() },
+        }
+    }
+}
+
+impl BranchJson {
+    fn of(contents: &Contents) -> Self {
+        let Contents { moment_millis, indices, shards, left_out, left_out_count } = contents.clone();
+        Self { moment_at: iso_time(moment_millis), indices, shards, left_out, left_out_count }
+    }
+}
+
+impl WouldHaveLostJson {
+    /// The problems were found with the node's own permissions, so they may name anything in either cluster.
+    fn of(assessment: &Assessment, sees_all: bool) -> Self {
+        let problem = |(kind, reason): &(String, String)| RehearsalProblemJson {
+            kind: kind.clone(),
+            reason: if sees_all { reason.clone() } else { "only a user with all permissions sees the reason".to_owned() },
+        };
+        Self {
+            at: iso_time(assessment.at_millis),
+            leader_reachable: assessment.is_reachable,
+            acknowledged_writes: assessment.synchronous.as_deref() != Some("complete")
+                && (assessment.lag_operations > 0 || !assessment.is_reachable),
+            lag_operations: assessment.lag_operations,
+            lag_millis: assessment.lag_millis,
+            synchronous: assessment.synchronous.clone(),
+            automatic_takeover: assessment.takes_over,
+            ready: assessment.problems.is_empty(),
+            problems: assessment.problems.iter().map(problem).collect(),
+        }
+    }
+}
+
+impl BranchActivityJson {
+    fn of(Activity { writes, refused_writes, gets, shard_searches }: Activity) -> Self {
+        Self { writes, refused_writes, gets, shard_searches }
+    }
+}

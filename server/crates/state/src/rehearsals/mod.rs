@@ -1,0 +1,178 @@
+//! Rehearsals. Each has a *branch*: a writable copy of a followed group at one moment, under a prefix. Its record outlives the branch as
+//! its report.
+
+mod names;
+mod report;
+
+pub use names::{is_under, prefixed};
+pub use report::{Activity, Assessment, Contents, Observed};
+
+use crate::{ClusterState, IndexMetadata};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::settings::catalogue::BRANCH_PREFIX;
+use tandem_common::{Error, Result};
+
+/// The rehearsals of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Rehearsals {
+    /// Those that run and those that have ended, oldest first.
+    pub all: Vec<Arc<Rehearsal>>,
+    /// The schedules, by group.
+    pub schedules: BTreeMap<String, Schedule>,
+}
+
+/// What a request or a schedule asks for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Terms {
+    /// What the names of the branch begin with.
+    pub prefix: String,
+    /// How long the branch stays open.
+    pub ttl: Duration,
+    /// How long it may take to open.
+    pub timeout: Duration,
+    /// The pattern of the group, on which the permissions of the user were checked.
+    pub pattern: String,
+    /// That user; `None` without security.
+    pub user: Option<String>,
+}
+
+/// Rehearsals that begin by themselves.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Schedule {
+    /// When, in the format of a snapshot policy's schedule.
+    pub definition: Value,
+    /// The next time, in epoch milliseconds.
+    pub next_millis: i64,
+    /// The terms of each.
+    pub terms: Terms,
+}
+
+/// One rehearsal.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Rehearsal {
+    /// A random id.
+    pub id: String,
+    /// The group.
+    pub group: String,
+    /// The name of the cluster that led it.
+    pub leader: String,
+    /// What was asked for.
+    pub terms: Terms,
+    /// Whether a schedule began it.
+    pub is_scheduled: bool,
+    /// How far it is.
+    pub phase: Phase,
+    /// What it waits for, or why it ended early.
+    pub detail: String,
+    /// When it began, in epoch milliseconds.
+    pub started_millis: i64,
+    /// When all shards of the branch had started.
+    pub opened_millis: Option<i64>,
+    /// When it ended.
+    pub ended_millis: Option<i64>,
+    /// What the branch began with.
+    pub contents: Option<Contents>,
+    /// What was seen while it was open.
+    pub observed: Observed,
+}
+
+/// How far a rehearsal is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    /// A moment is being chosen.
+    #[default]
+    Choosing,
+    /// The indices of the branch exist, and their shards are starting.
+    Filling,
+    /// The branch takes requests.
+    Open,
+    /// The branch is gone.
+    Ended(Ending),
+}
+
+/// Why a rehearsal has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Ending {
+    /// A request has ended it.
+    Request,
+    /// Its time to live has passed.
+    Ttl,
+    /// A disk needed the room.
+    Disk,
+    /// Other indices needed its share of the shard limit.
+    ShardLimit,
+    /// A real index or alias has got a name under its prefix.
+    Collision,
+    /// Its branch could not be opened.
+    Failure,
+}
+
+impl Rehearsal {
+    /// Whether it has not ended.
+    pub fn is_running(&self) -> bool {
+        !matches!(self.phase, Phase::Ended(_))
+    }
+
+    /// Returns when its time to live passes, in epoch milliseconds, once it has opened.
+    pub fn expires_millis(&self) -> Option<i64> {
+        Some(self.opened_millis?.saturating_add(i64::try_from(self.terms.ttl.as_millis()).unwrap_or(i64::MAX)))
+    }
+}
+
+impl Rehearsals {
+    /// Whether there is neither a rehearsal nor a schedule.
+    pub fn is_empty(&self) -> bool {
+        self.all.is_empty() && self.schedules.is_empty()
+    }
+
+    /// Iterates over the rehearsals that have not ended.
+    pub fn running(&self) -> impl Iterator<Item = &Arc<Rehearsal>> {
+        self.all.iter().filter(|one| one.is_running())
+    }
+
+    /// Looks up a rehearsal.
+    ///
+    /// # Errors
+    /// `resource_not_found_exception`.
+    pub fn get(&self, id: &str) -> Result<&Arc<Rehearsal>> {
+        self.all
+            .iter()
+            .find(|one| one.id == id)
+            .ok_or_else(|| Error::ResourceNotFound { reason: format!("no rehearsal has the id [{id}]") })
+    }
+}
+
+impl IndexMetadata {
+    /// Whether the index belongs to the branch of a rehearsal. No group, rule, policy or snapshot takes it, and no other cluster sees it.
+    pub fn is_branch(&self) -> bool {
+        self.branch_prefix().is_some()
+    }
+
+    /// Returns the prefix of the branch that the index belongs to.
+    pub fn branch_prefix(&self) -> Option<&str> {
+        self.settings.text(BRANCH_PREFIX.key)
+    }
+}
+
+impl ClusterState {
+    /// Iterates over the indices of a rehearsal's branch.
+    pub fn branch_of<'a>(&'a self, rehearsal: &'a Rehearsal) -> impl Iterator<Item = &'a Arc<IndexMetadata>> {
+        self.indices.values().filter(move |index| rehearsal.is_running() && index.branch_prefix() == Some(rehearsal.terms.prefix.as_str()))
+    }
+
+    /// Iterates over the indices of all branches. Cheap if there are none.
+    pub fn branches(&self) -> impl Iterator<Item = &Arc<IndexMetadata>> {
+        self.rehearsals.running().flat_map(|rehearsal| self.branch_of(rehearsal))
+    }
+
+    /// Whether an index other than a branch has this name. A branch gives way to what replication brings.
+    pub fn has_real_index(&self, name: &str) -> bool {
+        self.indices.get(name).is_some_and(|index| !index.is_branch())
+    }
+}

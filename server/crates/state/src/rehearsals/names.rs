@@ -1,0 +1,93 @@
+//! The names of a branch. A prefix belongs to one rehearsal, and no real index, alias or data stream has a name under it.
+//!
+//! A prefix stays *reserved* while a report or a schedule has it. A test application may outlive its branch, and its next write would
+//! otherwise create a real index, here or on the leader.
+
+use super::Rehearsal;
+use crate::streams::{BACKING_PREFIX, backing_index_name, split_backing_name};
+use crate::{ClusterState, Layers, index_names};
+use tandem_common::{Error, Result};
+
+/// Whether a name, or a wildcard, begins with a prefix. A backing index counts by its data stream.
+pub fn is_under(prefix: &str, name: &str) -> bool {
+    name.strip_prefix(BACKING_PREFIX).unwrap_or(name).starts_with(prefix)
+}
+
+/// Returns the name that an index, an alias or a data stream has in a branch.
+pub fn prefixed(prefix: &str, name: &str) -> String {
+    match split_backing_name(name) {
+        Some((stream, generation)) => backing_index_name(&format!("{prefix}{stream}"), generation),
+        None => format!("{prefix}{name}"),
+    }
+}
+
+impl ClusterState {
+    /// Returns the running rehearsal whose prefix a name or a wildcard has.
+    pub fn rehearsal_over(&self, name: &str) -> Option<&Rehearsal> {
+        self.rehearsals.running().map(|one| &**one).find(|one| is_under(&one.terms.prefix, name))
+    }
+
+    /// Whether a new index of this name would be a branch or be refused, so that no group or lead is concerned with it.
+    pub fn is_rehearsal_name(&self, name: &str) -> bool {
+        self.rehearsal_over(name).is_some() || self.reserved_prefix(name).is_some()
+    }
+
+    /// Returns a real index, alias or data stream under a prefix.
+    pub fn real_name_under(&self, prefix: &str) -> Option<&String> {
+        let real = self.indices.values().filter(|index| !index.is_branch());
+        real.flat_map(|index| std::iter::once(&index.name).chain(index.aliases.keys())).find(|name| is_under(prefix, name))
+    }
+
+    /// Once real names use a prefix, it reserves only the names that a branch would have.
+    fn reserved_prefix(&self, name: &str) -> Option<&str> {
+        let ended = self.rehearsals.all.iter().filter(|one| !one.is_running()).map(|one| &one.terms);
+        let terms = ended.chain(self.rehearsals.schedules.values().map(|schedule| &schedule.terms));
+        let reserves = |prefix: &&str| {
+            name.strip_prefix(*prefix).is_some_and(|real| index_names::exists(self, real) || self.real_name_under(prefix).is_none())
+        };
+        terms.map(|terms| terms.prefix.as_str()).find(reserves)
+    }
+
+    /// Refuses a new name under a reserved prefix, unless a rehearsal runs there.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception`.
+    pub fn refuse_reserved(&self, name: &str) -> Result<()> {
+        match self.reserved_prefix(name).filter(|_| self.rehearsal_over(name).is_none() && !index_names::exists(self, name)) {
+            None => Ok(()),
+            Some(prefix) => Err(Error::illegal_argument(format!(
+                "[{name}] has the prefix [{prefix}] of a rehearsal that is not open. To use the prefix for real indices, delete its \
+                 reports and its schedule; GET /_plugins/_replication/_rehearsals lists them"
+            ))),
+        }
+    }
+
+    /// Returns the name by which templates are chosen for a new index or data stream. In a branch, it is the name without the prefix.
+    pub fn name_for_templates<'a>(&self, name: &'a str) -> &'a str {
+        self.rehearsal_over(name).and_then(|rehearsal| name.strip_prefix(rehearsal.terms.prefix.as_str())).unwrap_or(name)
+    }
+
+    /// Puts the aliases that templates give a new index of a branch under its prefix.
+    pub fn confine_aliases(&self, index: &str, mut layers: Layers) -> Layers {
+        if let Some(rehearsal) = self.rehearsal_over(index) {
+            let (prefix, real) = (&rehearsal.terms.prefix, self.name_for_templates(index));
+            let aliases = std::mem::take(&mut layers.aliases).into_iter();
+            layers.aliases = aliases.map(|(name, alias)| (prefixed(prefix, &name.replace("{index}", real)), alias)).collect();
+        }
+        layers
+    }
+
+    /// Returns where a write to `from` goes if a pipeline or a script sends it to `to`. A write to a branch stays in it.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception` if a real write would go to a branch and be lost with it, or if the branch of `from` is gone.
+    pub fn confine_write(&self, from: &str, to: String) -> Result<String> {
+        self.refuse_reserved(from)?;
+        match self.rehearsal_over(from).map(|rehearsal| &rehearsal.terms.prefix) {
+            Some(prefix) if is_under(prefix, &to) => Ok(to),
+            Some(prefix) => Ok(prefixed(prefix, &to)),
+            None if self.rehearsal_over(&to).is_none() => Ok(to),
+            None => Err(Error::illegal_argument(format!("a write to [{from}] cannot go to [{to}], which is in the branch of a rehearsal"))),
+        }
+    }
+}
