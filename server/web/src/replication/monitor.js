@@ -16,6 +16,7 @@ const SOURCES = [
   ["readiness", `${API}/_readiness`, 3000],
   ["promotions", `${API}/_promotions`, 2000],
   ["retired", `${API}/_retired`, 5000],
+  ["rehearsals", `${API}/_rehearsals`, 3000],
   ["remotes", "/_remote/info", 2000],
   ["indices", "/_resolve/index/*?expand_wildcards=all", 3000],
   ["leases", `${API}/_followers?filter_path=-indices.*.shards`, 3000],

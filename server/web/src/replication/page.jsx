@@ -20,6 +20,7 @@ import { Monitor } from "./monitor.js";
 import { Operations, ProgressDialog } from "./progress.jsx";
 import { Promotions, SeparateDialog } from "./promotions.jsx";
 import { Readiness } from "./readiness.jsx";
+import { Rehearsals } from "./rehearsals.jsx";
 import { Retired } from "./retired.jsx";
 import { FollowDialog, RuleDialog } from "./setup.jsx";
 import { summary } from "./summary.js";
@@ -137,6 +138,7 @@ function Page({ fleet, onAddCluster }) {
       <Followers {...shared} />
       <Operations {...shared} />
       <Promotions {...shared} />
+      <Rehearsals {...shared} />
       <Retired {...shared} />
       <div class="halves">
         <Rules {...shared} />

@@ -94,6 +94,22 @@ export type Client = {
   delete(target: string, body?: unknown, options?: object): Promise<Json>;
 };
 
+export type Rehearsal = {
+  id: string;
+  group: string;
+  prefix: string;
+  status: "opening" | "open" | "ended" | "failed";
+  reason?: string;
+  user?: string;
+  started_at: string;
+  opened_in_millis?: number;
+  expires_at?: string;
+  ended_at?: string;
+  branch?: { moment_at: string; indices: number; left_out: Record<string, string> };
+  would_have_lost?: { acknowledged_writes: boolean; leader_reachable: boolean; lag_operations: number; problems: { reason: string }[] };
+  tried: { total: { writes: number; gets: number; shard_searches: number } };
+};
+
 /** A cluster that the browser talks to. */
 export type Site = {
   id: string;
@@ -107,6 +123,7 @@ export type Site = {
     groups?: unknown;
     indices?: unknown;
     retired?: { retired: RetiredIndex[] };
+    rehearsals?: { rehearsals: Rehearsal[]; schedules: { group: string; next_at: string }[] };
     operations?: { operations: Operation[] };
     promotions?: { promotions: PromotionRecord[]; splits: StoredSplit[] };
     readiness?: { leaders: LeaderReadiness[] };
