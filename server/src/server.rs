@@ -53,20 +53,21 @@ impl Server {
             let states = node.services().cluster.watch();
             transport_tasks.spawn("invitations", async move { inviter.close_when_complete(states).await });
         }
-        let (services, stopping) = (node.services().clone(), transport_tasks.cancellation());
-        transport_tasks.spawn_graceful("grpc listener", async move {
-            if let Err(error) = grpc::serve(transport_listener, services, inviter, stopping).await {
-                log::error!(%error, "the transport server has stopped");
-            }
-        });
-        node.join().await;
         let app = App {
             services: node.services().clone(),
             content_bytes_max: config.http_content_bytes_max(),
             head_bytes_max: config.http_header_bytes_max(),
         };
         let (counts, drain) = (Arc::clone(&app.services.connections), Arc::clone(&app.services.drain));
-        tandem_rest::serve(http_listener, Dispatcher::new(app).answering_for(hosts), config.tls.clone(), counts, drain, &rest_tasks);
+        let dispatcher = Dispatcher::new(app).answering_for(hosts);
+        let (services, for_clusters, stopping) = (node.services().clone(), dispatcher.clone(), transport_tasks.cancellation());
+        transport_tasks.spawn_graceful("grpc listener", async move {
+            if let Err(error) = grpc::serve(transport_listener, services, for_clusters, inviter, stopping).await {
+                log::error!(%error, "the transport server has stopped");
+            }
+        });
+        node.join().await;
+        tandem_rest::serve(http_listener, dispatcher, config.tls.clone(), counts, drain, &rest_tasks);
         Ok(Server { node, rest_tasks, transport_tasks, config, http: http.bound, transport })
     }
 

@@ -290,6 +290,27 @@ pub struct OperateResponse {
     #[prost(bytes = "bytes", tag = "1")]
     pub reply: ::prost::bytes::Bytes,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RelayRequest {
+    /// The cluster that is meant. Another one at its address refuses the call.
+    #[prost(string, tag = "1")]
+    pub cluster_uuid: ::prost::alloc::string::String,
+    /// As JSON.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub call: ::prost::bytes::Bytes,
+    /// The body of the REST request.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub body: ::prost::bytes::Bytes,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RelayResponse {
+    /// As JSON.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub reply: ::prost::bytes::Bytes,
+    /// The body of the REST response.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub body: ::prost::bytes::Bytes,
+}
 crate::service::service! {
     Region, RegionServer, RegionClient, "tandem.region.Region";
     unary take_moment "/tandem.region.Region/TakeMoment" (TakeMomentRequest) -> TakeMomentResponse;
@@ -298,4 +319,5 @@ crate::service::service! {
     unary take "/tandem.region.Region/Take" (TakeRequest) -> TakeResponse;
     unary forward "/tandem.region.Region/Forward" (ForwardRequest) -> ForwardResponse;
     unary operate "/tandem.region.Region/Operate" (OperateRequest) -> OperateResponse;
+    unary relay "/tandem.region.Region/Relay" (RelayRequest) -> RelayResponse;
 }

@@ -32,6 +32,7 @@ use tandem_proto::history::HistoryServer;
 use tandem_proto::region::RegionServer;
 use tandem_proto::shard::RemoteSearchServer;
 use tandem_proto::shard::ShardServer;
+use tandem_rest::Dispatcher;
 use tonic::codec::CompressionEncoding;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Server;
@@ -56,6 +57,7 @@ const STREAMS_MAX: u32 = 16_384;
 pub(crate) async fn serve(
     listener: TcpListener,
     services: CcrServices,
+    dispatcher: Dispatcher,
     inviter: Option<Arc<Inviter>>,
     stopping: CancellationToken,
 ) -> Result<()> {
@@ -75,7 +77,7 @@ pub(crate) async fn serve(
         .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let region = RegionServer::new(region::RegionHandlers { services: services.clone() })
+    let region = RegionServer::new(region::RegionHandlers { services: services.clone(), dispatcher })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     let cluster = ClusterServer::new(cluster::ClusterHandlers { services, stopping: stopping.clone() })

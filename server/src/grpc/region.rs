@@ -3,15 +3,18 @@
 use super::{answer, context_of};
 use tandem_action::write::forward;
 use tandem_common::Action;
-use tandem_failover::{groups, lead, operations};
+use tandem_failover::{groups, lead, operations, relay};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
 use tandem_proto::region::Region;
+use tandem_rest::Dispatcher;
 use tonic::{Request, Response, Status};
 
 /// Serves the other clusters of replication groups. Any node can be called.
 pub(super) struct RegionHandlers {
     pub(super) services: CcrServices,
+    /// Runs the REST requests that another cluster forwards.
+    pub(super) dispatcher: Dispatcher,
 }
 
 type RpcResult<T> = Result<Response<T>, Status>;
@@ -46,5 +49,10 @@ impl Region for RegionHandlers {
     async fn operate(&self, request: Request<wire::OperateRequest>) -> RpcResult<wire::OperateResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
         answer(operations::answer_operate(&self.services, &context, request.into_inner()).await)
+    }
+
+    async fn relay(&self, request: Request<wire::RelayRequest>) -> RpcResult<wire::RelayResponse> {
+        let context = context_of(&request, relay::ACTION)?;
+        answer(relay::answer(&self.services, &context, &self.dispatcher, request.into_inner()).await)
     }
 }

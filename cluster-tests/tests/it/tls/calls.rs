@@ -38,7 +38,7 @@ const ROWS: [(&str, Rank, &str); 6] = [
         "DescribeCluster DescribeIndex Begin ReadFile Finish ReadOperations RenewLease RemoveLease WatchIndices PinSearcher \
          ReleaseSearcher DigestRange CompareHistory BeginDelta ReadDelta EndDelta FollowOperations ChangeSynchronous",
     ),
-    ("tandem.region.Region", Rank::Remote, "TakeMoment WatchGroup Renew Take Forward Operate"),
+    ("tandem.region.Region", Rank::Remote, "TakeMoment WatchGroup Renew Take Forward Operate Relay"),
 ];
 
 /// The path of every call in the proto files, with the rank that it needs.

@@ -518,8 +518,12 @@ fn timed_out() -> Error {
 
 /// Returns the block error of a node without a cluster manager.
 fn no_manager_block() -> Error {
-    let block =
-        tandem_common::error::BlockReason { id: 2, description: "no cluster-manager".into(), status_name: "SERVICE_UNAVAILABLE".into() };
+    let block = tandem_common::error::BlockReason {
+        id: 2,
+        description: "no cluster-manager".into(),
+        status_name: "SERVICE_UNAVAILABLE".into(),
+        leader: None,
+    };
     Error::ClusterBlock { index: None, blocks: vec![block], status: 503 }
 }
 

@@ -640,6 +640,25 @@ pub struct BlockReason {
     pub description: String,
     /// The name of its status, such as `FORBIDDEN`.
     pub status_name: String,
+    /// For the block of a follower index: who takes its writes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leader: Option<LedBy>,
+}
+
+/// The cluster that leads a follower index.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LedBy {
+    /// Its name. Outside a group only the alias of the connection is known.
+    pub cluster: String,
+    /// The replication group of the index.
+    pub group: Option<String>,
+}
+
+impl LedBy {
+    /// Returns what the reason of a refusal ends with. Outside a group that is nothing, so that the reason is OpenSearch's.
+    pub fn note(&self) -> String {
+        self.group.as_ref().map(|group| format!(" (replication group [{group}] is led by cluster [{}])", self.cluster)).unwrap_or_default()
+    }
 }
 
 /// The failure of one shard within a multi-shard response.
@@ -664,7 +683,8 @@ fn validation_reason(reasons: &[String]) -> String {
 }
 
 fn block_reason(index: Option<&str>, blocks: &[BlockReason]) -> String {
-    let list: String = blocks.iter().map(|b| format!("[{}/{}/{}];", b.status_name, b.id, b.description)).collect();
+    let listed = blocks.iter().map(|b| format!("[{}/{}/{}];", b.status_name, b.id, b.description));
+    let list: String = listed.chain(blocks.iter().filter_map(|block| block.leader.as_ref()).map(LedBy::note)).collect();
     match index {
         Some(index) => format!("index [{index}] blocked by: {list}"),
         None => format!("blocked by: {list}"),
@@ -934,6 +954,7 @@ impl Error {
     /// Returns the flood-stage block error for an index.
     pub fn disk_full_block(index: &str) -> Error {
         let block = BlockReason {
+            leader: None,
             id: 12,
             description: "disk usage exceeded flood-stage watermark, index has read-only-allow-delete block".into(),
             status_name: "TOO_MANY_REQUESTS".into(),
@@ -998,6 +1019,10 @@ impl Error {
                     several => several.to_vec().into(),
                 };
                 vec![("resource.id", id), ("resource.type", "aliases".into())]
+            }
+            Error::ClusterBlock { blocks, .. } => {
+                let leaders = blocks.iter().filter_map(|block| block.leader.as_ref());
+                leaders.map(|leader| ("tandem", serde_json::Value::from_iter([("leader", leader.cluster.as_str())]))).collect()
             }
             Error::ScriptFailed(failure) => failure.details(),
             Error::Script { script, .. } => {
@@ -1106,8 +1131,12 @@ mod tests {
 
     #[test]
     fn reasons_are_the_texts_that_clients_match_on() {
-        let block =
-            BlockReason { id: 1000, description: "index read-only(cross-cluster-replication)".into(), status_name: "FORBIDDEN".into() };
+        let block = BlockReason {
+            id: 1000,
+            description: "index read-only(cross-cluster-replication)".into(),
+            status_name: "FORBIDDEN".into(),
+            leader: None,
+        };
         let error = Error::ClusterBlock { index: Some("f".into()), blocks: vec![block], status: 403 };
         assert_eq!(error.to_string(), "index [f] blocked by: [FORBIDDEN/1000/index read-only(cross-cluster-replication)];");
         let error = Error::Validation { reasons: vec!["a".into(), "b".into()] };

@@ -68,6 +68,8 @@ pub const PROTECTION: u32 = 11;
 pub const UNDISTURBED_MEMBERS: u32 = 11;
 /// Allocation filters that name nodes or are overridden stay with their cluster, and overrides apply without a running shard.
 pub const FOLLOWER_PLACEMENT: u32 = 11;
+/// `forward_requests` as an option of a group, and the consent to it.
+pub const FORWARDED_REQUESTS: u32 = 11;
 /// Incarnations, by which voters tell a cluster from its copies; a new identity for a copy.
 pub const INCARNATIONS: u32 = 11;
 /// Rehearsals, and the indices of their branches.

@@ -22,6 +22,7 @@ pub mod promotions;
 pub mod protect;
 pub mod readiness;
 pub mod rehearsal;
+pub mod relay;
 pub mod requests;
 pub mod standby;
 pub mod synchronous;

@@ -15,6 +15,7 @@ mod cluster;
 pub mod connections;
 mod console;
 mod documents;
+mod forwarding;
 mod framework;
 mod guard;
 mod indices;

@@ -208,7 +208,8 @@ pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<In
         [only] if only.aliases.get(name).is_some_and(|alias| alias.is_write_index != Some(false)) => Ok(only),
         several => several.iter().find(|index| writes(index)).copied().or_else(|| only_own(state, several, name)).ok_or_else(|| {
             Error::illegal_argument(format!(
-                "no write index is defined for alias [{name}]. The write index may be explicitly disabled using is_write_index=false or the alias points to multiple indices without one being designated as a write index"
+                "no write index is defined for alias [{name}]. The write index may be explicitly disabled using is_write_index=false or the alias points to multiple indices without one being designated as a write index{}",
+                state.leader_note(name)
             ))
         }),
     }

@@ -479,7 +479,8 @@ impl ClusterState {
         let mut follows = self.replications.get(&index.name).is_some_and(|entry| entry.follows(index));
         planted!(FollowerNotBlocked, follows = false);
         if follows {
-            blocks.push(block(REPLICATION_BLOCK, "index read-only(cross-cluster-replication)", "FORBIDDEN"));
+            let leader = self.led_by(index);
+            blocks.push(BlockReason { leader, ..block(REPLICATION_BLOCK, "index read-only(cross-cluster-replication)", "FORBIDDEN") });
         }
         if BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings) {
             let description = "disk usage exceeded flood-stage watermark, index has read-only-allow-delete block";
@@ -526,5 +527,5 @@ pub const ALLOW_DELETE_BLOCK: u32 = 13;
 const METADATA_BLOCK: u32 = 9;
 
 fn block(id: u32, description: &str, status_name: &str) -> BlockReason {
-    BlockReason { id, description: description.into(), status_name: status_name.into() }
+    BlockReason { id, description: description.into(), status_name: status_name.into(), leader: None }
 }

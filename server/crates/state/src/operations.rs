@@ -330,7 +330,7 @@ impl ClusterState {
             None => (HANDOVER_BLOCK, 403, "FORBIDDEN", "index".to_owned()),
         };
         let description = format!("{what} is being handed over to cluster [{}] by operation [{}]", fence.peer.name, fence.id);
-        let blocks = vec![BlockReason { id, description, status_name: status_name.into() }];
+        let blocks = vec![BlockReason { id, description, status_name: status_name.into(), leader: None }];
         Err(Error::ClusterBlock { index: Some(name.to_owned()), blocks, status })
     }
 }

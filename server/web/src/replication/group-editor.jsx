@@ -116,6 +116,8 @@ function Options({ model, site, leader, alias, values, onChange }) {
         })}
       {flag("forward_writes", `Forward writes from ${site.name} to ${leader.name}`)}
       {flag("standby", "Standby of the whole cluster: also users, roles, templates, pipelines and settings")}
+      {(values.standby || values.forward_requests) &&
+        flag("forward_requests", "Also forward what else applications do: new indices, mappings, aliases and scrolls")}
       {values.standby && (
         <Note tone="warn">
           Those of {site.name} are replaced with {leader.name}'s, so lists of definitions to keep are dropped. Each cluster has to name the

@@ -54,7 +54,7 @@ const TEXTS = {
 };
 
 /** The check boxes, by their path, with the server's defaults. */
-const FLAGS = { synchronous: false, forward_writes: false, standby: false, "failover.rejoin": true };
+const FLAGS = { synchronous: false, forward_writes: false, forward_requests: false, standby: false, "failover.rejoin": true };
 
 /**
  * @param {Definition} definition

@@ -6,12 +6,12 @@ use crate::{Services, certificates};
 use serde_json::Value;
 use tandem_cluster::transport::{check_remotes, check_rest_remotes};
 use tandem_common::settings::catalogue::{
-    CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE, STANDBY_ALLOWED_CLUSTERS, all, scope_of,
-    warnings,
+    ALLOWED_REQUEST_FORWARDERS, CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE, DEFAULT_KEEP_ALIVE, MAX_KEEP_ALIVE,
+    STANDBY_ALLOWED_CLUSTERS, all, scope_of, warnings,
 };
 use tandem_common::settings::{SettingScope, SettingValue};
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result, Settings, feature_level};
 use tandem_state::command::{Command, UpdateClusterSettings};
 use tandem_state::resolve;
 use tandem_state::settings::{check_backpressure, check_cluster};
@@ -67,6 +67,10 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
         refuse_static(settings, name)?;
         check_backpressure(settings)?;
         check_cluster(settings, name)?;
+        if settings.get(ALLOWED_REQUEST_FORWARDERS.key).is_some() {
+            let feature = format!("[{ALLOWED_REQUEST_FORWARDERS}]");
+            services.cluster.state().require_feature_level(feature_level::FORWARDED_REQUESTS, &feature)?;
+        }
         context.warnings.extend(warnings(settings));
     }
     // The persistent and the transient remote cluster settings must each be valid on their own.

@@ -107,7 +107,7 @@ fn write_index(state: &ClusterState, target: &str) -> Result<Arc<IndexMetadata>>
     }
     index_names::write_index(state, target).cloned().map_err(|error| {
         let detail = if matches!(error, Error::IndexNotFound { .. }) { "does not exist" } else { "does not point to a write index" };
-        Error::illegal_argument(format!("rollover target [{target}] {detail}"))
+        Error::illegal_argument(format!("rollover target [{target}] {detail}{}", state.leader_note(target)))
     })
 }
 

@@ -219,11 +219,7 @@ async fn create_missing(services: &Services, context: &Context, batch: &Batch) -
 /// Creates the missing index or data stream of a write: here, or in the leader cluster if its group forwards writes.
 pub(super) async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
     require_auto_create(services, context, name)?;
-    let state = services.cluster.state();
-    match forward::group_for_new(&state, name) {
-        Some(group) => forward::create_on_leader(services, context, group, name, &[]).await,
-        None => create_here(services, context, name).await,
-    }
+    forward::create_missing(services, context, name).await
 }
 
 /// Requires that the settings and the caller's permissions let a write create an index of this name.

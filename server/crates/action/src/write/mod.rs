@@ -18,6 +18,8 @@ mod validation;
 pub mod versioning;
 pub(crate) mod wire;
 
+pub use refresh::on_follower as refresh_follower;
+
 use bytes::Bytes;
 use tandem_common::{HistoryId, PrimaryTerm, SeqNo};
 use versioning::Versioning;

@@ -49,7 +49,10 @@ pub(super) async fn everywhere(
 }
 
 /// Makes operations up to `at_least` searchable on every started copy of a follower shard, once they have arrived from its leader.
-pub(super) async fn on_follower(
+///
+/// # Errors
+/// No copy has started, or one does not have the operations by the deadline.
+pub async fn on_follower(
     services: &Services,
     context: &Context,
     index: &IndexMetadata,

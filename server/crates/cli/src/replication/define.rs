@@ -83,6 +83,9 @@ pub(super) struct Definition {
     /// Whether writes to this cluster go on to the leader
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     forward_writes: Option<bool>,
+    /// Whether the other requests of applications do too; needs --forward-writes and --standby
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    forward_requests: Option<bool>,
     /// How much later operations are applied; 0s for at once
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     apply_delay: Option<Duration>,
@@ -221,6 +224,7 @@ impl Definition {
             "templates": list(&self.templates), "pipelines": list(&self.pipelines), "scripts": list(&self.scripts),
             "policies": list(&self.policies), "standby": self.standby, "synchronous": self.synchronous,
             "forward_writes": self.forward_writes, "apply_delay": time(self.apply_delay), "alone_after": self.alone_after,
+            "forward_requests": self.forward_requests,
         });
         if self.synchronous == Some(false) {
             body["alone_after"] = Value::Null;

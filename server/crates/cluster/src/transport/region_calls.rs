@@ -50,6 +50,12 @@ impl RemoteCluster {
         self.call_region(limit, request, async |mut client: Client, request| client.operate(request).await).await
     }
 
+    /// Has the other cluster of a standby group run a REST request, or catch up.
+    #[tandem_common::boxed]
+    pub async fn relay(&self, request: wire::RelayRequest, limit: Duration) -> Result<wire::RelayResponse> {
+        self.call_region(limit, request, async |mut client: Client, request| client.relay(request).await).await
+    }
+
     /// Makes one call. `limit` includes the time to connect.
     async fn call_region<Q, A>(
         &self,

@@ -6,7 +6,7 @@ use crate::{lead, readiness, standby};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{Context, Error, Result, feature_level, log};
 use tandem_following::rules::{self, RuleRequest};
 use tandem_following::{CcrServices, Source, overrides, roles};
 use tandem_proto::region::TakeMomentResponse;
@@ -94,6 +94,9 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     let wish = Some(std::mem::take(&mut group.options.alone_after)).filter(|_| !keeps_alone_after);
     let leader = tell(services, context, &group, Purpose::Check).await?;
     check_direction(before, &group, &leader)?;
+    if group.options.forward_requests && state.feature_level.min(leader.leader_level) < feature_level::FORWARDED_REQUESTS {
+        return Err(Error::illegal_argument("[forward_requests] cannot be used until all nodes of both clusters are upgraded"));
+    }
     if extent == Extent::Whole {
         group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
     }
@@ -157,6 +160,11 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
             "a group with failover cannot have a follower_index_pattern: its indices have the same names everywhere",
         ));
     }
+    if options.forward_requests && !(options.forward_writes && options.standby) {
+        return Err(Error::invalid_request(
+            "forward_requests needs [forward_writes] and [standby]: only a standby has the users and the definitions of its leader",
+        ));
+    }
     standby::check_options(&rule, &options)?;
     let name = rule.name.clone();
     // The leader learns from the group's options, not from its rule, that it has to wait.
@@ -166,12 +174,13 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
 
 /// Refuses the options that need the cooperation of a leader that takes no part in groups.
 fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
-    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, failover, standby } = options;
+    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, forward_requests, failover, standby } = options;
     let options = [
         ("apply_delay", !apply_delay.is_zero()),
         ("synchronous", *synchronous),
         ("alone_after", alone_after.limit.is_some()),
         ("forward_writes", *forward_writes),
+        ("forward_requests", *forward_requests),
         ("failover", failover.is_some()),
         ("standby", *standby),
     ];

@@ -26,6 +26,7 @@ pub(crate) use promote::open;
 pub use promote::{GroupPromotion, PromotedGroup};
 pub(crate) use rejoin::{follow_again, try_following};
 pub use serve::answer_take_moment;
+pub(crate) use take::checkpoints;
 pub use verbs::{pause, resume, verify};
 
 use parking_lot::Mutex;

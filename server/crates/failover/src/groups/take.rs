@@ -91,6 +91,21 @@ pub(super) async fn take(services: &CcrServices, state: &ClusterState, indices: 
     Ok(taken)
 }
 
+/// Returns the global checkpoint of each shard of `indices`, each read at a time of its own.
+///
+/// # Errors
+/// A primary is not active, or does not answer.
+#[tandem_common::boxed]
+pub(crate) async fn checkpoints(
+    services: &CcrServices,
+    state: &ClusterState,
+    indices: &[&Arc<IndexMetadata>],
+) -> Result<Vec<(ShardKey, SeqNo)>> {
+    let (by_node, context) = (primaries(state, indices)?, context());
+    let read = ask_all(services, &context, &by_node, None).await?;
+    Ok(read.into_iter().map(|(shard, (checkpoint, _))| (shard, checkpoint)).collect())
+}
+
 /// Reads the checkpoints of all primaries. With the id of a moment, they are held.
 async fn ask_all(services: &CcrServices, context: &Context, by_node: &Primaries, hold: Option<u64>) -> Result<Held> {
     let asked = by_node.iter().map(|(node, shards)| ask_one(services, context, node, shards, hold));

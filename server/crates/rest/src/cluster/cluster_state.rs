@@ -129,7 +129,7 @@ fn blocks_json(view: &ClusterStateView) -> Value {
             }
         }
         if index.state == IndexState::Close {
-            blocks.push(BlockReason { id: 4, description: "index closed".into(), status_name: "FORBIDDEN".into() });
+            blocks.push(BlockReason { id: 4, description: "index closed".into(), status_name: "FORBIDDEN".into(), leader: None });
         }
         if !blocks.is_empty() {
             indices.insert(index.name.clone(), Value::Object(blocks.iter().map(block_json).collect()));

@@ -5,7 +5,7 @@ use crate::framework::call::SOURCE;
 use crate::framework::errors;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
-use crate::{App, Call};
+use crate::{App, Call, forwarding};
 use bytes::Bytes;
 use http::Method;
 use serde::Serialize;
@@ -52,6 +52,7 @@ async fn bulk(app: App, mut call: Call) -> Result<Response> {
         BulkRequest { items: parse(&body, &defaults)?, refresh: call.refresh()?, wait_for_active_shards: call.active_shards()? };
     tenants::redirect(&app.services, &call.context, request.items.iter_mut().map(|item| &mut item.index))?;
     let written = bulk::execute(&app.services, &call.context, request).await?;
+    forwarding::refuse_unavailable(&app, &written.items)?;
     let items: Vec<ItemJson<'_>> = written.items.iter().map(ItemJson::of).collect::<Result<_>>()?;
     let errors = written.items.iter().any(|item| item.outcome.is_err());
     let took = u64::try_from(written.took.as_millis()).unwrap_or(u64::MAX);

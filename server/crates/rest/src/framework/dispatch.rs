@@ -7,7 +7,7 @@ use super::respond::{Outcome, Response, View, response};
 use super::routes::router;
 use crate::App;
 use crate::console::Cors;
-use crate::security::{self, Door};
+use crate::security::{self, Connection, Door};
 use axum::Router;
 use axum::extract::OriginalUri;
 use bytes::Bytes;
@@ -145,6 +145,30 @@ impl Dispatcher {
             }
         }
         head.extensions.insert(params);
+        self.route(head, axum::body::Body::new(body), routed, user, connection).await
+    }
+
+    /// Handles a request that another cluster has forwarded for `user`, within a budget of its own. `head` has its [`Params`].
+    #[tandem_common::boxed]
+    pub(crate) async fn answer_forwarded(&self, head: Parts, body: Bytes, user: Option<Arc<User>>) -> Result<Response> {
+        if self.secured.is_some() != user.is_some() {
+            return Err(Error::Forbidden { reason: "[FORBIDDEN] only one of the two clusters is secured".into() });
+        }
+        let routed = routed(&head.uri)?;
+        let answered = AssertUnwindSafe(self.route(head, body.into(), routed, user, None)).catch_unwind();
+        let outcome = self.services.budget().count(Box::pin(answered)).await;
+        outcome.unwrap_or_else(|_| Err(Error::internal("the request failed unexpectedly")))
+    }
+
+    /// Passes a request to its handler. `routed` is its URI for the router, if that is another.
+    async fn route(
+        &self,
+        mut head: Parts,
+        body: axum::body::Body,
+        routed: Option<Uri>,
+        user: Option<Arc<User>>,
+        connection: Option<Connection>,
+    ) -> Result<Response> {
         head.extensions.insert(user.clone().map_or(Subject::Everyone, Subject::User));
         if let Some(routed) = routed {
             head.extensions.insert(OriginalUri(std::mem::replace(&mut head.uri, routed)));
@@ -156,7 +180,7 @@ impl Dispatcher {
             uri: head.uri.clone(),
             has_failed: false,
         });
-        let served = self.router.clone().oneshot(Request::from_parts(head, axum::body::Body::new(body)));
+        let served = self.router.clone().oneshot(Request::from_parts(head, body));
         let served = match connection {
             Some(connection) => Box::pin(connection.around(served)).await,
             None => served.await,

@@ -36,6 +36,11 @@ impl Params {
         self.values.push((name.to_owned(), value));
     }
 
+    /// Iterates over the names and values.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &(String, String)> {
+        self.values.iter()
+    }
+
     /// The value as it was given.
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         self.values.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())

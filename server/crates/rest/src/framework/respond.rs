@@ -13,7 +13,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
-use http::header::{HeaderMap, HeaderName, HeaderValue};
+use http::header::{HeaderMap, HeaderName, HeaderValue, LOCATION, WARNING};
 use http::{Method, StatusCode};
 use http_body_util::Full;
 use serde::Serialize;
@@ -21,6 +21,7 @@ use serde_json::json;
 use std::io::{Read as _, Write as _};
 use tandem_action::ShardsHeader;
 use tandem_common::{Error, Result, blocking, budget, log};
+use tandem_failover::relay;
 
 const TEXT_TYPE: &str = "text/plain; charset=UTF-8";
 
@@ -124,6 +125,29 @@ impl Response {
         self.status
     }
 
+    /// Returns the body, if it is JSON.
+    pub(crate) fn json_bytes(&self) -> Option<&[u8]> {
+        if let Content::Json(bytes) = &self.content { Some(bytes.as_slice()) } else { None }
+    }
+
+    /// The response of another cluster to a forwarded request. Of its headers, only those that a handler sets are taken.
+    pub(crate) fn of_relayed(relayed: relay::Response) -> Self {
+        let mut response = Self::new(relayed.status, Content::Json(relayed.body.into()));
+        for (name, value) in relayed.headers {
+            if let Some(name) = [WARNING, LOCATION].into_iter().find(|known| known.as_str() == name) {
+                response = response.with_header(name, &value);
+            }
+        }
+        response
+    }
+
+    /// Returns the response for the cluster that has forwarded the request.
+    pub(crate) fn into_relayed(self) -> Result<relay::Response> {
+        let Content::Json(body) = self.content else { return Err(Error::internal("the response to a forwarded request is not JSON")) };
+        let headers = self.headers.iter().map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()));
+        Ok(relay::Response { status: self.status, headers: headers.collect(), body: body.into() })
+    }
+
     /// Adds a header, unless `value` is not a valid header value.
     #[must_use]
     pub(crate) fn with_header(mut self, name: HeaderName, value: &str) -> Self {
@@ -135,7 +159,7 @@ impl Response {
     #[must_use]
     pub(crate) fn with_warnings(self, warnings: &[String]) -> Self {
         let header = |text| format!("299 OpenSearch-{}-unknown {text:?}", crate::VERSION);
-        warnings.iter().fold(self, |response, text| response.with_header(http::header::WARNING, &header(text)))
+        warnings.iter().fold(self, |response, text| response.with_header(WARNING, &header(text)))
     }
 
     /// Marks the response of a request that has changed nothing.

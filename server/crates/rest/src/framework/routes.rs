@@ -2,6 +2,7 @@
 
 use super::respond::{Outcome, Response};
 use super::typed::Json;
+use crate::forwarding::{self, Origin};
 use crate::{App, Call, missing_plugins};
 use axum::Router;
 use axum::extract::{FromRef, OriginalUri, State};
@@ -109,10 +110,10 @@ impl Route {
 }
 
 /// A type-erased handler, so that axum's generic code is compiled once instead of once per handler.
-type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Response>> + Send>> + Send + Sync>;
+pub(crate) type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Response>> + Send>> + Send + Sync>;
 
 fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
-    let handler = move |State(app): State<App>, call: Call| {
+    let handler = move |State(app): State<App>, origin: Origin, call: Call| {
         let task = app.services.task_manager.begin(&call.context, CANCELLABLE.contains(&call.context.action.0));
         let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
         let warnings = call.context.warnings.clone();
@@ -125,7 +126,7 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
                 room = require_room_for_metadata(&call.body);
             }
         }
-        let handled = handler(app, call);
+        let handled = forwarding::serve(&handler, app, origin, call);
         async move {
             let response = async move {
                 room?;

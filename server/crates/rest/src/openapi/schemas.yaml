@@ -349,6 +349,7 @@ Group:
   alone_after: time
   apply_delay: time
   forward_writes: boolean
+  forward_requests: boolean
   standby: boolean
   failover: Failover
 Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue}

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
 use tandem_common::units::parse_time;
-use tandem_common::{Action, Error, Result};
+use tandem_common::{Action, Error, Result, Subject};
 use tandem_failover::lead::{self, Clones, LeadStatus, Report};
 use tandem_state::groups::{Failover, FailoverMode, Peer};
 use tandem_state::lead::{Mode, Record, Vote};
@@ -35,6 +35,12 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn leader(app: App, call: Call) -> Result<Json<LeaderJson>> {
     let name = call.value("name");
+    if call.context.subject == Subject::Everyone && app.services.authenticator.is_enabled() {
+        // A stranger learns no names, and cannot tell an unknown group from one that is led elsewhere.
+        let leads = lead::leader(&app.services, &call.context, name, None).refusal.is_none();
+        let body = LeaderJson { group: name.to_owned(), leads, leader: None, epoch: None, reason: None };
+        return Json::with_status(if leads { 200 } else { 503 }, &body);
+    }
     let leader = lead::leader(&app.services, &call.context, name, call.params.text("index"));
     let status = match (&leader.refusal, &leader.name) {
         (None, _) => 200,
@@ -153,7 +159,8 @@ fn time_text(time: Duration) -> String {
     if time.subsec_millis() == 0 { format!("{}s", time.as_secs()) } else { format!("{}ms", time.as_millis()) }
 }
 
-/// Whether this cluster takes the writes of a group. If it does not, the status is 503, or 404 if no leader is known.
+/// Whether this cluster takes the writes of a group. If it does not, the status is 503, or 404 if no leader is known. Without
+/// credentials, a secured cluster answers only 200 or 503, and names no leader, epoch or reason.
 #[response]
 struct LeaderJson {
     group: String,

@@ -57,7 +57,7 @@ async fn next_page(app: App, call: Call) -> Result<Response> {
 }
 
 async fn clear_scrolls(app: App, call: Call) -> Result<Response> {
-    let ids = if call.body.is_empty() { split_list(scroll_id_in_url(&call).unwrap_or_default()) } else { ids_in_body(&call, "scroll_id")? };
+    let ids = cleared_scroll_ids(&call)?;
     let is_all = ids == ["_all"];
     let cleared = scroll::clear(&app.services, &call.context, ids).await?;
     Response::json(
@@ -95,7 +95,13 @@ pub(crate) fn pit_ids(call: &Call, in_path: Option<&str>) -> Result<Vec<String>>
     in_path.map_or_else(|| ids_in_body(call, "pit_id"), |id| Ok(vec![id.to_owned()]))
 }
 
-fn scroll_id_in_url(call: &Call) -> Option<&str> {
+/// Returns the ids in the body of a request that clears scrolls, or else those in its URL.
+pub(crate) fn cleared_scroll_ids(call: &Call) -> Result<Vec<String>> {
+    if call.body.is_empty() { Ok(split_list(scroll_id_in_url(call).unwrap_or_default())) } else { ids_in_body(call, "scroll_id") }
+}
+
+/// Returns the scroll id in the path or among the parameters.
+pub(crate) fn scroll_id_in_url(call: &Call) -> Option<&str> {
     call.values.get("scroll_id").map(String::as_str).or(call.params.get("scroll_id"))
 }
 

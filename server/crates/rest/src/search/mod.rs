@@ -12,7 +12,7 @@ mod rank_eval;
 mod request;
 mod response;
 
-pub(crate) use contexts::pit_ids;
+pub(crate) use contexts::{cleared_scroll_ids, pit_ids, scroll_id_in_url};
 pub(crate) use count::count_source;
 pub(crate) use msearch::{MSEARCH, msearch_with};
 pub(crate) use request::{SEARCH, add_query, parse as parse_search};

@@ -7,7 +7,7 @@ mod api;
 mod info;
 mod sign_in;
 
-pub(crate) use sign_in::{Door, requested_tenant, sign_in};
+pub(crate) use sign_in::{Connection, Door, requested_tenant, sign_in};
 
 use super::{App, Call};
 use crate::framework::respond::Response;

@@ -2,7 +2,7 @@
 
 use super::Response;
 use crate::framework::params::Params;
-use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
+use http::header::{AUTHORIZATION, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderMap, Method};
 use std::net::{IpAddr, SocketAddr};
@@ -62,6 +62,14 @@ impl Door<'_> {
             || matches!(below_security(self.path), Some("health" | "whoami"))
             || crate::console::is_open(self.path)
     }
+
+    /// Whether a load balancer may be asking if this cluster leads a group: the request brings no password.
+    fn asks_for_leader(&self) -> bool {
+        let group = self.path.strip_prefix("/_plugins/_replication/_group/").and_then(|rest| rest.strip_suffix("/_leader"));
+        group.is_some_and(|name| !name.contains('/'))
+            && matches!(self.head.method, Method::GET | Method::HEAD)
+            && !self.head.headers.contains_key(AUTHORIZATION)
+    }
 }
 
 /// Returns the tenant of Dashboards that a request names.
@@ -83,11 +91,12 @@ pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Opti
     if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
         return Err(refusal(&services.cluster, Rejection::NotInitialized));
     }
-    if door.is_open() {
+    // Without credentials there is no attempt, which would be audited at each health check.
+    if door.is_open() || (door.asks_for_leader() && door.certificate().is_none()) {
         return Ok(None);
     }
     let signed_in = services.authenticator.sign_in(&services.cluster, &services.tasks, door).await;
-    signed_in.map(Some).map_err(|rejection| refusal(&services.cluster, rejection))
+    signed_in.map(Some).or_else(|rejection| if door.asks_for_leader() { Ok(None) } else { Err(refusal(&services.cluster, rejection)) })
 }
 
 fn refusal(cluster: &ClusterService, rejection: Rejection) -> Response {

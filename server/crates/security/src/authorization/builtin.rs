@@ -104,6 +104,11 @@ const ROLES: &[BuiltinRole] = &[
         )],
     ),
     (
+        "cross_cluster_replication_forwarder",
+        "cluster:admin/plugins/replication/forward_requests",
+        &[("*", "indices:data/write/* indices:admin/mapping/put indices:admin/create")],
+    ),
+    (
         "cross_cluster_replication_follower_full_access",
         "cluster:admin/plugins/replication/autofollow/update cluster:admin/plugins/replication/bulk/*
          cluster:admin/plugins/replication/definitions/put",

@@ -4,6 +4,7 @@
 //! started. On the leader cluster, they are the regular indices that its pattern matches.
 
 mod alone_after;
+mod forwarding;
 mod metadata;
 mod moments;
 mod replacements;
@@ -104,6 +105,9 @@ pub struct GroupOptions {
     pub alone_after: AloneAfter,
     /// Whether the follower forwards document writes to the leader.
     pub forward_writes: bool,
+    /// Whether both clusters answer the other requests of applications alike. It needs `forward_writes` and `standby`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub forward_requests: bool,
     /// Automatic failover; `None` if it is off.
     pub failover: Option<Failover>,
     /// Whether the follower is a standby of the whole cluster: it also has the leader's definitions and saved objects.

@@ -117,7 +117,8 @@ impl<'a> Seat<'a> {
 
     /// Returns the error for a request to `index`.
     pub fn block(self, index: &str, blocked: Blocked) -> Error {
-        let block = BlockReason { id: LEAD_BLOCK, description: self.explain(blocked), status_name: "SERVICE_UNAVAILABLE".into() };
+        let block =
+            BlockReason { id: LEAD_BLOCK, description: self.explain(blocked), status_name: "SERVICE_UNAVAILABLE".into(), leader: None };
         Error::ClusterBlock { index: Some(index.to_owned()), blocks: vec![block], status: 503 }
     }
 }

@@ -13,6 +13,7 @@ pub(super) mod remote;
 mod requests;
 mod steps;
 
+pub use reader::is_foreign;
 pub use registry::{PitInfo, ReaderContexts, start};
 pub use remote::{Clusters, answer_remote};
 pub use requests::ContextRequest;

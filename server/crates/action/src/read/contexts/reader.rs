@@ -14,6 +14,7 @@ use std::sync::Arc;
 use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, NodeId, Result};
+use tandem_state::ClusterState;
 
 /// The maximum length of an id, enough for tens of thousands of shards.
 const ID_BYTES_MAX: usize = 1 << 20;
@@ -94,6 +95,13 @@ pub(crate) fn encode_id(readers: &[Reader]) -> Result<String> {
         groups.entry((cluster, host.node, index)).or_default().push((shard, id));
     }
     Ok(URL_SAFE_NO_PAD.encode(to_bytes(&groups.into_iter().collect::<Groups>())?))
+}
+
+/// Whether another cluster seems to have made the id of a scroll or a point in time: this one has none of the nodes that it calls local.
+pub fn is_foreign(state: &ClusterState, id: &str) -> bool {
+    let readers = decode_id(Kind::Scroll, id).unwrap_or_default();
+    let mut local = readers.iter().filter(|reader| reader.host.cluster.is_none()).peekable();
+    local.peek().is_some() && local.all(|reader| !state.nodes.contains_key(&reader.host.node))
 }
 
 /// Returns the sorted readers of an id, or `None` if it is malformed.

@@ -11,7 +11,8 @@ mod leader;
 mod names;
 
 pub use leader::answer;
-pub(super) use names::{create_on_leader, group_for_new, prepare};
+pub use names::group_for_new;
+pub(super) use names::{create_missing, prepare};
 
 use super::route;
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
@@ -21,6 +22,7 @@ use destination::Destination;
 use earlier_attempts::EarlierAttempts;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::ids::operation_id;
 use tandem_common::{Backoff, Context, Error, planted};
@@ -35,6 +37,15 @@ const PAUSE_SPREAD: Duration = Duration::from_millis(20);
 const RETRIES_MAX: Duration = Duration::from_secs(80);
 /// How long a write to a regular index waits for the lead. Long enough for a handover, short enough that a partitioned cluster fails fast.
 const LEAD_WAIT: Duration = Duration::from_secs(2);
+/// How long a request waits for a leader in a group with `forward_requests`. The official clients repeat a 503 three times without a pause,
+/// so it must not come early. opensearch-py gives up after ten seconds and does not repeat that, so it must not come late either.
+pub const CLIENT_PATIENCE: Duration = Duration::from_secs(8);
+
+/// Returns how long a write to `name` waits for a leader, if its group has `forward_requests`. A `timeout` of its own comes first.
+fn client_patience(state: &ClusterState, context: &Context, name: &str) -> Option<Duration> {
+    let patience = if context.timeout == DEFAULT_TIMEOUT { CLIENT_PATIENCE } else { RETRIES_MAX };
+    state.relaying_group().is_some_and(|group| group.covers_name(name)).then_some(patience)
+}
 
 /// Whether the index belongs to a group with `forward_writes`, on either side.
 pub(super) fn applies(state: &ClusterState, index: &IndexMetadata) -> bool {
@@ -72,7 +83,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         let items = waiting.iter().map(|(position, (item, _))| (*position, item.clone())).collect();
         let Attempt { outcomes, was_sent } =
             attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]).await;
-        let patience = if was_forwarded { RETRIES_MAX } else { LEAD_WAIT };
+        let patience = client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEAD_WAIT });
         let pause = backoff.step();
         let has_time = context.remaining() > pause && clock::now().saturating_duration_since(began) < patience;
         for (position, outcome) in outcomes {

@@ -1,12 +1,12 @@
 //! Resolves names that a follower cannot resolve by itself: a write alias, for which `is_write_index` is off in the follower, and an index
 //! that does not exist yet.
 
-use super::{attempt, destination};
+use super::{PAUSE_MIN, attempt, client_patience, destination};
 use crate::Services;
 use crate::write::bulk::{self, Batch};
 use crate::write::{DocumentAction, DocumentWrite};
 use std::collections::BTreeMap;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, poll_until};
 use tandem_proto::region as message;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, IndexMetadata, index_names};
@@ -67,7 +67,7 @@ fn is_leaders_write_index(state: &ClusterState, index: &IndexMetadata, alias: &s
 }
 
 /// Returns the forwarding group that would follow a new leader index of this name under the same name.
-pub(in crate::write) fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Group> {
+pub fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Group> {
     let takes = |group: &Group| {
         group.is_followed()
             && group.options.forward_writes
@@ -77,18 +77,30 @@ pub(in crate::write) fn group_for_new<'a>(state: &'a ClusterState, name: &str) -
     state.groups.values().map(|group| &**group).find(|group| takes(group) && !state.is_rehearsal_name(name))
 }
 
+/// Auto-creates an index in the cluster that leads its group, or else here. With `forward_requests` it waits for a takeover, like the write.
+#[tandem_common::boxed]
+pub(in crate::write) async fn create_missing(services: &Services, context: &Context, name: &str) -> Result<()> {
+    let patience = client_patience(&services.cluster.state(), context, name).unwrap_or_default().min(context.remaining());
+    let is_settled = |outcome: &Result<()>| !outcome.as_ref().is_err_and(|error| matches!(error.status(), 503 | 504));
+    poll_until(PAUSE_MIN, patience, || create_once(services, context, name), is_settled).await
+}
+
+#[tandem_common::boxed]
+async fn create_once(services: &Services, context: &Context, name: &str) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(group) = group_for_new(&state, name) else { return bulk::create_here(services, context, name).await };
+    // A call to a lost leader may hang.
+    let is_followed = |now: &ClusterState| now.followed_group(&group.name).is_ok();
+    let changed = || Error::NothingWritten { reason: format!("the leader of [{name}] is changing") };
+    services.cluster.while_holds(create_on_leader(services, context, group, name, &[]), is_followed, changed).await
+}
+
 /// Asks the leader of `group` to auto-create an index, and waits until it is followed here.
 ///
 /// # Errors
 /// The leader refuses or cannot be reached; the follower index does not appear in time.
 #[tandem_common::boxed]
-pub(in crate::write) async fn create_on_leader(
-    services: &Services,
-    context: &Context,
-    group: &Group,
-    name: &str,
-    path: &[String],
-) -> Result<()> {
+pub(super) async fn create_on_leader(services: &Services, context: &Context, group: &Group, name: &str, path: &[String]) -> Result<()> {
     let unavailable =
         |why: &str| Error::NothingWritten { reason: format!("[{name}] is not followed by replication group [{}] {why}", group.name) };
     if group.is_paused() {

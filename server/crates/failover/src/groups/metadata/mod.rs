@@ -15,5 +15,5 @@ mod watch;
 
 pub(crate) use plan::removals;
 pub use serve::answer_watch_group;
-pub(crate) use task::first_plan;
+pub(crate) use task::{first_plan, is_current};
 pub(super) use task::{run, take_now};

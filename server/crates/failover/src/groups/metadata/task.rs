@@ -206,6 +206,18 @@ pub(in crate::groups) async fn take_now(services: &CcrServices, name: &str) -> R
     Ok(take(services, &state, name, &there).await?.taken_version > 0)
 }
 
+/// Whether the task has taken all of the leader's present metadata that this cluster can take.
+///
+/// # Errors
+/// The leader does not answer.
+#[tandem_common::boxed]
+pub(crate) async fn is_current(services: &CcrServices, context: &Context, name: &str) -> Result<bool> {
+    let state = services.cluster.state();
+    let group = state.followed_group(name)?;
+    let there = list(services, &state, group).await?;
+    Ok(plan(services, context, (&state, group), &there, false).await?.command.is_empty_for(&state, group))
+}
+
 /// Plans how this cluster starts to follow `group`, which is not stored yet.
 ///
 /// # Errors

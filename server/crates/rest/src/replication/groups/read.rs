@@ -31,6 +31,7 @@ pub(super) fn group(call: &Call) -> Result<GroupRequest> {
             "synchronous" => options.synchronous = field.bool()?,
             "alone_after" => options.alone_after.limit = limit(&field)?,
             "forward_writes" => options.forward_writes = field.bool()?,
+            "forward_requests" => options.forward_requests = field.bool()?,
             "standby" => options.standby = field.bool()?,
             "failover" => options.failover = parse_failover(&field.value)?,
             "name" => return Err(field.unknown()),

@@ -28,7 +28,8 @@ impl Resize {
             return Err(Error::illegal_argument(format!("cannot resize the write index [{name}] for data stream [{stream}]")));
         }
         if state.replications.get(name).is_some_and(|entry| entry.follows(source)) {
-            return Err(Error::illegal_argument(format!("cannot resize the follower index [{name}]; stop its replication first")));
+            let note = state.leader_note(name);
+            return Err(Error::illegal_argument(format!("cannot resize the follower index [{name}]; stop its replication first{note}")));
         }
         if !BLOCKS_WRITE.get(&source.settings) && !BLOCKS_READ_ONLY.get(&source.settings) {
             let reason = format!("index {name} must block write operations to resize index. use \"index.blocks.write=true\"");

@@ -1,0 +1,143 @@
+//! Decides in which cluster a client's request runs, and sends it there.
+//!
+//! The official clients repeat a request at their next address after 502, 503 and 504, and after nothing else. So a request that finds no
+//! leader waits for one and then gets 503, and one that must not be repeated gets none of the three.
+
+use super::calls::{self, Call, Reply};
+use super::{Kind, Purpose, Request, Response, Role, catch_up};
+use std::time::Duration;
+use tandem_action::write::forward::CLIENT_PATIENCE;
+use tandem_cluster::transport::RemoteCluster;
+use tandem_common::context::DEFAULT_TIMEOUT;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::groups::Group;
+
+/// The pause between two looks for the leader.
+const PAUSE: Duration = Duration::from_millis(100);
+/// A call lasts this much longer than its request, so that the other cluster's own error still reaches the client.
+const ANSWER_MARGIN: Duration = Duration::from_secs(2);
+
+/// Runs a request in the other cluster, if that is where it belongs. Returns `None` if it is to run here.
+///
+/// # Errors
+/// The error of the request; the other cluster refuses this one, or cannot be reached.
+#[tandem_common::boxed]
+pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpose, request: &Request) -> Result<Option<Response>> {
+    let state = services.cluster.state();
+    let Some(group) = state.relaying_group() else { return Ok(None) };
+    match purpose.kind {
+        Kind::Change | Kind::Deletion => change(services, context, purpose, request).await,
+        Kind::Context => use_context(services, context, group, Call::run(purpose, request)).await,
+        Kind::Refresh | Kind::Read => {
+            let is_due = match Role::of(services, context, &state, group) {
+                Role::Leads => false,
+                Role::Follows => purpose.kind == Kind::Refresh || !is_readable(&state, group, purpose),
+                Role::Between => true,
+            };
+            if !is_due || !purpose.is_within(&state, group) {
+                return Ok(None);
+            }
+            // Without a leader, what this cluster has is the best that there is.
+            match calls::send_if_there(services, group, Call::run(purpose, request)).await {
+                Ok(reply) => finish(services, context, group, reply).await,
+                Err(error) => {
+                    let (leader, is_refresh) = (&group.peer.name, purpose.kind == Kind::Refresh);
+                    context.warnings.extend(is_refresh.then(|| format!("cluster [{leader}] was not refreshed: {error}")));
+                    Ok(None)
+                }
+            }
+        }
+    }
+}
+
+/// Whether every shard that a read names has a copy here that can be searched. Pure.
+fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose) -> bool {
+    purpose.resolve(state, group).0.iter().all(|index| catch_up::has_all_copies(state, index))
+}
+
+/// Runs a change in the cluster that leads, and waits while none does.
+#[tandem_common::boxed]
+async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, request: &Request) -> Result<Option<Response>> {
+    let until = clock::now() + CLIENT_PATIENCE.min(context.remaining());
+    let mut was_between = false;
+    loop {
+        let state = services.cluster.state();
+        let Some(group) = state.relaying_group().filter(|group| purpose.is_within(&state, group)) else { return Ok(None) };
+        let obstacle = match Role::of(services, context, &state, group) {
+            Role::Leads => return Ok(None),
+            // In the end the handler refuses with the state of the lead.
+            Role::Between => {
+                was_between = true;
+                None
+            }
+            // An operator may have meant the stale copy of a former leader.
+            Role::Follows if was_between && purpose.kind == Kind::Deletion => {
+                return Err(not_done(group, "this cluster has only just begun to follow it"));
+            }
+            Role::Follows => match calls::reach(services, group).await {
+                Ok(remote) => match send_change(services, context, (&remote, group), Call::run(purpose, request)).await? {
+                    Reply::NotLeading => Some("it does not hold the lead".to_owned()),
+                    reply => return finish(services, context, group, reply).await,
+                },
+                Err(error) => Some(error.to_string()),
+            },
+        };
+        if clock::now() >= until {
+            return obstacle.map_or(Ok(None), |why| Err(not_done(group, &why)));
+        }
+        clock::sleep(PAUSE).await;
+    }
+}
+
+/// A call to a lost leader may hang, so it is given up as soon as this cluster is promoted.
+async fn send_change(services: &CcrServices, context: &Context, (remote, group): (&RemoteCluster, &Group), call: Call) -> Result<Reply> {
+    let is_followed = |state: &ClusterState| state.followed_group(&group.name).is_ok();
+    let promoted = || Error::unreachable("this cluster has taken over");
+    let sent = services.cluster.while_holds(calls::send(remote, group, call, limit(context)), is_followed, promoted).await;
+    sent.map_err(|error| if error.is_unreachable_or_timeout() { Error::Timeout { reason: unanswered(group, &error) } } else { error })
+}
+
+async fn use_context(services: &CcrServices, context: &Context, group: &Group, call: Call) -> Result<Option<Response>> {
+    let remote = calls::reach(services, group).await.map_err(|error| not_done(group, &error.to_string()))?;
+    match calls::send(&remote, group, call, limit(context)).await {
+        Ok(reply) => finish(services, context, group, reply).await,
+        // A scroll may have moved past the lost page, and a client that repeats the request would not notice.
+        Err(error) if error.is_unreachable_or_timeout() => Err(Error::named("transport_exception", 500, unanswered(group, &error))),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns the outcome that a reply has, once this cluster shows it.
+async fn finish(services: &CcrServices, context: &Context, group: &Group, reply: Reply) -> Result<Option<Response>> {
+    match reply {
+        Reply::Answered(response, wanted) => {
+            if let Some(wanted) = wanted.filter(|_| group.is_followed())
+                && let Err(error) = wanted.reach(services, &group.name).await
+            {
+                context.warnings.extend([error.to_string()]);
+            }
+            Ok(Some(response))
+        }
+        Reply::Failed(error) => Err(error),
+        Reply::NotLeading | Reply::CaughtUp => Ok(None),
+    }
+}
+
+/// The `timeout` of a search is not that of its call.
+fn limit(context: &Context) -> Duration {
+    context.timeout.max(DEFAULT_TIMEOUT) + ANSWER_MARGIN
+}
+
+fn not_done(group: &Group, why: &str) -> Error {
+    let (other, name) = (&group.peer.name, &group.name);
+    Error::UnavailableShards {
+        reason: format!("the request belongs to cluster [{other}] of replication group [{name}], and nothing was done: {why}"),
+    }
+}
+
+fn unanswered(group: &Group, why: &Error) -> String {
+    format!("the request was forwarded to cluster [{}] and may have been carried out, but no answer came: {why}", group.peer.name)
+}

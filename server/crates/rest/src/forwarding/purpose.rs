@@ -1,0 +1,163 @@
+//! Which requests are forwarded, and which indices they name.
+
+use super::{Origin, contexts};
+use crate::framework::call::{OPEN_AND_CLOSED, index_parts};
+use crate::framework::respond::Response;
+use crate::{App, Call};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+use tandem_action::read::contexts::is_foreign;
+use tandem_common::settings::split_list;
+use tandem_failover::relay::{Kind, Purpose};
+use tandem_state::resolve::{IndexNames, IndicesOptions};
+
+const ALIASES: &str = "indices:admin/aliases";
+
+/// The actions that change a definition, which a standby takes from its leader.
+const DEFINITIONS: [&str; 14] = [
+    "indices:admin/index_template/put",
+    "indices:admin/index_template/delete",
+    "indices:admin/template/put",
+    "indices:admin/template/delete",
+    "cluster:admin/component_template/put",
+    "cluster:admin/component_template/delete",
+    "cluster:admin/ingest/pipeline/put",
+    "cluster:admin/ingest/pipeline/delete",
+    "cluster:admin/search/pipeline/put",
+    "cluster:admin/search/pipeline/delete",
+    "cluster:admin/script/put",
+    "cluster:admin/script/delete",
+    "cluster:admin/opendistro/ism/policy/write",
+    "cluster:admin/opendistro/ism/policy/delete",
+];
+
+/// The actions on indices.
+const ON_INDICES: [(&str, Kind); 19] = [
+    ("indices:admin/create", Kind::Change),
+    ("indices:admin/data_stream/create", Kind::Change),
+    ("indices:admin/mapping/put", Kind::Change),
+    ("indices:admin/settings/update", Kind::Change),
+    (ALIASES, Kind::Change),
+    ("indices:admin/rollover", Kind::Change),
+    ("indices:admin/open", Kind::Change),
+    ("indices:admin/close", Kind::Change),
+    ("indices:admin/block/add", Kind::Change),
+    ("cluster:admin/opendistro/ism/managedindex/add", Kind::Change),
+    ("cluster:admin/opendistro/ism/managedindex/change", Kind::Change),
+    ("cluster:admin/opendistro/ism/managedindex/remove", Kind::Change),
+    ("indices:admin/delete", Kind::Deletion),
+    ("indices:admin/data_stream/delete", Kind::Deletion),
+    ("indices:admin/refresh", Kind::Refresh),
+    ("indices:admin/exists", Kind::Read),
+    ("indices:data/read/get", Kind::Read),
+    ("indices:data/read/search", Kind::Read),
+    ("indices:data/read/point_in_time/create", Kind::Read),
+];
+
+fn kind_on_indices(action: &str) -> Option<Kind> {
+    ON_INDICES.iter().find(|(known, _)| *known == action).map(|(_, kind)| *kind)
+}
+
+/// Whether requests with this action are ever forwarded. A cluster runs no others for its peer.
+pub(super) fn is_forwarded(action: &str) -> bool {
+    DEFINITIONS.contains(&action) || kind_on_indices(action).is_some() || contexts::ACTIONS.contains(&action)
+}
+
+/// Returns what a request is about; `None` if it runs here in any case.
+pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
+    let (action, ids) = (call.context.action.0, contexts::used_ids(call));
+    if !ids.is_empty() {
+        let state = app.services.cluster.state();
+        return ids.iter().all(|id| is_foreign(&state, id)).then_some(Purpose { kind: Kind::Context, indices: None });
+    }
+    if DEFINITIONS.contains(&action) {
+        return Some(Purpose { kind: Kind::Change, indices: None });
+    }
+    let kind = kind_on_indices(action)?;
+    // A table is not JSON, and such a preference names nodes or copies of this cluster.
+    let is_local = origin.uri.path().starts_with("/_cat/") || call.params.get("preference").is_some_and(|given| given.starts_with('_'));
+    let expand_hidden = call.params.list("expand_wildcards").iter().any(|which| which == "hidden" || which == "all");
+    (!is_local).then(|| Purpose { kind, indices: Some(expression(named_indices(call), expand_hidden)) })
+}
+
+fn expression(names: Vec<String>, expand_hidden: bool) -> IndexNames {
+    IndexNames { names, options: IndicesOptions { ignore_unavailable: true, expand_hidden, ..OPEN_AND_CLOSED } }
+}
+
+fn named_indices(call: &Call) -> Vec<String> {
+    let action = call.context.action.0;
+    let mut names = index_parts(call.value(if action.starts_with("indices:admin/data_stream/") { "name" } else { "index" }));
+    names.extend(call.params.list("index"));
+    if action == ALIASES {
+        names.extend(indices_of_aliases(&call.json().ok().flatten().unwrap_or_default()));
+        // An exclusion holds only for its own action.
+        names.retain(|name| !name.starts_with('-'));
+    }
+    names
+}
+
+/// Returns the indices that the body of a request about aliases names, itself or in its actions.
+fn indices_of_aliases(body: &Value) -> Vec<String> {
+    fn each(value: &Value) -> &[Value] {
+        value.as_array().map_or(slice::from_ref(value), Vec::as_slice)
+    }
+    let actions = each(&body["actions"]).iter().filter_map(Value::as_object).flat_map(|action| action.values());
+    let named = actions.chain([body]).flat_map(|holder| [&holder["index"], &holder["indices"]]);
+    named.flat_map(each).filter_map(Value::as_str).flat_map(split_list).collect()
+}
+
+/// A write with the parameter `refresh`. It has the indices of its path.
+pub(super) struct Refreshed(Vec<String>);
+
+/// The response to a write, or an item of it.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Written {
+    #[serde(rename = "_index")]
+    index: Option<String>,
+    items: Vec<BTreeMap<String, Written>>,
+}
+
+impl Refreshed {
+    pub(super) fn of(call: &Call) -> Option<Self> {
+        let refreshes = call.params.get("refresh").is_some_and(|policy| policy != "false");
+        (refreshes && call.context.action.0.starts_with("indices:data/write/")).then(|| Self(index_parts(call.value("index"))))
+    }
+
+    /// Returns the refresh that the write amounts to. Its response knows best which indices it has reached.
+    pub(super) fn purpose(self, response: &Response) -> Purpose {
+        let written: Written = response.json_bytes().and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default();
+        let of_items = written.items.into_iter().flat_map(BTreeMap::into_values).filter_map(|item| item.index);
+        let names: BTreeSet<String> = of_items.chain(written.index).collect();
+        let names = if names.is_empty() { self.0 } else { names.into_iter().collect() };
+        Purpose { kind: Kind::Refresh, indices: Some(expression(names, true)) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn every_forwarded_action_has_a_route() {
+        let known: BTreeSet<&str> = crate::routes().iter().map(|route| route.action.0).collect();
+        for action in DEFINITIONS.into_iter().chain(ON_INDICES.map(|(action, _)| action)).chain(contexts::ACTIONS) {
+            assert!(known.contains(action), "{action}");
+        }
+    }
+
+    #[test]
+    fn the_indices_of_every_alias_action_count() {
+        for (body, expected) in [
+            (json!({"actions": [{"add": {"index": "a", "alias": "x"}}, {"remove": {"indices": ["b", "c,d"], "alias": "x"}}]}), "a b c d"),
+            (json!({"actions": {"remove_index": {"index": "a*"}}}), "a*"),
+            (json!({"index": "a", "alias": "x"}), "a"),
+            (json!({"actions": [7, {"add": []}]}), ""),
+        ] {
+            assert_eq!(indices_of_aliases(&body).join(" "), expected, "{body}");
+        }
+    }
+}
