@@ -18,22 +18,9 @@ if [[ $# -ne 1 && $# -ne 3 && ($# -ne 2 || $1 != --secured) ]]; then
   exit 2
 fi
 
-py_packages=("opensearch-py[async]==3.2.0" opensearch-dsl==2.1.0 django-opensearch-dsl==0.8.0 "django>=5.2,<5.3")
-js_packages=(@opensearch-project/opensearch@3.9.0 elasticdump@6.125.1)
-home=$root/target/clients
-install() {
-  local wanted="${py_packages[*]} ${js_packages[*]}"
-  [[ -e $home/installed && $(<"$home/installed") == "$wanted" ]] && return
-  python3 -m venv "$home/py" &&
-    "$home/py/bin/pip" install --quiet --disable-pip-version-check "${py_packages[@]}" &&
-    npm install --prefix "$home/js" --no-audit --no-fund --silent "${js_packages[@]}" &&
-    echo "$wanted" >"$home/installed"
-}
-mkdir -p "$home/js"
-install || { echo "the clients could not be installed" >&2; exit 2; }
+source "$root/scripts/lib/clients-lib.sh"
 
 status=0
-export CLIENTS_HOME=$home/js
 if [[ $1 == --secured ]]; then
   binary=$2
   source "$root/scripts/lib/lib.sh"

@@ -1,6 +1,7 @@
 //! Forwarded writes: a follower returns its leader's response, and keeps accepting writes at the same address after a promotion.
 
 mod chains;
+mod requests;
 mod secured;
 
 use crate::NODE;
@@ -88,7 +89,9 @@ fn a_follower_answers_every_kind_of_write_as_its_leader_did() {
     eventually(LIMIT, "the write alias takes a write", || west.client().json("PUT", "/orders/_doc/4", Some(&document)).unwrap().0 == 201);
     assert_eq!(west.must(201, "PUT", "/shop-new/_doc/1", Some(&document))["_index"], "shop-new");
     east.must(200, "GET", "/shop-new/_doc/1", None);
-    west.must(403, "PUT", "/shop-orders/_mapping", Some(&json!({"properties": {"x": {"type": "long"}}})));
+    let refused = west.must(403, "PUT", "/shop-orders/_mapping", Some(&json!({"properties": {"x": {"type": "long"}}})));
+    assert!(reason(&refused).ends_with("(replication group [shop] is led by cluster [east])"), "{refused}");
+    assert_eq!(refused["error"]["tandem"]["leader"], "east");
 }
 
 #[test]

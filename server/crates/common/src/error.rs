@@ -954,10 +954,10 @@ impl Error {
     /// Returns the flood-stage block error for an index.
     pub fn disk_full_block(index: &str) -> Error {
         let block = BlockReason {
-            leader: None,
             id: 12,
             description: "disk usage exceeded flood-stage watermark, index has read-only-allow-delete block".into(),
             status_name: "TOO_MANY_REQUESTS".into(),
+            leader: None,
         };
         Error::ClusterBlock { index: Some(index.to_owned()), blocks: vec![block], status: 429 }
     }

@@ -4,7 +4,9 @@ use super::nodes::unassign_all;
 use super::{Facts, StopReplication, delay, groups};
 use crate::{ClusterState, UnassignedReason};
 use std::sync::Arc;
-use tandem_common::settings::catalogue::{ALLOWED_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS, SYNCHRONOUS_FOLLOWERS};
+use tandem_common::settings::catalogue::{
+    ALLOWED_FORWARDERS, ALLOWED_REQUEST_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS, SYNCHRONOUS_FOLLOWERS,
+};
 use tandem_common::{PrimaryTerm, Settings};
 
 /// The prefix of the settings that define connections.
@@ -15,7 +17,7 @@ const TERM_LEAP: u64 = 1 << 40;
 
 /// Returns the settings without connections to other clusters, and without consents to them.
 pub fn without_connections(settings: &Settings) -> Settings {
-    let consents = [MAY_HOLD_WRITES.key, ALLOWED_FORWARDERS.key, STANDBY_ALLOWED_CLUSTERS.key];
+    let consents = [MAY_HOLD_WRITES.key, ALLOWED_FORWARDERS.key, ALLOWED_REQUEST_FORWARDERS.key, STANDBY_ALLOWED_CLUSTERS.key];
     let others = settings.iter().filter(|(key, _)| !key.starts_with(CONNECTIONS) && !consents.contains(key));
     others.map(|(key, value)| (key.to_owned(), value.clone())).collect()
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tandem_common::script::StoredScripts;
 use tandem_common::security::User;
 use tandem_common::settings::catalogue::{
-    ALLOWED_FOLLOWERS, ALLOWED_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS, WITNESS_ALLOWED_CLUSTERS,
+    ALLOWED_FOLLOWERS, ALLOWED_FORWARDERS, ALLOWED_REQUEST_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS, WITNESS_ALLOWED_CLUSTERS,
 };
 use tandem_common::{Result, Settings};
 
@@ -22,7 +22,8 @@ fn is_of_security(key: &str) -> bool {
 
 /// Whether a setting is a connection to another cluster, or a consent to one.
 fn is_of_peers(key: &str) -> bool {
-    let consents = [ALLOWED_FOLLOWERS.key, ALLOWED_FORWARDERS.key, MAY_HOLD_WRITES.key, WITNESS_ALLOWED_CLUSTERS.key];
+    let consents =
+        [ALLOWED_FOLLOWERS.key, ALLOWED_FORWARDERS.key, ALLOWED_REQUEST_FORWARDERS.key, MAY_HOLD_WRITES.key, WITNESS_ALLOWED_CLUSTERS.key];
     key.starts_with("cluster.remote.") || key == "console.clusters" || consents.contains(&key)
 }
 
