@@ -60,6 +60,6 @@ fn would_have(state: &ClusterState, group: &Group, name: &str) -> bool {
     if group.is_followed() {
         tandem_action::write::forward::group_for_new(state, name).is_some_and(|found| found.name == group.name)
     } else {
-        group.covers_name(name)
+        group.covers_name(name) && !state.is_rehearsal_name(name)
     }
 }
