@@ -54,6 +54,8 @@ pub const PROMOTION_RECORDS: u32 = 11;
 pub const LAST_READINESS: u32 = 11;
 /// Followers keep what they delete on their leader's word.
 pub const KEPT_DELETIONS: u32 = 11;
+/// The requests, between nodes and between clusters, that read and replay lost writes.
+pub const LOST_WRITES: u32 = 11;
 /// A follower keeps the sources of an index until it has copied that index.
 pub const REPLACEMENTS: u32 = 11;
 /// Nothing is restored into a data stream that a group follows.

@@ -16,6 +16,7 @@ pub mod followers;
 pub mod group_api;
 pub mod groups;
 pub mod lead;
+pub mod lost_writes;
 pub mod operations;
 mod peers;
 pub mod promotions;

@@ -358,9 +358,14 @@ impl IndicesService {
         self.folder.join(key.0.as_str()).join(key.1.to_string())
     }
 
-    /// Returns the folder for documents that a delta resync drops. It is outside the indices folder, so it survives index deletion.
+    /// Returns the folder of lost writes, with a folder for each index. It is outside the indices folder, so it survives index deletion.
+    pub fn lost_writes_folder(&self) -> PathBuf {
+        self.folder.with_file_name("dropped")
+    }
+
+    /// Returns the folder for documents that a delta resync drops.
     pub(crate) fn saved_folder(&self, index: &str) -> PathBuf {
-        self.folder.with_file_name("dropped").join(index)
+        self.lost_writes_folder().join(index)
     }
 
     /// Returns a unique file path in `saved_folder`, so that a retry never overwrites what an earlier attempt saved.

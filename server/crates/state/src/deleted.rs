@@ -27,6 +27,9 @@ pub struct DeletedDefinition {
     pub definition: Change,
     /// Whether the leader's definition of that name took its place.
     pub is_replaced: bool,
+    /// Whether this cluster gave it up to follow after a failover. It may be a lost write, so it does not expire.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_lost: bool,
     /// When, in epoch milliseconds.
     pub at_millis: i64,
 }

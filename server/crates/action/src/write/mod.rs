@@ -8,6 +8,7 @@ mod partial_document;
 mod permissions;
 mod pipelines;
 pub(crate) mod refresh;
+pub mod replay;
 pub mod route;
 mod shard_bulk;
 pub mod single;

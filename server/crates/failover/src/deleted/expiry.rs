@@ -59,7 +59,8 @@ fn expired(state: &ClusterState, now_millis: i64) -> Vec<Command> {
     let is_due = |at_millis| state.expiry_of(at_millis).is_some_and(|expiry| expiry <= now_millis);
     let indices = state.purgeable_indices().into_iter().filter(|(at_millis, _)| is_due(*at_millis));
     let uuids: Vec<IndexUuid> = indices.map(|(_, uuid)| uuid.clone()).collect();
-    let ids: Vec<String> = state.deleted_definitions.0.iter().filter(|one| is_due(one.at_millis)).map(|one| one.id.clone()).collect();
+    let ids: Vec<String> =
+        state.deleted_definitions.0.iter().filter(|one| !one.is_lost && is_due(one.at_millis)).map(|one| one.id.clone()).collect();
     let indices = (!uuids.is_empty()).then_some(Command::DeleteIndex(DeleteIndex { uuids }));
     indices.into_iter().chain((!ids.is_empty()).then_some(Command::PurgeDefinitions(ids))).collect()
 }

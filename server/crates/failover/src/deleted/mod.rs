@@ -3,9 +3,11 @@
 
 mod definitions;
 mod expiry;
+mod lost;
 
 pub(crate) use definitions::restore_for_standby;
 pub use expiry::start;
+pub use lost::{LostDefinition, lost_definitions};
 
 use definitions::Need;
 use std::sync::Arc;

@@ -4,7 +4,7 @@ use super::{change, full_disk, handover, rebuilt, switch};
 use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::readiness::trials;
-use crate::{deleted, standby, two_leaders};
+use crate::{deleted, lost_writes, standby, two_leaders};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, Subject};
@@ -30,7 +30,10 @@ pub async fn answer_operate(services: &CcrServices, context: &Context, request: 
         return Err(Error::illegal_argument("the leader and the follower must be different clusters"));
     };
     let caller = Peer { uuid: uuid.clone(), name: name.clone() };
-    let call = Some(&request.call).filter(|json| json.len() <= CALL_BYTES_MAX).and_then(|json| serde_json::from_slice(json).ok());
+    // Lost writes are documents, which may be as large as any message.
+    let has_documents = request.call.starts_with(b"{\"ReplayLost\":");
+    let call =
+        Some(&request.call).filter(|json| has_documents || json.len() <= CALL_BYTES_MAX).and_then(|json| serde_json::from_slice(json).ok());
     let call = call.ok_or_else(|| Error::illegal_argument("a message about a replication operation cannot be read"))?;
     // Each cluster acts on what the other says, so nothing is answered from a stale state.
     let state = services.cluster.read_index(context).await?;
@@ -68,6 +71,7 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)
         }
         Call::CompareSplits(report) => calls::CompareSplits::reply(&two_leaders::answer(services, context, caller, report).await?),
+        Call::ReplayLost(batch) => calls::ReplayLost::reply(&lost_writes::answer(services, context, *batch).await?),
         Call::Describe(group) => calls::Describe::reply(&rebuilt::describe(services, context, state, caller, &group)?),
         Call::GetMissing(wanted) => calls::GetMissing::reply(&prerequisites::missing_on_leader(services, context, caller, &wanted).await?),
         Call::Remember(definition) => calls::Remember::reply(&rebuilt::remember(services, context, state, caller, definition).await?),

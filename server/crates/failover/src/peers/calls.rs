@@ -1,5 +1,6 @@
 //! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change between releases.
 
+use super::replay;
 use super::retry_once;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -92,6 +93,8 @@ calls! {
     RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`.
     RestoreOnLeader(role: String, command: RestoreDefinition) -> (), "RestoreDefinition";
+    /// Compares lost writes with the documents of the leader, and writes them. Needs feature level 11.
+    ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
 }
 
 /// The body of [`Replace`].

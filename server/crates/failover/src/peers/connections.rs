@@ -41,7 +41,8 @@ pub(crate) async fn identify_with_level(services: &CcrServices, remote: &Arc<Rem
     Ok((Peer { uuid: described.cluster_uuid, name: described.cluster_name }, described.feature_level))
 }
 
-async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<DescribeClusterResponse> {
+/// Asks a cluster for its identity and its feature level.
+pub(crate) async fn describe(remote: &RemoteCluster, limit: Duration) -> Result<DescribeClusterResponse> {
     let calls = remote.calls().await?;
     let described = calls.describe_cluster(limit / 2).await;
     remote.noted(&calls, described).await

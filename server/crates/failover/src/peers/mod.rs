@@ -2,8 +2,9 @@
 
 pub(crate) mod calls;
 mod connections;
+pub(crate) mod replay;
 
-pub(crate) use connections::{connection_to, forget, identify, identify_with_level, is_replaced};
+pub(crate) use connections::{connection_to, describe, forget, identify, identify_with_level, is_replaced};
 
 use tandem_common::{Error, Result};
 

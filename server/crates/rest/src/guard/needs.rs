@@ -63,9 +63,9 @@ pub(super) struct Needs {
 }
 
 /// Whether the guard skips a route: health probes are open, console routes are for every user, and the security API has its own checks.
-/// So have deleted indices and definitions, whose permissions depend on their kind.
+/// So have deleted indices and definitions, whose permissions depend on their kind, and lost writes, whose indices may be gone.
 pub(super) fn checks_itself(path: &str, action: &str) -> bool {
-    path.starts_with("/_health/") || action.starts_with("security:") || action.starts_with("console:") || action.starts_with("deleted:")
+    path.starts_with("/_health/") || ["security:", "console:", "deleted:", "lost_writes:"].iter().any(|prefix| action.starts_with(prefix))
 }
 
 impl Needs {

@@ -310,6 +310,8 @@ UseRoles: {leader_cluster_role!: string, follower_cluster_role!: string}
 StartReplication: {leader_alias!: string, leader_index!: string, use_roles: UseRoles, settings: IndexSettings, accept_filtered_source: boolean}
 PauseReplication: {reason: string}
 ResumeReplication: {force_resume: boolean}
+ReplayLostWrites: {ids: [string], after: string, conflicts: = report overwrite discard, if_seq_no: integer, target: string, include_discarded: boolean}
+DiscardLostWrites: {ids: [string], after: string}
 UpdateReplication: {settings!: IndexSettings}
 Promote: {indices: Indices, pattern: string, push_back: boolean, versions: = sequence keep}
 Push: {target_alias!: string, target_index: string, from: = snapshot now, versions: = sequence keep}

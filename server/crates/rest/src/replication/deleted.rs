@@ -38,6 +38,7 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
         ..head(id.as_str(), "index", &retired.index, retired.at_millis)
     };
     let definition = |one: &Arc<DeletedDefinition>| DeletedJson {
+        expires_at: state.expiry_of(one.at_millis).filter(|_| !one.is_lost).map(iso_time),
         replaced: Some(one.is_replaced),
         ..head(&one.id, &one.definition.kind, &one.definition.name, one.at_millis)
     };

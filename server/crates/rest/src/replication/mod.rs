@@ -9,6 +9,7 @@ mod failover;
 mod followers;
 mod groups;
 mod lead;
+mod lost_writes;
 pub(crate) mod metrics;
 mod migration;
 mod operations;
@@ -42,6 +43,7 @@ pub(crate) fn routes() -> Vec<Route> {
         protect::routes(),
         retired::routes(),
         deleted::routes(),
+        lost_writes::routes(),
         operations::routes(),
         promotions::routes(),
         readiness::routes(),

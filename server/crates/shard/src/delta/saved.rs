@@ -1,12 +1,14 @@
 //! The file in which a copy saves the data that it discards, as JSON lines. A delta resync writes each document version that it drops, and
 //! each document that it restores after this copy had deleted it. A promotion to an earlier moment writes each operation after that moment.
+//!
+//! These are the lost writes that `failover` reads and replays. Lines of releases before 0.11 have neither `fork` nor `created`.
 
 use super::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs::{self, File};
-use tandem_common::{Error, Result, log};
+use tandem_common::{Checkpoint, Error, Result, log};
 
 /// Lines are written in pieces of this size.
 const WRITE_BYTES: usize = 256 << 10;
@@ -27,6 +29,7 @@ pub(super) enum Reason {
 pub(crate) struct SavedFile {
     path: PathBuf,
     partial: PathBuf,
+    fork: Checkpoint,
     file: Option<File>,
     buffer: Vec<u8>,
 }
@@ -44,20 +47,26 @@ struct Line<'a> {
     op_term: u64,
     #[serde(rename = "_version")]
     version: i64,
+    /// The last operation that the copy keeps.
+    fork: Checkpoint,
+    /// An earlier operation after the fork, which is not in the file, has created the document.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    created: bool,
 }
 
 impl SavedFile {
-    /// Creates the file at `path`, replacing any leftover of an earlier attempt.
-    pub(crate) fn begin(path: PathBuf) -> Result<SavedFile> {
+    /// Creates the file at `path`, replacing any leftover of an earlier attempt. `fork` is the last operation that the copy keeps.
+    pub(crate) fn begin(path: PathBuf, fork: Checkpoint) -> Result<SavedFile> {
         let partial = path.with_extension("partial");
         fs::remove_file_if_exists(&partial)?;
-        Ok(SavedFile { path, partial, file: None, buffer: Vec::new() })
+        Ok(SavedFile { path, partial, fork, file: None, buffer: Vec::new() })
     }
 
     /// Adds a line.
-    pub(super) fn add(&mut self, reason: Reason, document: &DeltaDocument) -> Result<()> {
+    pub(super) fn add(&mut self, reason: Reason, document: &DeltaDocument, created: bool) -> Result<()> {
         let DeltaDocument { id, routing, seq_no, op_term, version, source } = document;
-        let line = Line { reason, id, routing: routing.as_deref(), seq_no: seq_no.0, op_term: op_term.0, version: *version };
+        let (routing, fork) = (routing.as_deref(), self.fork.clone());
+        let line = Line { reason, id, routing, seq_no: seq_no.0, op_term: op_term.0, version: *version, fork, created };
         self.add_line(&line, Some(&source[..]))
     }
 
@@ -68,7 +77,8 @@ impl SavedFile {
             LoggedKind::Delete => (Reason::DroppedDelete, None),
         };
         let LoggedOperation { id, routing, seq_no, op_term, version, .. } = operation;
-        self.add_line(&Line { reason, id, routing: routing.as_deref(), seq_no: seq_no.0, op_term: op_term.0, version: *version }, source)
+        let (routing, fork) = (routing.as_deref(), self.fork.clone());
+        self.add_line(&Line { reason, id, routing, seq_no: seq_no.0, op_term: op_term.0, version: *version, fork, created: false }, source)
     }
 
     fn add_line(&mut self, line: &Line<'_>, source: Option<&[u8]>) -> Result<()> {
@@ -131,15 +141,16 @@ impl Drop for SavedFile {
 mod tests {
     use super::*;
     use bytes::Bytes;
-    use tandem_common::{PrimaryTerm, SeqNo};
+    use tandem_common::{HistoryId, PrimaryTerm, SeqNo};
 
     #[test]
     fn each_document_is_a_line_with_its_source_as_it_was_sent() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("saved/file.ndjson");
-        assert_eq!(SavedFile::begin(path.clone()).unwrap().finish().unwrap(), None);
+        let fork = Checkpoint { history: HistoryId("h".into()), seq_no: SeqNo(4) };
+        assert_eq!(SavedFile::begin(path.clone(), fork.clone()).unwrap().finish().unwrap(), None);
         assert!(!path.exists());
-        let mut saved = SavedFile::begin(path.clone()).unwrap();
+        let mut saved = SavedFile::begin(path.clone(), fork).unwrap();
         let document = DeltaDocument {
             id: "a\"b".into(),
             routing: Some("r".into()),
@@ -148,13 +159,14 @@ mod tests {
             version: 3,
             source: Bytes::from_static(b"{\r\n \"x\": 1.50}\n"),
         };
-        saved.add(Reason::Dropped, &document).unwrap();
-        saved.add(Reason::BroughtBack, &DeltaDocument { routing: None, source: Bytes::from_static(b"{}"), ..document }).unwrap();
+        saved.add(Reason::Dropped, &document, true).unwrap();
+        saved.add(Reason::BroughtBack, &DeltaDocument { routing: None, source: Bytes::from_static(b"{}"), ..document }, false).unwrap();
         assert_eq!(saved.finish().unwrap(), Some(path.clone()));
         let expected = concat!(
-            r#"{"reason":"dropped","_id":"a\"b","_routing":"r","_seq_no":7,"_primary_term":2,"_version":3,"_source":{   "x": 1.50} }"#,
+            r#"{"reason":"dropped","_id":"a\"b","_routing":"r","_seq_no":7,"_primary_term":2,"_version":3,"#,
+            r#""fork":{"history":"h","seq_no":4},"created":true,"_source":{   "x": 1.50} }"#,
             "\n",
-            r#"{"reason":"brought_back","_id":"a\"b","_seq_no":7,"_primary_term":2,"_version":3,"_source":{}}"#,
+            r#"{"reason":"brought_back","_id":"a\"b","_seq_no":7,"_primary_term":2,"_version":3,"fork":{"history":"h","seq_no":4},"_source":{}}"#,
             "\n"
         );
         assert_eq!(String::from_utf8(fs::read(&path).unwrap()).unwrap(), expected);

@@ -26,7 +26,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::fs;
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, checked_file, planted};
+use tandem_common::{Checkpoint, Error, PrimaryTerm, Result, SeqNo, checked_file, planted};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::Mapping;
 use tantivy::DocAddress;
@@ -104,6 +104,8 @@ struct Work {
     hasher: foldhash::quality::RandomState,
     /// The ids whose last operation above the shared history is a delete, as far as the retained translog shows.
     deleted: HashSet<String>,
+    /// The hashed ids that an operation above the shared history has created, as far as the retained translog shows.
+    created_ids: HashSet<u64>,
     saved: SavedFile,
     tombstones: Vec<Tombstone>,
     report: DeltaReport,
@@ -151,7 +153,8 @@ impl Work {
             dropped_ids: HashSet::new(),
             hasher: foldhash::quality::RandomState::default(),
             deleted: HashSet::new(),
-            saved: SavedFile::begin(saved)?,
+            created_ids: HashSet::new(),
+            saved: SavedFile::begin(saved, Checkpoint { history: begin.lineage.history_at(begin.shared).clone(), seq_no: begin.shared })?,
             tombstones: Vec::new(),
             report: DeltaReport::default(),
             highest_term: inner.log.highest_term(),
@@ -162,7 +165,7 @@ impl Work {
         Ok(work)
     }
 
-    /// Fills `live`, `above` and `deleted` from this copy's index and translog.
+    /// Fills `live`, `above`, `deleted` and `created_ids` from this copy's index and translog.
     fn scan_local_state(&mut self, inner: &Inner) -> Result<()> {
         let shared = self.begin.shared;
         let (live, above) = (&mut self.live, &mut self.above);
@@ -182,6 +185,9 @@ impl Work {
             let Some(last) = operations.last().map(|operation| operation.seq_no) else { break };
             for operation in operations {
                 let deletion = operation.kind == LoggedKind::Delete;
+                if !deletion && operation.version == 1 {
+                    self.created_ids.insert(self.hasher.hash_one(&operation.id));
+                }
                 if deletion || last_is_deletion.contains_key(&operation.id) {
                     last_is_deletion.insert(operation.id.clone(), deletion);
                 }
@@ -196,8 +202,9 @@ impl Work {
     fn drop_above(&mut self) -> Result<()> {
         for (seq_no, address) in std::mem::take(&mut self.above) {
             let document = document_at(&self.present, seq_no, address)?;
-            self.dropped_ids.insert(self.hasher.hash_one(&document.id));
-            self.saved.add(Reason::Dropped, &document)?;
+            let hash = self.hasher.hash_one(&document.id);
+            self.dropped_ids.insert(hash);
+            self.saved.add(Reason::Dropped, &document, document.version > 1 && self.created_ids.contains(&hash))?;
             self.report.dropped += 1;
             planted!(ForkKept, continue);
             self.engine.remove_operation(seq_no, Some(&document.id))?;
@@ -264,7 +271,7 @@ impl Work {
 
     fn brought_back(&mut self, document: &DeltaDocument) -> Result<()> {
         self.report.brought_back += 1;
-        self.saved.add(Reason::BroughtBack, document)
+        self.saved.add(Reason::BroughtBack, document, false)
     }
 
     /// Makes the generation durable and marks it complete.

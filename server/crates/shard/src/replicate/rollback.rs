@@ -10,7 +10,7 @@ use crate::seqno::Lineage;
 use crate::{IndexShard, Inner, Role};
 use std::path::PathBuf;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Error, Result, SeqNo, log, planted};
+use tandem_common::{Checkpoint, Error, Result, SeqNo, log, planted};
 
 impl Inner {
     /// Writes the operations above `last` to `file` and makes it durable. Writes nothing if there are no such operations. Blocking.
@@ -19,7 +19,7 @@ impl Inner {
         if end <= last {
             return Ok(());
         }
-        let mut saved = SavedFile::begin(file)?;
+        let mut saved = SavedFile::begin(file, Checkpoint { history: self.log.lineage().history_at(last).clone(), seq_no: last })?;
         let mut next = last.next();
         while next <= end {
             let operations = self.log.read(next, end, READ_STEP_BYTES)?;

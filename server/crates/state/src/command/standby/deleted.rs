@@ -66,12 +66,13 @@ pub(in crate::command) fn definitions_before(state: &ClusterState, command: &Com
 /// kept ones that are back.
 pub(in crate::command) fn keep_deleted(state: &mut ClusterState, facts: &mut Facts, before: &Definitions, keeps_replaced: bool) {
     let (now, mut deleted) = (Definitions::of_cluster(state), Vec::new());
+    let is_lost = keeps_replaced && follows_after_failover(state);
     for difference in before.differences(&now) {
         let is_replaced = difference.mismatch == Mismatch::Changed;
-        let is_lost = difference.mismatch == Mismatch::Missing || (is_replaced && keeps_replaced);
-        if is_lost && Kind::named(&difference.kind).is_some_and(Kind::is_restorable) {
+        let is_gone = difference.mismatch == Mismatch::Missing || (is_replaced && keeps_replaced);
+        if is_gone && Kind::named(&difference.kind).is_some_and(Kind::is_restorable) {
             let definition = before.change(&difference.kind, &difference.name);
-            deleted.push(DeletedDefinition { id: facts.allocation_id().0, definition, is_replaced, at_millis: facts.at_millis });
+            deleted.push(DeletedDefinition { id: facts.allocation_id().0, definition, is_replaced, is_lost, at_millis: facts.at_millis });
         }
     }
     let is_back = |one: &Arc<DeletedDefinition>| now.change(&one.definition.kind, &one.definition.name) == one.definition;
@@ -87,13 +88,23 @@ pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Fa
     if replaced.is_empty() {
         return;
     }
-    let now = Definitions::of_cluster(state);
+    let (now, is_lost) = (Definitions::of_cluster(state), follows_after_failover(state));
     let is_new = |change: &Change| change.text.is_some() && !state.deleted_definitions.0.iter().any(|one| one.definition == *change);
     let kept = replaced.iter().map(|(kind, name)| now.change(kind, name)).filter(is_new);
-    let kept =
-        kept.map(|definition| DeletedDefinition { id: facts.allocation_id().0, definition, is_replaced: true, at_millis: facts.at_millis });
+    let kept = kept.map(|definition| DeletedDefinition {
+        id: facts.allocation_id().0,
+        definition,
+        is_replaced: true,
+        is_lost,
+        at_millis: facts.at_millis,
+    });
     let kept = kept.collect();
     Arc::make_mut(&mut state.deleted_definitions).extend(kept);
+}
+
+/// Whether this cluster follows a group whose writes have moved.
+fn follows_after_failover(state: &ClusterState) -> bool {
+    state.groups.values().any(|group| group.is_followed() && group.promotions > 0)
 }
 
 /// Drops deleted definitions.
