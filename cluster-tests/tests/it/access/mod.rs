@@ -5,6 +5,7 @@ mod connection;
 mod escalation;
 mod history;
 mod kept;
+mod lost_writes;
 mod matrix;
 mod names;
 mod replication;

@@ -46,6 +46,8 @@ pub(super) struct Facts {
     pub(super) operations: Value,
     /// `_votes`.
     pub(super) votes: Value,
+    /// `_lost_writes`.
+    pub(super) lost_writes: Value,
     pub(super) unfilled: Vec<Unfilled>,
     pub(super) set_aside: Vec<SetAside>,
     /// The requests that failed, with their errors.
@@ -117,6 +119,14 @@ impl Facts {
                 Err(error) if error.status() == 403 => self.note("snapshots", &error),
                 response => self.snapshots.push((name.to_owned(), response)),
             }
+        }
+        self.lost_writes = match api.get("/_plugins/_replication/_lost_writes").await {
+            // The cluster is of an earlier release, or is being upgraded.
+            Err(error) if matches!(error.status(), 400 | 404 | 405) => Value::Null,
+            response => self.answer("lost writes", response),
+        };
+        for failure in items(&self.lost_writes["failures"]) {
+            self.missing.insert(format!("lost writes on {}", text(&failure["node"])), failure["error"]["reason"].clone());
         }
         self.unfilled = copy_to::find(api).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
         self.set_aside = set_aside::find(api).await.map_err(|error| self.note("documents set aside", &error)).unwrap_or_default();

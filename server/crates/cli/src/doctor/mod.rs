@@ -6,6 +6,7 @@ mod cluster;
 mod copies;
 mod copy_to;
 mod facts;
+mod lost_writes;
 mod regions;
 mod replication;
 mod served;
@@ -140,6 +141,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);
     copies::check(facts, &mut report);
+    lost_writes::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);
     report.findings
 }

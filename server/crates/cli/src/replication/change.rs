@@ -89,7 +89,7 @@ impl Resume {
             plan.steps.push("Nothing: no follower is paused.".to_owned());
         } else if self.force {
             plan.steps.push("Use a delta resync if the leader's history is gone or has diverged.".to_owned());
-            plan.warnings.push("Documents that the leader lacks are dropped here, and saved in dropped/ of the data folder.".to_owned());
+            plan.warnings.push("Documents that the leader lacks are dropped here, and kept for `tandem replication lost`.".to_owned());
             for group in groups.iter().filter(|group| !group.status["tandem"]["delay"].is_null()) {
                 plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group.name));
             }

@@ -6,6 +6,7 @@ mod deleted;
 mod follower;
 mod group;
 mod keep;
+mod lost;
 mod operations;
 mod overview;
 mod promote;
@@ -94,6 +95,8 @@ enum Verb {
     /// Lists, restores and purges the indices and definitions that replication has deleted
     #[command(subcommand)]
     Deleted(deleted::Deleted),
+    /// Lists, shows and replays the writes that this cluster gave up, as after a failover
+    Lost(lost::Lost),
 }
 
 /// Runs the command.
@@ -117,6 +120,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Rehearse(rehearse) => Box::pin(rehearse.run(&api, output)).await,
         Verb::Group(group) => Box::pin(group.run(&api, output)).await,
         Verb::Deleted(deleted) => Box::pin(deleted.run(&api, output)).await,
+        Verb::Lost(lost) => Box::pin(lost.run(&api, output)).await,
         Verb::Retired(retired) => Box::pin(retired.run(&api, output)).await,
     }
 }

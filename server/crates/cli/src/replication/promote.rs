@@ -151,7 +151,7 @@ fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
     let dropped = number(&way_back["dropped_operations"]);
     if dropped > 0 {
         plan.warnings
-            .push(format!("What came later is given up, and saved in dropped/ of the data folder: {}.", counted(dropped, "operation")));
+            .push(format!("What came later is given up, and kept for `tandem replication lost`: {}.", counted(dropped, "operation")));
     }
     let lacking = way_back["warnings"].as_array().into_iter().flatten();
     plan.warnings.extend(lacking.map(|warning| format!("Not all writes are there: {}.", text(warning))));

@@ -209,6 +209,7 @@ impl Part {
             format!("{leader} follows {}", here.name)
         });
         followers.iter().for_each(|follower| follower.add_dropped(&mut page));
+        Box::pin(super::lost::add_reminder(api, &mut page)).await;
         let (resync, followers) = (resync_json(&operation), follower::to_json(&followers));
         let json = json!({"indices": names, "resync": resync, "promotion": operation["promotion"], "followers": followers, "operation": operation});
         Ok((json, page))

@@ -1,0 +1,32 @@
+//! Finds lost writes and definitions that nobody has dealt with.
+
+use super::facts::Facts;
+use super::{Report, Severity};
+use crate::answer::{items, number, text};
+use crate::words::{counted, listed, quoted};
+
+pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+    for one in items(&facts.lost_writes["indices"]) {
+        let (index, pending, unreadable) = (text(&one["index"]), number(&one["pending"]), number(&one["unreadable_lines"]));
+        if pending > 0 {
+            let message = format!("[{index}] has {} that nobody has replayed or discarded", counted(pending, "lost write"));
+            report
+                .add(Severity::Warning, "lost_writes", message)
+                .advise("This cluster had them, and gave them up. Look at them, then `replay` or `discard` them:")
+                .command(&format!("replication lost show {}", quoted(index)));
+        }
+        if unreadable > 0 {
+            let message = format!("the files with the lost writes of [{index}] have {}", counted(unreadable, "damaged line"));
+            report.add(Severity::Warning, "lost_writes", message).advise(&format!("They are in dropped/{index} of the data folders."));
+        }
+    }
+    let names: Vec<&str> = items(&facts.lost_writes["definitions"]).iter().map(|one| text(&one["name"])).collect();
+    if !names.is_empty() {
+        let message =
+            format!("this cluster gave up {} to follow its leader: {}", counted(names.len() as u64, "definition"), listed(&names));
+        report
+            .add(Severity::Warning, "lost_definitions", message)
+            .advise("Compare each with the leader's, then restore or purge it:")
+            .command("replication lost definitions");
+    }
+}
