@@ -48,7 +48,7 @@ async function disasterAndBack(page, index, press, look) {
   await screenshot(page, "failback-plan");
   await press(button("Fail back", dialog));
   await dialog.getByText("east leads again").waitFor();
-  await dialog.getByText(/that only east had are saved in .*dropped/).waitFor();
+  await dialog.getByText(/that only east had are under Lost writes/).waitFor();
   await look("failback-done");
   await press(button("Done", dialog));
   await summary.getByText(/Replication (is healthy|runs)/).waitFor();

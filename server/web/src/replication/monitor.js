@@ -17,6 +17,7 @@ const SOURCES = [
   ["promotions", `${API}/_promotions`, 2000],
   ["retired", `${API}/_retired`, 5000],
   ["rehearsals", `${API}/_rehearsals`, 3000],
+  ["lost", `${API}/_lost_writes`, 10_000],
   ["remotes", "/_remote/info", 2000],
   ["indices", "/_resolve/index/*?expand_wildcards=all", 3000],
   ["leases", `${API}/_followers?filter_path=-indices.*.shards`, 3000],

@@ -137,6 +137,5 @@ export function dropsOf({ name }, { resynced = {} }) {
   const shards = Object.values(resynced).flat();
   const dropped = shards.reduce((sum, shard) => sum + shard.dropped + shard.brought_back, 0);
   if (!dropped) return undefined;
-  const files = shards.filter(({ saved }) => saved).map(({ saved, node }) => `${saved} on ${node}`);
-  return `Changes to ${plural(dropped, "document")} that only ${name} had are saved in ${files.join(", ")}.`;
+  return `Changes to ${plural(dropped, "document")} that only ${name} had are under Lost writes, where they can be replayed.`;
 }

@@ -15,6 +15,7 @@ import { Followers } from "./followers.jsx";
 import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
 import { AddGroupDialog } from "./group-editor.jsx";
 import { Groups } from "./groups.jsx";
+import { LostWrites } from "./lost.jsx";
 import { pairKey, remembered } from "./model.js";
 import { Monitor } from "./monitor.js";
 import { Operations, ProgressDialog } from "./progress.jsx";
@@ -134,6 +135,7 @@ function Page({ fleet, onAddCluster }) {
       )}
       <Splits {...shared} model={{ ...model, splits }} onFailBack={failBack} onDismiss={dismiss} />
       <Readiness {...shared} />
+      <LostWrites {...shared} />
       <Groups {...shared} />
       <Followers {...shared} />
       <Operations {...shared} />

@@ -67,7 +67,7 @@ export function reportOf(answer) {
   const findings = [
     ...left.map(([index, why]) => `${index} is not promoted: ${why}.`),
     dropped
-      ? `${plural(dropped, "later operation")} given up, and saved in the folder dropped/ of the nodes.`
+      ? `${plural(dropped, "later operation")} given up, and kept under Lost writes.`
       : missing > 0 && `Missing: ${plural(missing, "operation")}.`,
     ...new Set(indices.flatMap(([, { warning }]) => (warning ? [`Warning: ${warning}.`] : []))),
     isBlind && "What the leader took after its last answer is not counted.",

@@ -2,6 +2,7 @@
 
 import type { ComponentType } from "preact";
 import type { Tone } from "../ui/index.js";
+import type { LostListing } from "./lost.js";
 
 export type Roles = { leader_cluster_role?: string; follower_cluster_role?: string };
 
@@ -124,6 +125,7 @@ export type Site = {
     indices?: unknown;
     retired?: { retired: RetiredIndex[] };
     rehearsals?: { rehearsals: Rehearsal[]; schedules: { group: string; next_at: string }[] };
+    lost?: LostListing;
     operations?: { operations: Operation[] };
     promotions?: { promotions: PromotionRecord[]; splits: StoredSplit[] };
     readiness?: { leaders: LeaderReadiness[] };
