@@ -23,6 +23,7 @@ pub mod scripts;
 pub mod search_pipelines;
 mod shown_mapping;
 pub mod template_body;
+pub mod template_json;
 pub mod templates;
 pub mod voting;
 pub mod workload;
