@@ -1,7 +1,10 @@
 //! `_changes`, the push and migrations. The old cluster is a Tandem node behind a proxy that a test can make misbehave.
 
 mod changes;
+mod checks;
 mod dated;
+mod many;
+mod night;
 mod old;
 mod planted;
 mod push;
@@ -15,6 +18,7 @@ use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
 
 const LIMIT: Duration = Duration::from_secs(60);
+const MIGRATION: &str = "/_plugins/_replication/_migration/old";
 
 /// The sources of an index, by id.
 type Sources = BTreeMap<String, Value>;
@@ -38,6 +42,26 @@ fn plant(node: &mut TestNode, bug: &str) {
 
 fn create(node: &TestNode, index: &str, shards: u32, replicas: u32) {
     node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_shards": shards, "number_of_replicas": replicas}})));
+}
+
+/// Starts an old cluster on which `prepare` has run, and a node that has copied it.
+fn copied(bug: &str, prepare: impl FnOnce(&TestNode)) -> (Old, TestNode) {
+    let old = Old::start();
+    let node = node_beside(&old, bug);
+    prepare(&old.node);
+    walk::migrate(&node, 0, &["start", "--wait"]);
+    (old, node)
+}
+
+/// The same after the cut-over.
+fn moved(bug: &str, prepare: impl FnOnce(&TestNode)) -> (Old, TestNode) {
+    let (old, node) = copied(bug, prepare);
+    walk::migrate(&node, 0, &["cutover", "--yes"]);
+    (old, node)
+}
+
+fn status_of(node: &TestNode, method: &str, target: &str) -> u16 {
+    node.client().json(method, target, None).unwrap().0
 }
 
 /// Writes the documents with these numbers, and deletes every fifth of them again.

@@ -1,6 +1,6 @@
 //! Checks that the tests in this folder find planted bugs. Only a debug build has them.
 
-use super::{changes, push};
+use super::{changes, checks, night, push};
 
 fn finds(test: fn(&str), bug: &'static str, complaint: &str) {
     let panic = std::panic::catch_unwind(move || test(bug)).expect_err("the planted bug was not found");
@@ -31,4 +31,16 @@ fn an_ignored_item_is_found() {
 #[test]
 fn a_lease_after_the_promotion_is_found() {
     finds(push::write_during_the_promotion, "PushLeaseAfterOpen", "the target differs");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_deleted_index_that_comes_back_is_found() {
+    finds(night::delete_before_the_cutover, "MigrationKeepsDeleted", "a deleted index is back");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_rollback_that_does_not_wait_for_the_push_is_found() {
+    finds(checks::roll_back_behind_a_refused_push, "RollbackUnchecked", "opened without its last writes");
 }

@@ -1,7 +1,7 @@
 //! A migration loses no acknowledged write, whichever way it goes and wherever it is interrupted.
 
 use super::old::Old;
-use super::{LIMIT, Sources, create, node_beside, sources, write};
+use super::{LIMIT, MIGRATION, Sources, create, node_beside, sources, write};
 use crate::NODE;
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
@@ -10,8 +10,6 @@ use std::sync::{Arc, Barrier, mpsc};
 use std::time::Duration;
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
-
-const MIGRATION: &str = "/_plugins/_replication/_migration/old";
 
 /// Runs `tandem migrate`, and returns what it prints.
 #[track_caller]
@@ -117,8 +115,6 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
         old.node.must(503, "DELETE", &format!("{target}?timeout=50ms"), None);
         old.node.must(503, "POST", &format!("/{index}/_update/39?timeout=50ms"), Some(&json!({"doc": {"n": -1}})));
     }
-    let add = |index: &str| json!({"add": {"index": index, "alias": "current", "is_write_index": index == "later"}});
-    node.must(200, "POST", "/_aliases", Some(&json!({"actions": [add("a"), add("later")]})));
     let (client, (noted, settings_at_alias_change)) = (old.node.client(), mpsc::channel());
     old.intercept(move |request| {
         if request.target == "/_aliases" {
@@ -126,6 +122,8 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
         }
         None
     });
+    let add = |index: &str| json!({"add": {"index": index, "alias": "current", "is_write_index": index == "later"}});
+    node.must(200, "POST", "/_aliases", Some(&json!({"actions": [add("a"), add("later")]})));
     let client = old.node.client();
     let stalled = std::thread::spawn(move || client.json("DELETE", "/a/_doc/39", None).unwrap().0);
     let is_waiting = || old.node.must(200, "GET", "/_tasks?actions=indices:data/write/delete", None).to_string().contains("write/delete");
@@ -140,24 +138,6 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
         old.node.must(200, "DELETE", &format!("/{index}/_doc/39"), None);
     }
     assert_eq!(old.node.must(201, "PUT", "/current/_doc/40", Some(&json!({})))["_index"], "later");
-}
-
-#[test]
-#[ignore = "long: scripts/check.sh runs it"]
-fn a_rollback_opens_the_old_cluster_despite_a_refusal_and_moves_the_alias_of_a_deleted_index() {
-    let old = Old::start();
-    let node = node_beside(&old, "");
-    old.node.must(200, "PUT", "/logs-1", Some(&json!({"aliases": {"logs": {"is_write_index": true}}})));
-    migrate(&node, 0, &["start", "--wait"]);
-    migrate(&node, 0, &["cutover", "--yes"]);
-    node.must(200, "POST", "/logs/_rollover/logs-2", None);
-    node.must(200, "DELETE", "/logs-1", None);
-    old.intercept(|request| (request.target == "/_aliases").then_some((500, Value::Null)));
-    node.must(200, "POST", &format!("{MIGRATION}/_rollback?wait_for_completion=false"), None);
-    let written = || old.node.client().json("POST", "/logs/_doc", Some(&json!({}))).unwrap().1["_index"].take();
-    eventually(LIMIT, "the old cluster takes writes", || written() == "logs-1");
-    old.intercept(|_| None);
-    eventually(LIMIT, "the alias has moved", || written() == "logs-2");
 }
 
 #[test]

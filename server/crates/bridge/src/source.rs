@@ -164,7 +164,7 @@ impl Sink for RestSink {
         index: &str,
         keeps_versions: bool,
     ) -> Result<()> {
-        push::prepare_back(services, context, before, index, keeps_versions).await
+        push::prepare_back(services, context, before, index, keeps_versions, None).await
     }
 
     async fn begin(&self, services: &CcrServices, context: &Context, index: &str) {

@@ -76,3 +76,5 @@ pub const FORWARDED_REQUESTS: u32 = 11;
 pub const INCARNATIONS: u32 = 11;
 /// Rehearsals, and the indices of their branches.
 pub const REHEARSALS: u32 = 11;
+/// A migration takes deletions and alias swaps in one step, fences new names here, and keeps a ledger.
+pub const MIGRATION_PATTERN: u32 = 11;

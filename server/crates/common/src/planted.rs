@@ -185,6 +185,10 @@ bugs! {
     BulkItemErrorIgnored,
     /// `push_back` takes its retention leases after the index has opened for writes.
     PushLeaseAfterOpen,
+    /// A migration keeps the copy of an index that the old cluster has deleted.
+    MigrationKeepsDeleted,
+    /// A rollback opens the old cluster without checking that it has every write.
+    RollbackUnchecked,
 
     // The tests of the follower of a REST leader plant these.
     /// A follower asks only for sequence numbers above the highest that it has seen.

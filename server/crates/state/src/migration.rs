@@ -1,12 +1,17 @@
 //! The moves from OpenSearch or Elasticsearch to this cluster.
 
-use crate::IndexMetadata;
+use crate::streams::split_backing_name;
+use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tandem_common::IndexUuid;
 use tandem_common::security::User;
+use tandem_common::{IndexUuid, feature_level, pattern};
+
+/// The beginning of the id of an ingest pipeline of the old cluster whose description is a [`FenceRecord`]. The rest is the start of its
+/// migration.
+pub const FENCE_RECORD: &str = "tandem-fence-";
 
 /// Where a migration stands.
 ///
@@ -36,11 +41,11 @@ pub enum Phase {
     StartingPush,
     /// This cluster takes the writes.
     Moved,
-    /// A rollback blocks writes here, and waits until the old cluster has them all.
+    /// A rollback checks the old cluster, blocks writes here, and waits until the old cluster has them all.
     DrainingPush,
     /// A rollback has failed, and lifts its blocks.
     Reopening,
-    /// A rollback gives the old indices their settings back.
+    /// A rollback opens the old indices. Only a person can call it off, because they may have taken writes.
     Restoring,
     /// The old cluster takes the writes again. The indices here are blocked, and fall behind.
     RolledBack,
@@ -54,6 +59,11 @@ impl Phase {
     /// Whether the migration stays in this phase until it is told to go on.
     pub fn is_settled(self) -> bool {
         matches!(self, Self::Following | Self::Moved | Self::RolledBack | Self::Finished)
+    }
+
+    /// Whether the old cluster is fenced, and will stay so until a request says otherwise.
+    pub fn leads_here(self) -> bool {
+        matches!(self, Self::Promoting | Self::StartingPush | Self::Moved | Self::Reopening | Self::Finishing | Self::Finished)
     }
 }
 
@@ -93,9 +103,126 @@ pub struct Migration {
     pub detail: Option<String>,
     /// Why the last cut-over or rollback failed.
     pub failure: Option<String>,
+    /// What it knows of the old cluster. Empty below feature level 11.
+    #[serde(default, skip_serializing_if = "Ledger::is_empty")]
+    pub ledger: Ledger,
+}
+
+/// What a migration knows of the old cluster. Every step must be safe with an empty one, which is what release 0.10 leaves.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Ledger {
+    /// The UUIDs of the old indices that are known to have the documents of the indices here, by name.
+    pub old_uuids: BTreeMap<String, String>,
+    /// The dynamic settings of each index here, as they were at the cut-over or were last sent.
+    pub settings: BTreeMap<String, Map<String, Value>>,
+    /// The definitions that were copied in either direction, by kind and name. Only these are ever deleted.
+    pub copied: BTreeSet<(String, String)>,
+    /// The digests of the definitions here, by kind and name, as they were at the cut-over or were last sent.
+    pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
+    /// The selected indices that the cut-over has left to the old cluster.
+    pub left_behind: Option<BTreeSet<String>>,
+    /// The old indices that were closed because they were deleted here.
+    pub closed: BTreeSet<String>,
+    /// The settings and definitions that the old cluster has refused, each with the reason.
+    pub refused: BTreeMap<String, String>,
+    /// Whether the rollback under way has done all but open the old cluster.
+    pub is_ready_to_open: bool,
+}
+
+impl Ledger {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// What the fence of a migration has replaced. The old cluster keeps it, so that the fence can be lifted without this one.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FenceRecord {
+    /// The indices, by their names there.
+    pub indices: BTreeMap<String, FencedIndex>,
+    /// The fence of new names.
+    pub names: Option<FencedNames>,
+    /// Whether a person has begun to lift the fence. The migration then gives way.
+    pub is_lifted: bool,
+}
+
+/// An index of a [`FenceRecord`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FencedIndex {
+    /// Its UUID. Another index of the name is left alone.
+    pub uuid: String,
+    /// The settings that it gets back; null for one that was not set.
+    pub settings: Map<String, Value>,
+}
+
+/// The setting `action.auto_create_index` of a [`FenceRecord`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FencedNames {
+    /// `persistent` or `transient`.
+    pub scope: String,
+    /// Its value under the fence.
+    pub rule: String,
+    /// Its value before; null if it was not set.
+    pub former: Value,
+}
+
+impl FenceRecord {
+    /// Reads the record from its pipeline.
+    pub fn from_pipeline(pipeline: &Value) -> Option<Self> {
+        serde_json::from_str(pipeline["description"].as_str()?).ok()
+    }
+
+    /// Returns a pipeline that holds the record, and does nothing.
+    pub fn to_pipeline(&self) -> Value {
+        let description = serde_json::to_string(self).unwrap_or_default();
+        Value::from_iter([("description", Value::from(description)), ("processors", Value::Array(Vec::new()))])
+    }
+}
+
+impl FencedNames {
+    /// The setting.
+    pub const KEY: &'static str = "action.auto_create_index";
+
+    /// Returns its value in the flat answer of `GET /_cluster/settings`.
+    pub fn value_in<'a>(&self, settings: &'a Value) -> &'a Value {
+        &settings[&self.scope][Self::KEY]
+    }
+
+    /// Returns the body of a `PUT /_cluster/settings` that gives it a value.
+    pub fn update(&self, value: Value) -> Value {
+        Value::from_iter([(self.scope.as_str(), Value::from_iter([(Self::KEY, value)]))])
+    }
+}
+
+/// Whether patterns select a name. A name with a leading dot belongs to the server, so only a pattern with one selects it.
+pub fn selects(patterns: &[String], name: &str) -> bool {
+    let is_excluded = patterns.iter().filter_map(|text| text.strip_prefix('-')).any(|text| pattern::matches(text, name));
+    !is_excluded && patterns.iter().any(|text| pattern::matches(text, name) && (text.starts_with('.') || !name.starts_with('.')))
+}
+
+/// As [`selects`], but a backing index goes by the name of its data stream.
+pub fn selects_index(patterns: &[String], name: &str) -> bool {
+    selects(patterns, split_backing_name(name).map_or(name, |(stream, _)| stream))
+}
+
+impl ClusterState {
+    /// Whether a migration gives this follower its aliases. It does so for all its indices at once.
+    pub fn migration_places_aliases(&self, follower: &str) -> bool {
+        let entry = self.replications.get(follower).filter(|entry| entry.leader_name() == follower && entry.taken.is_none());
+        let migration = entry.and_then(|entry| self.migrations.get(&entry.leader_alias));
+        self.feature_level >= feature_level::MIGRATION_PATTERN
+            && migration.is_some_and(|found| !found.phase.leads_here() && found.phase != Phase::RolledBack && found.selects(follower))
+    }
 }
 
 impl Migration {
+    /// Whether its patterns select the name of an index.
+    pub fn selects(&self, name: &str) -> bool {
+        selects_index(&self.patterns, name)
+    }
+
     /// Whether `index` is one of its indices, and not another of the same name.
     pub fn has(&self, index: &IndexMetadata) -> bool {
         self.indices.get(&index.name).is_some_and(|noted| noted.uuid.as_ref() == Some(&index.uuid))
@@ -113,4 +240,23 @@ pub struct MigratedIndex {
     pub write_aliases: Vec<String>,
     /// The policy that manages it in the old cluster.
     pub policy: Option<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_record_of_the_release_before_is_read_and_written_as_it_was() {
+        let index = json!({"uuid": "u", "former_settings": {"index.blocks.write": null}, "write_aliases": [], "policy": null});
+        let before = json!({
+            "revision": 7, "phase": "restoring", "since_millis": 2, "started_millis": 1, "patterns": ["*"], "definitions": [],
+            "indices": {"a": index}, "skips_refused": false, "drain_timeout": {"secs": 60, "nanos": 0}, "pushes": true,
+            "keeps_versions": false, "policies": {}, "user": null, "detail": null, "failure": null,
+        });
+        let migration: Migration = serde_json::from_value(before.clone()).unwrap();
+        assert!(!migration.ledger.is_ready_to_open, "its aliases may not have moved");
+        assert_eq!(serde_json::to_value(&migration).unwrap(), before);
+    }
 }

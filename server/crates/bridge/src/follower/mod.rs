@@ -25,8 +25,9 @@ mod task;
 mod tests;
 mod verify;
 
+pub(crate) use poller::lists;
 pub use progress::{ShardProgress, drain, progress};
-pub(crate) use progress::{leader_ends, summary};
+pub(crate) use progress::{known_progress, leader_ends, summary};
 pub(crate) use rules::list;
 pub(crate) use start::{plan_resume, start, start_command};
 pub use tandem_following::verify::{Depth, verify_index as verify};

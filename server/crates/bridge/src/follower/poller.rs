@@ -129,7 +129,7 @@ fn followed(services: &CcrServices, alias: &str) -> BTreeSet<String> {
 }
 
 /// Joins names into lists that fit a request line. Pure.
-fn lists(names: &BTreeSet<String>) -> Vec<String> {
+pub(crate) fn lists(names: &BTreeSet<String>) -> Vec<String> {
     let mut lists: Vec<String> = Vec::new();
     for name in names.iter().map(|name| encode(name)) {
         match lists.last_mut().filter(|list| list.len() + name.len() < NAMES_BYTES_MAX) {

@@ -218,6 +218,11 @@ pub async fn progress(services: &CcrServices, context: &Context, index: &str) ->
     collect(services, context, index, Duration::ZERO).await
 }
 
+/// As [`progress`], without a request to the leader. So no shard counts as drained.
+pub(crate) async fn known_progress(services: &CcrServices, context: &Context, index: &str) -> Result<Vec<ShardProgress>> {
+    ask_shards(services, context, index, Duration::ZERO).await
+}
+
 /// Lets a follower catch up: barrier, read, sweep and confirmation, until each shard is drained or `limit` has passed. It does not wait for
 /// a paused follower, or for a leader that cannot be reached.
 ///
@@ -237,9 +242,10 @@ pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit
 }
 
 #[tandem_common::boxed]
-async fn collect(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
+async fn ask_shards(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
     let state = services.cluster.state();
-    let (entry, follower) = (tandem_following::api::entry_of(&state, index)?, state.index(index)?);
+    tandem_following::api::entry_of(&state, index)?;
+    let follower = state.index(index)?;
     let asked = (0..follower.number_of_shards()).map(async |number| {
         let request = GetRestProgress(index.to_owned(), number, limit.as_millis() as u64);
         let answer = match state.primary_node(&follower.uuid, number) {
@@ -254,7 +260,14 @@ async fn collect(services: &CcrServices, context: &Context, index: &str, limit: 
             ..ShardProgress::unknown(number)
         })
     });
-    let mut shards = tandem_common::join_all(asked).await;
+    Ok(tandem_common::join_all(asked).await)
+}
+
+#[tandem_common::boxed]
+async fn collect(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
+    let state = services.cluster.state();
+    let entry = tandem_following::api::entry_of(&state, index)?;
+    let mut shards = ask_shards(services, context, index, limit).await?;
     let ends = leader_ends(services, entry, shards.len()).await;
     for (shard, end) in shards.iter_mut().zip(ends) {
         shard.leader_max_seq_no = end.unwrap_or(shard.leader_max_seq_no);

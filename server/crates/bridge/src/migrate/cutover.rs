@@ -1,11 +1,16 @@
 //! The steps of a cut-over. All that needs the old cluster comes before the promotion, which cannot be called off.
+//!
+//! While writes are stopped, one request serves many indices. Only those that have changed since shortly before cost requests of their own.
 
-use super::phases::{Attempt, Work, failed};
-use super::{following, inventory};
-use crate::follower::{self, Depth};
-use crate::push::{self, target};
-use crate::{Connection, Method, backing, encode};
-use serde_json::{Map, Value};
+use super::fence::{self, write_block};
+use super::last_writes::{self, Marks};
+use super::phases::{Attempt, Work, failed, is_lasting};
+use super::survey::{self, OldIndex, Survey, Update, counterpart};
+use super::{definition_sync, following, index_settings, inventory, way_back};
+use crate::follower::{self, lists};
+use crate::push::{self, Found, target};
+use crate::{Connection, Method, encode};
+use serde_json::Map;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::block;
@@ -22,12 +27,14 @@ use tandem_state::resolve::IndexNames;
 const LAG_MAX_MILLIS: u64 = 10_000;
 /// How long one attempt waits for the last writes.
 const DRAIN_SLICE: Duration = Duration::from_secs(5);
+/// The same under the shortest `drain_timeout`.
+const DRAIN_SLICE_MIN: Duration = Duration::from_secs(1);
 /// The longest that an old index stays blocked after the promotion, while no client writes to its successor.
 const BLOCK_LIMIT: Duration = Duration::from_secs(3);
 /// How often the writes in flight in the old cluster are looked at.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 /// How many indices are worked on at once.
-const AT_ONCE: usize = 16;
+const AT_ONCE: usize = 32;
 
 /// Runs `work` for every index, and returns all results or the first error.
 pub(super) async fn for_each<T: Send, F: Future<Output = Result<T>> + Send>(
@@ -37,12 +44,12 @@ pub(super) async fn for_each<T: Send, F: Future<Output = Result<T>> + Send>(
     join_in_batches(AT_ONCE, names.into_iter().map(work)).await.into_iter().collect()
 }
 
-/// Whether the old index was blocked for writes before the cut-over.
+/// Whether the index had a write block of its own before the cut-over or the rollback.
 pub(super) fn was_blocked(index: &MigratedIndex) -> bool {
     index.former_settings.get(BLOCKS_WRITE.key).is_some_and(|blocked| blocked == "true")
 }
 
-fn require_running(work: &Work<'_>, name: &str) -> Result<()> {
+pub(super) fn require_running(work: &Work<'_>, name: &str) -> Result<()> {
     match work.services.cluster.state().replications.get(name) {
         Some(entry) if entry.is_running() => Ok(()),
         Some(entry) => Err(failed(format!("[{name}] does not follow: {}", entry.reason))),
@@ -50,47 +57,78 @@ fn require_running(work: &Work<'_>, name: &str) -> Result<()> {
     }
 }
 
+/// Makes the indices here as they are in `old`. Returns what that waits for.
+#[tandem_common::boxed]
+async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Option<String>> {
+    let lacking = following::follow_all(work, old).await?;
+    if !lacking.problems.is_empty() {
+        return Err(failed(lacking.problems.join("; ")));
+    }
+    Ok(lacking.held_aliases.first().map(|alias| format!("an index of the alias [{alias}] is still being copied")))
+}
+
 /// Waits until little is left to copy, and notes what the next steps will change.
 #[tandem_common::boxed]
 pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
-    let left_behind = following::follow_all(work).await?;
-    if !left_behind.is_empty() {
-        return Err(failed(left_behind.join("; ")));
-    }
+    let old = survey::take(work).await?;
+    let held = follow_all(work, &old).await?;
     for name in work.names() {
         require_running(work, &name)?;
-        let shards = follower::progress(work.services, &work.context, &name).await?;
+        let shards = follower::known_progress(work.services, &work.context, &name).await?;
         if shards.iter().any(|shard| shard.is_copying || shard.write_lag_millis > LAG_MAX_MILLIS) {
             return Ok(Attempt::Waiting(format!("[{name}] is still being copied")));
         }
     }
-    for name in work.names() {
-        let noted = note(work, &name).await?;
-        work.migration.indices.insert(name, noted);
+    if let Some(detail) = held {
+        return Ok(Attempt::Waiting(detail));
     }
+    let (mut old_uuids, mut left_behind) = (BTreeMap::new(), BTreeSet::new());
+    for (name, there) in &old {
+        if work.migration.indices.contains_key(name) {
+            let noted = note(work, name, there).await?;
+            work.migration.indices.insert(name.clone(), noted);
+            old_uuids.insert(name.clone(), there.target.uuid.clone());
+        } else {
+            left_behind.insert(name.clone());
+        }
+    }
+    (work.migration.ledger.old_uuids, work.migration.ledger.left_behind) = (old_uuids, Some(left_behind));
+    let marks = last_writes::marks(work, &old).await?;
+    last_writes::drain_quiet(work, &marks).await?;
     Ok(Attempt::Done(Phase::StoppingWrites))
 }
 
-async fn note(work: &Work<'_>, name: &str) -> Result<MigratedIndex> {
-    let (state, old) = (work.services.cluster.state(), &backing::name_there(&work.connection, name).await?);
-    let path = encode(old);
-    let (_, former_settings) = target::Target::describe(&work.connection, old).await?.settings_while_pushed(true);
-    let there = work.connection.fetch(&format!("/{path}/_alias")).await?;
-    let writes = |(alias, body): &(&String, &Value)| body["is_write_index"].as_bool().unwrap_or_else(|| state.alias(alias).len() == 1);
-    let write_aliases = there[old]["aliases"].as_object().into_iter().flatten().filter(writes).map(|(alias, _)| alias.clone()).collect();
+#[tandem_common::boxed]
+async fn note(work: &Work<'_>, name: &str, there: &OldIndex) -> Result<MigratedIndex> {
+    let (_, mut former_settings) = there.target.settings_while_pushed(true);
+    if work.migration.pushes {
+        former_settings.extend(there.target.settings_that_stall().1);
+    }
     let mut policy = None;
     if !work.migration.policies.is_empty() {
-        let explained = work.connection.fetch(&format!("/_plugins/_ism/explain/{path}")).await?;
-        policy = explained[old]["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
+        let explained = work.connection.fetch(&format!("/_plugins/_ism/explain/{}", encode(&there.name))).await?;
+        policy = explained[&there.name]["index.plugins.index_state_management.policy_id"].as_str().map(str::to_owned);
     }
-    Ok(MigratedIndex { uuid: Some(state.index(name)?.uuid.clone()), former_settings, write_aliases, policy })
+    let uuid = Some(work.services.cluster.state().index(name)?.uuid.clone());
+    Ok(MigratedIndex { uuid, former_settings, write_aliases: flagged_aliases(there), policy })
 }
 
-/// Blocks writes in the old cluster.
+/// Returns the aliases that name an old index as their write index. Pure.
+fn flagged_aliases(there: &OldIndex) -> Vec<String> {
+    there.aliases.iter().filter(|(_, alias)| alias.is_write_index == Some(true)).map(|(name, _)| name.clone()).collect()
+}
+
+/// Blocks writes in the old cluster, also to names that are new.
 #[tandem_common::boxed]
 pub(super) async fn stop_writes(work: &Work<'_>) -> Result<Attempt> {
-    let have_ended = for_each(work.names(), |name| block_there(work, name)).await?;
-    if have_ended.contains(&false) {
+    let old = survey::take(work).await?;
+    // The status names what is missing of it once the writes have moved.
+    fence::raise(work, &old).await?;
+    let mut have_ended = true;
+    for list in lists(&survey::names_there(&old, work.migration)) {
+        have_ended &= block_there(&work.connection, &list).await?;
+    }
+    if !have_ended {
         // A write that begins from now on meets the block.
         let earlier = writes_in_flight(&work.connection).await?;
         let are_left = |now: &Result<BTreeSet<String>>| now.as_ref().is_ok_and(|now| !now.is_disjoint(&earlier));
@@ -105,13 +143,15 @@ pub(super) async fn stop_writes(work: &Work<'_>) -> Result<Attempt> {
 
 /// Returns whether the writes in flight have ended too, which the block API waits for. Where that is missing or refuses, as before
 /// Elasticsearch 7.9, the setting is used.
-async fn block_there(work: &Work<'_>, name: String) -> Result<bool> {
-    let name = backing::name_there(&work.connection, &name).await?;
-    let answer = work.connection.json(Method::PUT, &format!("/{}/_block/write", encode(&name)), None).await;
-    if answer.is_ok_and(|answer| answer["acknowledged"] == true && answer["shards_acknowledged"] == true) {
+#[tandem_common::boxed]
+async fn block_there(connection: &Connection, list: &str) -> Result<bool> {
+    let answer = connection.json(Method::PUT, &format!("/{list}/_block/write"), None).await.unwrap_or_default();
+    // It passes over an index that is blocked already, as by an attempt that was cut short.
+    let has_all = answer["indices"].as_array().is_some_and(|indices| indices.len() == list.split(',').count());
+    if answer["acknowledged"] == true && answer["shards_acknowledged"] == true && has_all {
         return Ok(true);
     }
-    target::put_write_block(&work.connection, &name, "true".into()).await?;
+    target::put_settings_of(connection, list, &write_block()).await?;
     Ok(false)
 }
 
@@ -125,31 +165,55 @@ async fn writes_in_flight(connection: &Connection) -> Result<BTreeSet<String>> {
     Ok(nodes.filter_map(|node| node["tasks"].as_object()).flat_map(Map::keys).cloned().collect())
 }
 
-/// Waits for the last writes, verifies the copies, and puts the pushes.
+/// Takes the last writes, aliases and definitions, and puts the pushes.
 #[tandem_common::boxed]
 pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
-    let seen = &*work;
-    let waits = for_each(seen.names(), |name| drain_one(seen, name)).await?;
-    if let Some(detail) = waits.into_iter().flatten().next() {
+    let old = survey::take(work).await?;
+    let known: BTreeSet<String> = work.migration.indices.keys().cloned().collect();
+    let held = follow_all(work, &old).await?;
+    for name in work.names() {
+        let Some(there) = counterpart(&old, work.migration, &name).filter(|there| known.contains(&name) && there.target.is_blocked())
+        else {
+            return Err(failed(format!("[{name}] was created or opened for writes during the cut-over; try again")));
+        };
+        work.migration.indices.entry(name).or_default().write_aliases = flagged_aliases(there);
+    }
+    let marks = last_writes::marks(work, &old).await?;
+    let waits = last_writes::drain_changed(work, &marks, work.migration.drain_timeout.clamp(DRAIN_SLICE_MIN, DRAIN_SLICE)).await?;
+    if let Some(detail) = waits.or(held) {
         return Ok(Attempt::Waiting(detail));
     }
-    let accepts_filtered_source = work.migration.accepts_filtered_source;
-    for (name, listed) in &inventory::list(work.services, &work.connection, &work.migration.patterns).await? {
-        let is_unknown = !work.migration.indices.contains_key(name);
-        if is_unknown && inventory::judge(work.services, &work.connection, accepts_filtered_source, listed).await?.refusal().is_none() {
-            return Err(failed(format!("[{name}] was created during the cut-over; try again")));
-        }
+    let problems = definition_sync::take(work).await?;
+    if !problems.is_empty() {
+        return Err(failed(problems.join("; ")));
     }
     if work.migration.pushes {
-        let (services, context, state) = (work.services, &work.context, &*work.services.cluster.state());
-        let keeps_versions = work.migration.keeps_versions;
-        for_each(work.names(), |name| async move { push::prepare_back(services, context, state, &name, keeps_versions).await }).await?;
+        put_pushes(work, &old, &marks).await?;
         note_pushed_settings(work);
     }
+    let state = work.services.cluster.state();
+    definition_sync::note_sent(&state, work.migration);
+    index_settings::note_sent(&state, work.migration);
     Ok(Attempt::Done(Phase::Promoting))
 }
 
-/// Adds the settings that only the pushes change to those that are to be restored.
+#[tandem_common::boxed]
+async fn put_pushes(work: &Work<'_>, old: &Survey, marks: &Marks) -> Result<()> {
+    let has_fence = target::put_fence(&work.connection).await;
+    let state = &*work.services.cluster.state();
+    let put = for_each(work.names(), |name| async move {
+        let found = old.get(&name).zip(marks.get(&name)).map(|(there, mark)| Found {
+            target: there.target.clone(),
+            routes_alike: true,
+            has_fence,
+            max_seq_nos: mark.max_seq_nos.clone(),
+        });
+        push::prepare_back(work.services, &work.context, state, &name, work.migration.keeps_versions, found).await
+    });
+    put.await.map(drop)
+}
+
+/// Adds the settings that only the pushes change to those that are to be restored. Release 0.10 has not noted them before.
 fn note_pushed_settings(work: &mut Work<'_>) {
     let state = work.services.cluster.state();
     for noted in work.migration.indices.values_mut() {
@@ -160,43 +224,15 @@ fn note_pushed_settings(work: &mut Work<'_>) {
     }
 }
 
-/// Returns what the index still waits for.
-async fn drain_one(work: &Work<'_>, name: String) -> Result<Option<String>> {
-    let (services, context) = (work.services, &work.context);
-    require_running(work, &name)?;
-    let shards = follower::drain(services, context, &name, DRAIN_SLICE.min(work.migration.drain_timeout)).await?;
-    if let Some(shard) = shards.iter().find(|shard| !shard.is_drained) {
-        let why = shard.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
-        return Ok(Some(format!("[{name}][{}] does not have every write yet{why}", shard.shard)));
-    }
-    let verified = follower::verify(services, context, &name, Depth::Counts).await?;
-    Ok(verified.iter().find(|shard| shard.difference.is_some()).map(|shard| {
-        format!("[{name}][{}] has [{}] documents here and [{}] there", shard.shard, shard.follower_documents, shard.leader_documents)
-    }))
-}
-
 /// Lifts the blocks of a cut-over that has failed.
 #[tandem_common::boxed]
 pub(super) async fn unblock(work: &Work<'_>) -> Result<Attempt> {
-    for_each(work.names(), |name| unblock_one(work, name)).await?;
+    let (state, mut pushed) = (work.services.cluster.state(), work.names());
+    pushed.retain(|name| state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| found.is_back));
+    for_each(pushed, |name| async move { push::remove(work.services, &work.context, &name).await }).await?;
+    let old = survey::take(work).await?;
+    fence::lift(work, &old).await?;
     Ok(Attempt::Done(Phase::Following))
-}
-
-async fn unblock_one(work: &Work<'_>, name: String) -> Result<()> {
-    let state = work.services.cluster.state();
-    if state.indices.get(&name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| found.is_back) {
-        push::remove(work.services, &work.context, &name).await?;
-    }
-    if work.migration.indices.get(&name).is_some_and(was_blocked) {
-        return Ok(());
-    }
-    let name = backing::name_there(&work.connection, &name).await?;
-    // A user who was not allowed to add the block is not allowed to lift it either.
-    match target::Target::describe(&work.connection, &name).await {
-        Ok(there) if there.is_blocked() => target::put_write_block(&work.connection, &name, Value::Null).await,
-        Ok(_) | Err(Error::IndexNotFound { .. }) => Ok(()),
-        Err(error) => Err(error),
-    }
 }
 
 /// Opens the indices for writes, with their write aliases and their policies.
@@ -237,19 +273,40 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
 ///
 /// A block refuses a delete at once, and the fence only after its timeout. So it stays until a write shows that the clients have turned.
 #[tandem_common::boxed]
-pub(super) async fn start_push(work: &Work<'_>, waited: Duration) -> Result<Attempt> {
-    let (services, context, state) = (work.services, &work.context, work.services.cluster.state());
+pub(super) async fn start_push(work: &mut Work<'_>, waited: Duration) -> Result<Attempt> {
+    let (services, context, state) = (work.services, &work.context.clone(), work.services.cluster.state());
+    let push_of = |name: &String| state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid));
     let mut waiting = work.names();
-    waiting.retain(|name| {
-        state.indices.get(name).and_then(|index| state.pushes.get(&index.uuid)).is_some_and(|found| push::has_not_begun(found))
-    });
-    let is_late = waited >= BLOCK_LIMIT;
-    let have_begun = for_each(waiting, |name| async move {
+    waiting.retain(|name| push_of(name).is_some_and(|found| push::has_not_begun(found)));
+    let (count, is_late) = (waiting.len(), waited >= BLOCK_LIMIT);
+    let due = for_each(waiting, |name| async move {
         let is_due = is_late || push::status(services, context, &name).await?.1.iter().any(|shard| shard.pending > 0);
-        if is_due {
-            push::begin(services, context, &name).await?;
-        }
-        Ok(is_due)
+        Ok(is_due.then_some(name))
     });
-    Ok(if have_begun.await?.contains(&false) { Attempt::Waiting(String::new()) } else { Attempt::Done(Phase::Moved) })
+    let due: Vec<String> = due.await?.into_iter().flatten().collect();
+    let updates: Vec<Update> = due.iter().filter_map(push_of).map(|found| (found.target.clone(), found.settings.clone())).collect();
+    let is_done = due.len() == count;
+    if !due.is_empty() {
+        if fence::is_lifted(work).await? {
+            return way_back::give_way(work).await;
+        }
+        begin_pushes(work, due, updates).await?;
+    }
+    Ok(if is_done { Attempt::Done(Phase::Moved) } else { Attempt::Waiting(String::new()) })
+}
+
+/// If the old cluster refuses the settings of all, each push tries its own. The next phase names one that still cannot begin.
+#[tandem_common::boxed]
+async fn begin_pushes(work: &Work<'_>, names: Vec<String>, updates: Vec<Update>) -> Result<()> {
+    let has_settings = match survey::put_settings(&work.connection, updates).await {
+        Err(error) if !is_lasting(&error) => return Err(error),
+        stored => stored.is_ok(),
+    };
+    let begun = for_each(names, |name| async move {
+        if has_settings {
+            return push::release(work.services, &work.context, &name).await;
+        }
+        push::begin(work.services, &work.context, &name).await.or_else(|error| if is_lasting(&error) { Ok(()) } else { Err(error) })
+    });
+    begun.await.map(drop)
 }

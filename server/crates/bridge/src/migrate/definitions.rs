@@ -1,6 +1,5 @@
 //! The scripts, pipelines, templates and policies of an old cluster: reading, judging and storing them.
 
-use super::inventory::selects;
 use super::plan::{Item, Plan, PolicyCheck};
 use crate::Connection;
 use crate::push::target::FENCE;
@@ -17,6 +16,7 @@ use tandem_following::CcrServices;
 use tandem_following::definitions::{self, script_of};
 use tandem_ingest::search::SearchPipeline;
 use tandem_state::definitions::Kind;
+use tandem_state::migration::selects;
 
 pub(super) const SCRIPT: &str = Kind::Script.name();
 pub(super) const INGEST_PIPELINE: &str = Kind::IngestPipeline.name();
@@ -111,8 +111,9 @@ pub(super) fn judge_found(
     check: PolicyCheck,
 ) -> Vec<Item> {
     let mut items = Vec::new();
-    let is_built_in =
-        |name: &str, body: &Value| name == FENCE || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true;
+    let is_built_in = |name: &str, body: &Value| {
+        name.starts_with(FENCE) || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true
+    };
     let is_selected = |kind: &str, name: &str, body: &Value| is_wanted(kind, name) && !is_built_in(name, body);
     let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(kind, name, body));
     let components = composed.filter_map(|(.., body)| body["composed_of"].as_array()).flatten();

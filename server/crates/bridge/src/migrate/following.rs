@@ -1,42 +1,226 @@
-//! Keeps a follower for every selected index of the old cluster, also for those that appear later.
+//! Keeps the selected indices here as the old cluster has them: their creations, deletions and aliases.
+//!
+//! An alias that leaves an index moves in one command, once the indices that get it are copied. A deleted index stays until its aliases
+//! have moved, and can be restored afterwards.
 
-use super::inventory;
-use super::phases::{Attempt, Work};
-use tandem_common::Result;
-use tandem_following::api::{self, StartRequest};
+use super::phases::{Attempt, Work, failed};
+use super::survey::{self, OldIndex, Survey};
+use super::{definition_sync, inventory};
+use crate::follower;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_common::{Context, IndexUuid, PrimaryTerm, Result, feature_level, planted};
+use tandem_following::api::StartRequest;
+use tandem_following::{CcrServices, retired};
+use tandem_state::command::{AliasChange, Command, DroppedCopy, MigrationStep};
+use tandem_state::migration::{Migration, Phase};
+use tandem_state::retired::RetiredReason;
+use tandem_state::{AliasMetadata, ClusterState, IndexMetadata};
+
+/// What keeps the indices here from being as in the old cluster.
+#[derive(Default)]
+pub(super) struct Lacking {
+    /// What a person has to mend.
+    pub(super) problems: Vec<String>,
+    /// The aliases that wait for a first copy.
+    pub(super) held_aliases: BTreeSet<String>,
+}
 
 #[tandem_common::boxed]
 pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
-    let left_behind = follow_all(work).await?;
-    Ok(if left_behind.is_empty() { Attempt::Settled } else { Attempt::Waiting(left_behind.join("; ")) })
+    let old = survey::take(work).await?;
+    let mut problems = follow_all(work, &old).await?.problems;
+    problems.extend(definition_sync::take_when_due(work).await?);
+    Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
+}
+
+/// Makes the indices here as they are in `old`.
+#[tandem_common::boxed]
+pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lacking> {
+    let gone = gone_copies(work, old).await?;
+    work.migration.indices.retain(|name, _| old.contains_key(name));
+    work.migration.ledger.closed.retain(|name| old.contains_key(name));
+    if work.services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
+        // A copy could not be restored yet, and each follower takes its own aliases.
+        let mut problems = start_missing(work, old).await?;
+        problems.extend(gone.iter().map(|index| format!("[{}] was deleted in the old cluster; stop and delete its copy", index.name)));
+        return Ok(Lacking { problems, ..Lacking::default() });
+    }
+    let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| old.contains_key(&index.name));
+    planted!(MigrationKeepsDeleted, deleted.clear());
+    take_step(work, &made_anew, Vec::new()).await?;
+    let problems = start_missing(work, old).await?;
+    let held_aliases = held_aliases(work, old).await?;
+    let is_held = |index: &IndexMetadata| index.aliases.keys().chain([&index.name]).any(|name| held_aliases.contains(name));
+    deleted.retain(|index| !is_held(index));
+    let state = work.services.cluster.state();
+    let changes = alias_changes(&state, &copies(&state, work), old, &deleted, &held_aliases);
+    take_step(work, &deleted, changes).await?;
+    Ok(Lacking { problems, held_aliases })
+}
+
+/// Returns the selected followers, but for those that a group looks after.
+fn copies(state: &ClusterState, work: &Work<'_>) -> Vec<Arc<IndexMetadata>> {
+    let is_copy = |index: &&Arc<IndexMetadata>| {
+        inventory::is_followed(state, work.connection.alias(), &index.name)
+            && work.migration.selects(&index.name)
+            && state.group_of_follower(&index.name).is_none()
+            && !state.holds_back(index)
+    };
+    state.indices.values().filter(is_copy).cloned().collect()
+}
+
+/// Returns the copies of the indices that the old cluster has deleted. It must say so twice, and be the cluster that they were copied from.
+#[tandem_common::boxed]
+async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetadata>>> {
+    let (state, mut gone) = (work.services.cluster.state(), Vec::new());
+    for index in copies(&state, work) {
+        let Some(entry) = state.replications.get(&index.name) else { continue };
+        if old.get(&index.name).is_some_and(|there| there.target.uuid == entry.leader_uuid.as_str()) {
+            continue;
+        }
+        if work.connection.fetch("/").await?["cluster_uuid"] != entry.leader_cluster.as_str() {
+            return Err(failed(format!("[{}] is not the cluster that [{}] was copied from", entry.leader_alias, index.name)));
+        }
+        if !survey::is_gone(&work.connection, &entry.leader_index, entry.leader_uuid.as_str()).await? {
+            return Err(failed(format!("the old cluster neither lists [{}] nor says that it is deleted", index.name)));
+        }
+        gone.push(index);
+    }
+    Ok(gone)
 }
 
 /// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
-pub(super) async fn follow_all(work: &mut Work<'_>) -> Result<Vec<String>> {
-    let Work { services, context, connection, migration } = work;
-    let listed = inventory::list(services, connection, &migration.patterns).await?;
-    // The follower of a deleted index stays, paused, for its owner to delete or to promote.
-    migration.indices.retain(|name, _| listed.contains_key(name));
-    let (accepts_filtered_source, mut left_behind) = (migration.accepts_filtered_source, Vec::new());
-    for (name, listed) in &listed {
-        if !inventory::is_followed(&services.cluster.state(), connection.alias(), name) {
-            if let Some(refusal) = inventory::judge(services, connection, accepts_filtered_source, listed).await?.refusal() {
-                // One that was accepted before is never skipped.
-                if !migration.skips_refused || migration.indices.contains_key(name) {
-                    left_behind.push(refusal);
-                }
-                continue;
+#[tandem_common::boxed]
+async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
+    let (services, state, connection) = (work.services, work.services.cluster.state(), work.connection.clone());
+    let (moving, mut problems) = (moving_aliases(&copies(&state, work), old), Vec::new());
+    let is_missing = |name: &&String| !inventory::is_followed(&state, connection.alias(), name) && !is_left_behind(work.migration, name);
+    let missing: Vec<&String> = old.keys().filter(is_missing).collect();
+    let listed =
+        if missing.is_empty() { BTreeMap::new() } else { inventory::list(services, &connection, &work.migration.patterns).await? };
+    let accepts_filtered_source = work.migration.accepts_filtered_source;
+    for name in missing {
+        let Some(listed) = listed.get(name) else { continue };
+        if let Some(refusal) = inventory::judge(services, &connection, accepts_filtered_source, listed).await?.refusal() {
+            // One that was accepted before is never skipped.
+            if !work.migration.skips_refused || work.migration.indices.contains_key(name) {
+                problems.push(refusal);
             }
-            let (leader_alias, leader_index) = (Some(connection.alias().to_owned()), Some(name.clone()));
-            let follower_index = name.clone();
-            let request = StartRequest { follower_index, leader_alias, leader_index, accepts_filtered_source, ..StartRequest::default() };
-            if let Err(error) = api::start(services, context, request).await {
-                left_behind.push(format!("index [{name}]: {error}"));
-                continue;
+        } else if let Err(error) = start(work, name, &old[name], &moving).await {
+            problems.push(format!("index [{name}]: {error}"));
+        }
+    }
+    let state = services.cluster.state();
+    for name in old.keys().filter(|name| inventory::is_followed(&state, connection.alias(), name)) {
+        work.migration.indices.entry(name.clone()).or_default().uuid =
+            state.replications.get(name).map(|entry| entry.follower_uuid.clone());
+        work.migration.ledger.closed.remove(name);
+    }
+    Ok(problems)
+}
+
+/// Whether the cut-over has decided to leave an index behind. Writers would wait while it is judged again.
+fn is_left_behind(migration: &Migration, name: &str) -> bool {
+    migration.phase == Phase::Draining && migration.ledger.left_behind.as_ref().is_some_and(|names| names.contains(name))
+}
+
+/// Starts a follower without the aliases that are `moving`.
+#[tandem_common::boxed]
+async fn start(work: &Work<'_>, name: &str, there: &OldIndex, moving: &BTreeSet<String>) -> Result<()> {
+    let request = StartRequest {
+        follower_index: name.to_owned(),
+        leader_alias: Some(work.connection.alias().to_owned()),
+        leader_index: Some(name.to_owned()),
+        accepts_filtered_source: work.migration.accepts_filtered_source,
+        ..StartRequest::default()
+    };
+    let mut command = follower::start_command(work.services, &work.context, &request).await?;
+    command.index.aliases.retain(|alias, _| there.aliases.contains_key(alias) && !moving.contains(alias));
+    work.services.cluster.submit(&work.context, Command::StartReplication(Box::new(command))).await.map(drop)
+}
+
+/// Returns the aliases that leave a copy, and the names of the deleted indices, which an alias may take. Pure.
+fn moving_aliases(copies: &[Arc<IndexMetadata>], old: &Survey) -> BTreeSet<String> {
+    let mut moving = BTreeSet::new();
+    for index in copies {
+        let there = old.get(&index.name);
+        moving.extend(index.aliases.keys().filter(|alias| there.is_none_or(|there| !there.aliases.contains_key(*alias))).cloned());
+        moving.extend(there.is_none().then(|| index.name.clone()));
+    }
+    moving
+}
+
+/// Returns the aliases that move to an index whose first copy is under way.
+#[tandem_common::boxed]
+async fn held_aliases(work: &Work<'_>, old: &Survey) -> Result<BTreeSet<String>> {
+    let copies = copies(&work.services.cluster.state(), work);
+    let (moving, mut held) = (moving_aliases(&copies, old), BTreeSet::new());
+    for index in &copies {
+        let Some(there) = old.get(&index.name) else { continue };
+        let gained: Vec<String> =
+            there.aliases.keys().filter(|alias| moving.contains(*alias) && !index.aliases.contains_key(*alias)).cloned().collect();
+        if !gained.is_empty() && follower::known_progress(work.services, &work.context, &index.name).await?.iter().any(|one| one.is_copying)
+        {
+            held.extend(gained);
+        }
+    }
+    Ok(held)
+}
+
+/// Returns what gives the copies that stay the aliases of the old indices, but for those that are `held`. Pure.
+fn alias_changes(
+    state: &ClusterState,
+    copies: &[Arc<IndexMetadata>],
+    old: &Survey,
+    deleted: &[Arc<IndexMetadata>],
+    held: &BTreeSet<String>,
+) -> Vec<AliasChange> {
+    let is_deleted = |name: &String| deleted.iter().any(|index| index.name == *name);
+    let is_taken = |name: &String| (state.indices.contains_key(name) && !is_deleted(name)) || state.data_streams.contains_key(name);
+    let (none, mut changes) = (BTreeMap::new(), Vec::new());
+    for index in copies.iter().filter(|index| !is_deleted(&index.name)) {
+        let wanted = old.get(&index.name).map_or(&none, |there| &there.aliases);
+        for alias in index.aliases.keys().filter(|alias| !wanted.contains_key(*alias) && !held.contains(*alias)) {
+            changes.push(AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() });
+        }
+        for (alias, theirs) in wanted.iter().filter(|(alias, _)| !held.contains(*alias) && !is_taken(alias)) {
+            // A follower is never a write index.
+            let metadata = AliasMetadata { is_write_index: theirs.is_write_index.map(|_| false), ..theirs.clone() };
+            if index.aliases.get(alias) != Some(&metadata) {
+                changes.push(AliasChange::Add { uuid: index.uuid.clone(), alias: alias.clone(), metadata });
             }
         }
-        let uuid = services.cluster.state().replications.get(name).map(|entry| entry.follower_uuid.clone());
-        migration.indices.entry(name.clone()).or_default().uuid = uuid;
     }
-    Ok(left_behind)
+    changes
+}
+
+#[tandem_common::boxed]
+async fn take_step(work: &Work<'_>, deleted: &[Arc<IndexMetadata>], aliases: Vec<AliasChange>) -> Result<()> {
+    let dropped: BTreeMap<_, _> = deleted.iter().map(|index| (index.uuid.clone(), None)).collect();
+    submit_step(work.services, &work.context, (work.connection.alias().to_owned(), work.migration.phase), dropped, aliases).await
+}
+
+/// Drops copies and changes aliases in one command, if the connection's migration is still in the phase `seen`.
+/// A copy with a reason is retired.
+#[tandem_common::boxed]
+pub(super) async fn submit_step(
+    services: &CcrServices,
+    context: &Context,
+    seen: (String, Phase),
+    dropped: BTreeMap<IndexUuid, Option<RetiredReason>>,
+    aliases: Vec<AliasChange>,
+) -> Result<()> {
+    if dropped.is_empty() && aliases.is_empty() {
+        return Ok(());
+    }
+    let uuids: Vec<IndexUuid> = dropped.keys().cloned().collect();
+    let terms = retired::highest_op_terms(services, context, uuids).await;
+    let copy = |(uuid, highest_op_term): (IndexUuid, PrimaryTerm)| DroppedCopy {
+        reason: dropped.get(&uuid).cloned().flatten(),
+        uuid,
+        highest_op_term,
+    };
+    let step = MigrationStep { alias: seen.0, phase: seen.1, dropped: terms.into_iter().map(copy).collect(), aliases };
+    services.cluster.submit(context, Command::MigrationStep(Box::new(step))).await.map(drop)
 }

@@ -6,9 +6,9 @@ use crate::{Connection, backing, encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
-use tandem_common::{Result, blocking, pattern};
+use tandem_common::{Result, blocking};
 use tandem_following::CcrServices;
-use tandem_state::migration::Phase;
+use tandem_state::migration::{Phase, selects_index};
 use tandem_state::streams::split_backing_name;
 use tandem_state::{ClusterState, index_names};
 
@@ -21,18 +21,7 @@ pub(super) struct Listed {
     bytes: Option<u64>,
 }
 
-/// Whether patterns select a name. A name with a leading dot belongs to the server, so only a pattern with one selects it. Pure.
-pub(super) fn selects(patterns: &[String], name: &str) -> bool {
-    let is_excluded = patterns.iter().filter_map(|text| text.strip_prefix('-')).any(|text| pattern::matches(text, name));
-    !is_excluded && patterns.iter().any(|text| pattern::matches(text, name) && (text.starts_with('.') || !name.starts_with('.')))
-}
-
-/// As [`selects`], but a backing index goes by the name of its data stream. Pure.
-pub(super) fn selects_index(patterns: &[String], name: &str) -> bool {
-    selects(patterns, split_backing_name(name).map_or(name, |(stream, _)| stream))
-}
-
-/// Returns the selected indices of the old cluster, by their names here.
+/// Returns the selected indices of the old cluster, by their names here. Those that were closed in place of a deletion do not count.
 pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
     let version = connection.version().await?;
     let wildcards = if version.has_hidden_indices() { "&expand_wildcards=all" } else { "" };
@@ -42,7 +31,9 @@ pub(super) async fn list(services: &CcrServices, connection: &Connection, patter
         let there = row["index"].as_str()?;
         let name = Some(backing::name_here(&state, connection.alias(), version, there)).filter(|name| selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
-        Some((name.clone(), Listed { name, name_there: there.to_owned(), is_open: row["status"] != "close", bytes }))
+        let is_open = row["status"] != "close";
+        let is_deleted = !is_open && state.migrations.get(connection.alias()).is_some_and(|found| found.ledger.closed.contains(&name));
+        (!is_deleted).then(|| (name.clone(), Listed { name, name_there: there.to_owned(), is_open, bytes }))
     };
     Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
 }

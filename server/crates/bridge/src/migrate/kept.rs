@@ -1,7 +1,6 @@
 //! The definitions that an auto-follow rule keeps from a REST leader. They are read, translated and validated as for a migration.
 
 use super::definitions::{self, Found, INGEST_PIPELINE, POLICY, SCRIPT};
-use super::inventory::selects;
 use super::plan::{Item, PolicyCheck};
 use crate::Connection;
 use serde_json::Value;
@@ -11,6 +10,7 @@ use tandem_following::CcrServices;
 use tandem_following::definitions::context;
 use tandem_state::FollowRule;
 use tandem_state::definitions::{Definitions, Kind, with_needs};
+use tandem_state::migration::selects;
 
 /// Stores the definitions that the rule names and that differ here. All are tried.
 ///
@@ -51,7 +51,7 @@ fn needed(rule: &FollowRule, found: &[Found]) -> BTreeSet<(Kind, String)> {
 }
 
 /// Whether this cluster has the definition as it is. Pure.
-fn is_stored(here: &Definitions, item: &Item) -> bool {
+pub(super) fn is_stored(here: &Definitions, item: &Item) -> bool {
     let timeless = |mut body: Value| {
         // Each validation of a policy gives it the present time.
         if item.kind == POLICY {

@@ -3,18 +3,26 @@
 //! A request checks what it can and changes the phase in the cluster state. The rest runs as a workflow (`phases`).
 //!
 //! No acknowledged write is lost: one cluster is blocked before its last write is counted, and the other opens only after it has that
-//! write.
+//! write. The subject of a migration is its patterns: the side that does not lead gets the creations, deletions, aliases and definitions of
+//! the other (`following`, `way_back`), and creates no selected index itself (`fence`).
 
 pub mod compare;
+mod counterparts;
 pub mod cutover;
+mod definition_sync;
 mod definitions;
+mod fence;
 mod following;
+mod index_settings;
 mod inventory;
 mod kept;
+mod last_writes;
 mod phases;
 pub mod plan;
 pub mod rollback;
 pub mod status;
+mod survey;
+mod way_back;
 
 pub(crate) use kept::keep_definitions;
 pub use plan::{Item, Plan, PolicyCheck, Selection};
@@ -25,12 +33,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, Subject};
+use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_failover::workflow::{self, retry_on_conflict};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::command::{ChangeMigration, Command};
-use tandem_state::migration::{MigratedIndex, Migration, Phase};
+use tandem_state::migration::{Ledger, MigratedIndex, Migration, Phase};
 use tandem_state::{ClusterState, resolve};
 
 /// How long writes may be stopped by default.
@@ -45,6 +53,8 @@ pub struct CutoverRequest {
     pub pushes: bool,
     /// Whether the push keeps the documents' versions.
     pub keeps_versions: bool,
+    /// Whether a rollback is called off although it may have opened the old cluster.
+    pub overrides_rollback: bool,
 }
 
 /// A migration reads with the node's credentials and stores definitions of every kind, so no narrower role can stand for it.
@@ -78,7 +88,17 @@ fn entering(migration: &Migration, phase: Phase) -> Migration {
     Migration { phase, since_millis: clock::wall_millis(), detail: None, ..migration.clone() }
 }
 
-async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, migration: Option<Migration>) -> Result<()> {
+/// Drops what a node of the release before would lose, while the cluster may have one.
+fn keep_readable(services: &CcrServices, migration: &mut Migration) {
+    if services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
+        migration.ledger = Ledger::default();
+    }
+}
+
+async fn store(services: &CcrServices, context: &Context, alias: &str, seen: Option<u64>, mut migration: Option<Migration>) -> Result<()> {
+    if let Some(migration) = &mut migration {
+        keep_readable(services, migration);
+    }
     let change = ChangeMigration { alias: alias.to_owned(), seen, migration };
     services.cluster.submit(context, Command::Migration(Box::new(change))).await.map(drop)
 }
@@ -98,7 +118,7 @@ pub async fn plan(services: &CcrServices, context: &Context, alias: &str, select
     plan::make(services, alias, selection, check).await
 }
 
-/// Copies the definitions and begins to follow the indices. After a rollback, the copies here are replaced with new ones.
+/// Copies the definitions and begins to follow the indices. After a rollback, the copies here give way to new ones.
 ///
 /// # Errors
 /// The plan refuses something that is not to be skipped; the migration is past its cut-over.
@@ -116,11 +136,18 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     if plan.accepted_indices().next().is_none() {
         return Err(Error::illegal_argument(format!("[{alias}] has no index to move for [{}]", selection.indices.join(","))));
     }
+    if let Some(before) = before.filter(|before| before.phase != Phase::Finished) {
+        definition_sync::make_room(services, context, alias, before).await?;
+    }
     definitions::copy(services, context, &mut plan).await;
     plan.require_accepted(selection)?;
     if let Some(before) = before.filter(|before| before.phase == Phase::RolledBack) {
-        rollback::delete_copies(services, context, before, &plan).await?;
+        rollback::drop_copies(services, context, alias, before, selection, &mut plan).await?;
     }
+    // What a finished migration has copied is this cluster's own.
+    let earlier = before.filter(|before| before.phase != Phase::Finished).map(|before| before.ledger.clone()).unwrap_or_default();
+    let copied = earlier.copied.into_iter().chain(definition_sync::names_of(&plan.items)).collect();
+    let closed = before.map(|before| before.ledger.closed.clone()).unwrap_or_default();
     let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
     let migration = Migration {
         revision: 0,
@@ -139,6 +166,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         user: None,
         detail: None,
         failure: None,
+        ledger: Ledger { copied, closed, ..Ledger::default() },
     };
     retry_on_conflict(context, || async {
         let state = services.cluster.state();
@@ -160,15 +188,19 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
 #[tandem_common::boxed]
 pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, request: CutoverRequest, check: PolicyCheck) -> Result<()> {
     let migration = to_change(services, context, alias)?;
+    if request.overrides_rollback && matches!(migration.phase, Phase::Restoring | Phase::Reopening) {
+        return override_rollback(services, context, alias).await;
+    }
     if has_cutover_begun(alias, migration.phase)? {
         return Ok(());
     }
     let selection = Selection::of(&migration);
     let mut plan = plan::make(services, alias, &selection, check).await?;
     plan.require_accepted(&selection)?;
+    definition_sync::make_room(services, context, alias, &migration).await?;
     definitions::copy(services, context, &mut plan).await;
     plan.require_accepted(&selection)?;
-    let CutoverRequest { drain_timeout, pushes, keeps_versions } = request;
+    let CutoverRequest { drain_timeout, pushes, keeps_versions, .. } = request;
     let user = if let Subject::User(user) = &context.subject { Some((**user).clone()) } else { None };
     let policies = definitions::policies(&plan);
     retry_on_conflict(context, || async {
@@ -179,6 +211,24 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
         let (policies, user, entered) = (policies.clone(), user.clone(), entering(&migration, Phase::CatchingUp));
         let next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entered };
         store(services, context, alias, Some(migration.revision), Some(next)).await
+    })
+    .await
+}
+
+/// Opens this cluster again, on a person's word that the old one takes no writes.
+#[tandem_common::boxed]
+async fn override_rollback(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
+    retry_on_conflict(context, || async {
+        let migration = migration_of(&services.cluster.state(), alias)?;
+        match migration.phase {
+            Phase::Restoring => {
+                let failure = Some("the rollback was overridden; writes that the old cluster has taken meanwhile are not here".to_owned());
+                let next = Migration { failure, ..entering(&migration, Phase::Reopening) };
+                store(services, context, alias, Some(migration.revision), Some(next)).await
+            }
+            Phase::Reopening | Phase::Moved => Ok(()),
+            phase => Err(not_now("cutover", alias, phase)),
+        }
     })
     .await
 }
@@ -210,7 +260,13 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
             Phase::Unblocking | Phase::DrainingPush | Phase::Restoring | Phase::RolledBack => return Ok(()),
             phase => return Err(not_now("rollback", alias, phase)),
         };
-        let next = Migration { drain_timeout, failure: None, ..entering(&migration, phase) };
+        let mut next = Migration { drain_timeout, failure: None, ..entering(&migration, phase) };
+        if phase == Phase::DrainingPush {
+            next.ledger.is_ready_to_open = false;
+            for index in way_back::present(&services.cluster.state(), &migration) {
+                index_settings::note_block(&index, next.indices.entry(index.name.clone()).or_default());
+            }
+        }
         store(services, context, alias, Some(migration.revision), Some(next)).await
     })
     .await

@@ -1,6 +1,6 @@
 //! Migrations as a workflow: what each phase does, how long it may wait, and where it retreats to.
 
-use super::{cutover, entering, following, rollback, store};
+use super::{cutover, entering, following, keep_readable, rollback, store, way_back};
 use crate::Connection;
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use tandem_common::{Action, Context, Error, Result, Subject, log};
 use tandem_failover::workflow::{self, ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
+use tandem_state::definitions::Definitions;
 use tandem_state::migration::{Migration, Phase};
 
 const ACTION: Action = Action("internal:replication/migration");
@@ -82,11 +83,31 @@ impl Workflow for Migrations {
         Box::pin(async move { store(&self.0, &Context::background(ACTION), alias, Some(revision), Some(next)).await })
     }
 
-    /// A new index may have to be pushed, and a request may have selected other indices.
+    /// A change here may have to be sent to the old cluster, and a request may have selected other indices.
     fn has_news(alias: &str, before: &ClusterState, now: &ClusterState) -> bool {
         let Some((old, new)) = before.migrations.get(alias).zip(now.migrations.get(alias)) else { return true };
         let differs = || Migration { revision: old.revision, detail: old.detail.clone(), ..Migration::clone(new) } != **old;
-        now.indices.len() != before.indices.len() || (new.revision != old.revision && differs())
+        // A follower pauses when its old index is deleted.
+        let halted = |state: &ClusterState| state.replications.values().filter(|entry| !entry.is_running()).count();
+        let has_changes = || new.phase == Phase::Moved && (Definitions::may_differ(before, now) || !has_same_metadata(before, now));
+        now.indices.len() != before.indices.len()
+            || (new.revision != old.revision && differs())
+            || has_changes()
+            || halted(now) > halted(before)
+    }
+}
+
+/// Whether two states with as many indices have the same ones, with the same settings and aliases.
+fn has_same_metadata(one: &ClusterState, other: &ClusterState) -> bool {
+    one.indices.values().zip(other.indices.values()).all(|(one, other)| one.uuid == other.uuid && one.versions() == other.versions())
+}
+
+/// A push knows its target, also where the ledger does not.
+fn note_targets(state: &ClusterState, alias: &str, migration: &mut Migration) {
+    for (name, noted) in &migration.indices {
+        if let Some(push) = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid)).filter(|push| push.alias == alias) {
+            migration.ledger.old_uuids.insert(name.clone(), push.target_uuid.clone());
+        }
     }
 }
 
@@ -97,22 +118,25 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Err(error) => return Ok(Attempt::Impossible(format!("on the cluster manager: {error}"))),
     };
     let context = Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT);
+    note_targets(&services.cluster.state(), alias, migration);
     let mut work = Work { services, context, connection, migration };
-    match work.migration.phase {
+    let attempted = match work.migration.phase {
         Phase::Following => following::keep_up(&mut work).await,
         Phase::CatchingUp => cutover::catch_up(&mut work).await,
         Phase::StoppingWrites => cutover::stop_writes(&work).await,
         Phase::Draining => cutover::drain(&mut work).await,
         Phase::Unblocking => cutover::unblock(&work).await,
         Phase::Promoting => cutover::promote(&work).await,
-        Phase::StartingPush => cutover::start_push(&work, waited).await,
-        Phase::Moved => rollback::push_new_indices(&mut work).await.map(|()| Attempt::Settled),
-        Phase::DrainingPush => rollback::drain(&mut work).await,
+        Phase::StartingPush => cutover::start_push(&mut work, waited).await,
+        Phase::Moved => way_back::keep_open(&mut work).await,
+        Phase::DrainingPush => rollback::drain(&mut work, waited).await,
         Phase::Reopening => rollback::reopen(&work).await,
-        Phase::Restoring => rollback::restore(&work, waited).await,
+        Phase::Restoring => rollback::restore(&mut work).await,
         Phase::Finishing => rollback::finish(&mut work).await,
         Phase::RolledBack | Phase::Finished => Ok(Attempt::Settled),
-    }
+    };
+    keep_readable(services, work.migration);
+    attempted
 }
 
 /// Returns the phase that undoes a phase, if it can be given up.

@@ -3,6 +3,7 @@
 use super::cutover::for_each;
 use super::migration_of;
 use crate::{follower, push};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -10,7 +11,7 @@ use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::ReplicationState;
-use tandem_state::migration::Migration;
+use tandem_state::migration::{Migration, Phase};
 
 /// How long the shards have to answer.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
@@ -31,7 +32,7 @@ pub struct Status {
 pub struct IndexStatus {
     /// Its name.
     pub index: String,
-    /// `waiting`, `copying`, `following`, `pushing`, `paused` or `unconnected`.
+    /// `waiting`, `copying`, `following`, `pushing`, `paused`, `unconnected`, or `deleted` for one that only the old cluster still has.
     pub state: &'static str,
     /// Why it is paused, why its last attempt failed, or that its old writers are not stopped.
     pub reason: Option<String>,
@@ -60,10 +61,12 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
         (migration.detail, migration.failure) = (None, migration.failure.as_ref().map(|_| "withheld".to_owned()));
         (migration.patterns, migration.definitions) = (Vec::new(), Vec::new());
         migration.indices.retain(|name, _| access::sees(&services.access, context, name));
+        migration.ledger.closed.retain(|name| access::sees(&services.access, context, name));
+        migration.ledger.refused.clear();
     }
     let context = &Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
-    let indices =
-        for_each(migration.indices.keys().cloned().collect(), |name| async move { Ok(of_index(services, context, name).await) }).await?;
+    let (seen, names) = (&*migration, migration.indices.keys().chain(&migration.ledger.closed).cloned().collect::<BTreeSet<String>>());
+    let indices = for_each(Vec::from_iter(names), |name| async move { Ok(of_index(services, context, seen, name).await) }).await?;
     let (copied, total) =
         indices.iter().fold((0, 0), |(copied, total), index| (copied + index.copied_documents, total + index.total_documents));
     let elapsed = Duration::from_millis(u64::try_from(clock::wall_millis() - migration.started_millis).unwrap_or(0));
@@ -76,15 +79,18 @@ fn time_left(elapsed: Duration, copied: u64, total: u64) -> Option<Duration> {
     Some(Duration::from_millis(u64::try_from(millis).ok()?))
 }
 
-async fn of_index(services: &CcrServices, context: &Context, name: String) -> IndexStatus {
+async fn of_index(services: &CcrServices, context: &Context, migration: &Migration, name: String) -> IndexStatus {
     let state = services.cluster.state();
     let mut status = IndexStatus { index: name.clone(), state: "waiting", ..IndexStatus::default() };
-    let Some(index) = state.indices.get(&name) else { return status };
+    let has_moved = migration.phase.leads_here() || matches!(migration.phase, Phase::DrainingPush | Phase::Restoring);
+    let Some(index) = state.indices.get(&name) else {
+        return if has_moved || !migration.indices.contains_key(&name) { IndexStatus { state: "deleted", ..status } } else { status };
+    };
     if let Some(entry) = state.replications.get(&name) {
         if entry.state != ReplicationState::Running {
             return IndexStatus { state: "paused", reason: Some(entry.reason.clone()), ..status };
         }
-        match follower::progress(services, context, &name).await {
+        match follower::known_progress(services, context, &name).await {
             Ok(shards) => {
                 let is_copying = shards.iter().any(|shard| shard.is_copying);
                 status.state = if is_copying { "copying" } else { "following" };

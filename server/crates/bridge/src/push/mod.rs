@@ -14,6 +14,7 @@ pub(crate) use task::start;
 use super::Connection;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use serde_json::Map;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::{clock, rng};
@@ -49,6 +50,16 @@ pub struct PushRequest {
     pub keeps_versions: bool,
     /// Whether the target's other writers are stopped, because the writes have moved here.
     pub fences: bool,
+}
+
+/// What a new push must know of its target. A cut-over finds it out for all its indices at once.
+pub(crate) struct Found {
+    pub(crate) target: Target,
+    /// Whether each document is known to be in the shard of the same number there and here.
+    pub(crate) routes_alike: bool,
+    /// Whether the target's cluster has the pipeline that refuses other writers.
+    pub(crate) has_fence: bool,
+    pub(crate) max_seq_nos: BTreeMap<u32, i64>,
 }
 
 /// How far the push of a shard has come.
@@ -102,7 +113,7 @@ pub async fn put(services: &CcrServices, context: &Context, index: &str, request
     if state.replications.get(index).is_some_and(|entry| entry.leader_alias == request.alias && entry.leader_index == request.target) {
         return Err(Error::illegal_argument(format!("[{index}] follows [{}]; promote it with [push_back]", request.target)));
     }
-    prepare(services, context, index, request, None).await?;
+    prepare(services, context, index, request, None, None).await?;
     let begun = begin(services, context, index).await;
     if begun.is_err() {
         remove(services, context, index).await?;
@@ -121,6 +132,7 @@ pub(crate) async fn prepare_back(
     before: &ClusterState,
     index: &str,
     keeps_versions: bool,
+    found: Option<Found>,
 ) -> Result<()> {
     let entry = tandem_following::api::entry_of(before, index)?;
     services.source(&entry.leader_alias).sink()?;
@@ -135,11 +147,18 @@ pub(crate) async fn prepare_back(
         keeps_versions,
         fences: true,
     };
-    prepare(services, context, index, &request, Some(&entry.leader_uuid)).await
+    prepare(services, context, index, &request, Some(&entry.leader_uuid), found).await
 }
 
 /// Takes the leases and stores the push, paused. `leader` is the UUID of the target if the index follows it.
-async fn prepare(services: &CcrServices, context: &Context, name: &str, request: &PushRequest, leader: Option<&IndexUuid>) -> Result<()> {
+async fn prepare(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: &PushRequest,
+    leader: Option<&IndexUuid>,
+    found: Option<Found>,
+) -> Result<()> {
     access::require_cluster(&services.access, context, &[WRITE_THERE])?;
     let state = services.cluster.state();
     state.index(name)?;
@@ -150,23 +169,21 @@ async fn prepare(services: &CcrServices, context: &Context, name: &str, request:
     if state.pushes.contains_key(&index.uuid) {
         return Err(Error::AlreadyExists { reason: format!("[{name}] has a push already") });
     }
-    let connection = Connection::get(services, &request.alias)?;
-    let target = match Target::describe(&connection, &request.target).await {
-        Err(Error::IndexNotFound { .. }) if leader.is_none() => Target::create(&connection, &request.target, &index).await?,
-        described => described?,
+    let Found { target, routes_alike, has_fence, max_seq_nos } = match found {
+        Some(found) => found,
+        None => find(services, &index, request, leader).await?,
     };
     if leader.is_some_and(|leader| leader.as_str() != target.uuid) {
         return Err(Error::illegal_argument(format!("[{}] is no longer the index that [{name}] has followed", request.target)));
     }
     let versions = if request.keeps_versions { PushVersions::Keep } else { PushVersions::Above(base(services, context, &index).await?) };
-    let is_alike = target.stream.is_none() && (leader.is_some() || target::routes_alike(&connection, &request.target, &index).await);
-    let (mut settings, mut former_settings) = target.settings_while_pushed(request.fences && target::put_fence(&connection).await);
+    let is_alike = target.stream.is_none() && routes_alike;
+    let (mut settings, mut former_settings) = target.settings_while_pushed(has_fence);
     if request.fences {
         let (needed, present) = target.settings_that_stall();
         settings.extend(needed);
         former_settings.extend(present);
     }
-    let max_seq_nos = target::max_seq_nos(&connection, &request.target, &target.uuid).await?;
     // The lease of an earlier push stays if its primary was not active when that ended.
     ask_primaries(services, context, &index, |uuid, number| EndFeed(uuid, number, LEASE.to_owned())).await?;
     let starts =
@@ -187,6 +204,20 @@ async fn prepare(services: &CcrServices, context: &Context, name: &str, request:
         former_settings,
     };
     change(services, context, &index.uuid, None, Some(push)).await
+}
+
+/// Asks the target's cluster. A missing target is created, unless the index follows it.
+#[tandem_common::boxed]
+async fn find(services: &CcrServices, index: &IndexMetadata, request: &PushRequest, leader: Option<&IndexUuid>) -> Result<Found> {
+    let connection = Connection::get(services, &request.alias)?;
+    let target = match Target::describe(&connection, &request.target).await {
+        Err(Error::IndexNotFound { .. }) if leader.is_none() => Target::create(&connection, &request.target, index, Map::new()).await?,
+        described => described?,
+    };
+    let routes_alike = leader.is_some() || target::routes_alike(&connection, &request.target, index).await;
+    let has_fence = request.fences && target::put_fence(&connection).await;
+    let max_seq_nos = target::max_seq_nos(&connection, &request.target, &target.uuid).await?;
+    Ok(Found { target, routes_alike, has_fence, max_seq_nos })
 }
 
 /// Returns a version above all that the target has. The time in microseconds is also above those of its deleted documents, and of
@@ -211,6 +242,13 @@ fn offsets(max_seq_nos: &BTreeMap<u32, i64>, positions: &[FeedPosition]) -> Resu
 pub(crate) async fn begin(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let (index, push) = push_of(&services.cluster.state(), index)?;
     run(services, context, &index, Push::clone(&push)).await
+}
+
+/// As [`begin`], if the target has got the settings already.
+#[tandem_common::boxed]
+pub(crate) async fn release(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    let (index, push) = push_of(&services.cluster.state(), index)?;
+    change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: None, ..Push::clone(&push) })).await
 }
 
 async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, mut push: Push) -> Result<()> {

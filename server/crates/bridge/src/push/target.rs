@@ -32,15 +32,17 @@ pub(super) fn refused(reason: String) -> Error {
 }
 
 /// An index of another cluster.
+#[derive(Clone)]
 pub(crate) struct Target {
-    pub(super) uuid: String,
+    pub(crate) uuid: String,
     /// Its mapping type, in Elasticsearch 6.
     pub(super) type_name: Option<String>,
     /// The data stream that it backs.
-    pub(super) stream: Option<String>,
+    pub(crate) stream: Option<String>,
     /// Its mappings, without the type.
     pub(super) mappings: Value,
-    settings: Value,
+    /// Its settings, with flat keys.
+    pub(crate) settings: Value,
 }
 
 impl Target {
@@ -48,22 +50,32 @@ impl Target {
         let has_types = connection.version().await?.has_types();
         let answer = connection.fetch(&format!("/{}?flat_settings=true", encode(name))).await?;
         let index = answer.get(name).ok_or_else(|| refused(format!("[{name}] is an alias or a data stream there, and not an index")))?;
+        Ok(Self::parse(index, has_types))
+    }
+
+    /// Reads one index of the answer to `GET /{index}?flat_settings=true`. Pure.
+    pub(crate) fn parse(index: &Value, has_types: bool) -> Self {
         let own_type = || index["mappings"].as_object()?.keys().find(|name| *name != "_default_").cloned();
         let type_name = has_types.then(|| own_type().unwrap_or_else(|| "_doc".to_owned()));
-        Ok(Self {
+        Self {
             uuid: index["settings"]["index.uuid"].as_str().unwrap_or_default().to_owned(),
             mappings: type_name.as_ref().map_or(&index["mappings"], |name| &index["mappings"][name]).clone(),
             type_name,
             stream: index["data_stream"].as_str().map(str::to_owned),
             settings: index["settings"].clone(),
-        })
+        }
     }
 
-    /// Creates an index that routes and maps documents as `like` does.
-    pub(super) async fn create(connection: &Connection, name: &str, like: &IndexMetadata) -> Result<Self> {
+    /// Creates an index that routes and maps documents as `like` does, and has these `settings` too.
+    pub(crate) async fn create(
+        connection: &Connection,
+        name: &str,
+        like: &IndexMetadata,
+        mut settings: Map<String, Value>,
+    ) -> Result<Self> {
         let is_copied = |key: &str| key == "index.knn" || COPIED.iter().any(|start| key.starts_with(start));
         let copied = like.settings.iter().filter(|(key, _)| is_copied(key));
-        let mut settings: Map<String, Value> = copied.map(|(key, value)| (key.to_owned(), value.to_json())).collect();
+        settings.extend(copied.map(|(key, value)| (key.to_owned(), value.to_json())));
         settings.insert(NUMBER_OF_SHARDS.key.into(), like.number_of_shards().into());
         settings.insert(NUMBER_OF_ROUTING_SHARDS.key.into(), like.number_of_routing_shards().into());
         let mappings = like.mapping.to_json();
@@ -95,7 +107,7 @@ impl Target {
     ///
     /// A pipeline sees neither deletes nor updates, and a block would refuse the push too. The number of active copies that a write waits
     /// for is the one condition that a request can waive. It cannot exceed the number of copies, so one is added that is never allocated.
-    pub(super) fn settings_that_stall(&self) -> (Map<String, Value>, Map<String, Value>) {
+    pub(crate) fn settings_that_stall(&self) -> (Map<String, Value>, Map<String, Value>) {
         let replicas: u64 = self.settings[NUMBER_OF_REPLICAS.key].as_str().and_then(|count| count.parse().ok()).unwrap_or(1);
         let mut needed = Map::new();
         needed.insert(WAIT_FOR_ACTIVE_SHARDS.key.into(), "all".into());
@@ -127,7 +139,7 @@ pub(super) fn give_up_stalling(push: &mut Push) {
 
 /// Stores the pipeline [`FENCE`], and returns whether that has succeeded. It refuses new documents at once, where they would otherwise
 /// stall.
-pub(super) async fn put_fence(connection: &Connection) -> bool {
+pub(crate) async fn put_fence(connection: &Connection) -> bool {
     let fence = json!({
         "description": "Refuses documents for an index that has moved to Tandem",
         "processors": [{"fail": {"message": "this index has moved to another cluster, and takes no writes here"}}],
@@ -137,12 +149,17 @@ pub(super) async fn put_fence(connection: &Connection) -> bool {
 }
 
 pub(crate) async fn put_settings(connection: &Connection, name: &str, settings: &Map<String, Value>) -> Result<()> {
+    put_settings_of(connection, &encode(name), settings).await
+}
+
+/// As [`put_settings`], for a list of encoded names.
+pub(crate) async fn put_settings_of(connection: &Connection, list: &str, settings: &Map<String, Value>) -> Result<()> {
     let body = Value::Object(settings.clone());
-    let answer = connection.json(Method::PUT, &format!("/{}/_settings", encode(name)), Some(&body)).await?;
+    let answer = connection.json(Method::PUT, &format!("/{list}/_settings"), Some(&body)).await?;
     if answer["acknowledged"] == true {
         Ok(())
     } else {
-        Err(Error::Timeout { reason: format!("not every node of [{}] has taken the settings of [{name}]", connection.alias()) })
+        Err(Error::Timeout { reason: format!("not every node of [{}] has taken the settings of [{list}]", connection.alias()) })
     }
 }
 
@@ -172,9 +189,13 @@ pub(super) async fn routes_alike(connection: &Connection, name: &str, index: &In
 ///
 /// # Errors
 /// The index is not the one with this UUID. Even a delete would create a missing one.
-pub(super) async fn max_seq_nos(connection: &Connection, name: &str, uuid: &str) -> Result<BTreeMap<u32, i64>> {
+pub(crate) async fn max_seq_nos(connection: &Connection, name: &str, uuid: &str) -> Result<BTreeMap<u32, i64>> {
     let stats = connection.fetch(&format!("/{}/_stats/docs?level=shards", encode(name))).await?;
-    let index = &stats["indices"][name];
+    max_seq_nos_in(&stats["indices"][name], name, uuid)
+}
+
+/// As [`max_seq_nos`], from the statistics of the index. Pure.
+pub(crate) fn max_seq_nos_in(index: &Value, name: &str, uuid: &str) -> Result<BTreeMap<u32, i64>> {
     match index["uuid"].as_str() {
         None => return Err(Error::UnavailableShards { reason: format!("no shard of the target [{name}] is active") }),
         Some(found) if found != uuid => return Err(refused(format!("the target [{name}] was deleted and created again"))),

@@ -2,6 +2,7 @@
 
 mod compare;
 mod pages;
+mod unfence;
 
 use crate::answer::{items, number, text};
 use crate::api::{Api, segment};
@@ -20,6 +21,8 @@ use tandem_common::{Error, Result};
 const API: &str = "/_plugins/_replication/_migration";
 /// How long the server may take to read every index and definition of the old cluster.
 const PLAN_LIMIT: Duration = Duration::from_secs(600);
+/// How long a command watches a step that fails to open the old cluster. The server goes on trying.
+const STUCK_LIMIT: Duration = Duration::from_secs(10);
 
 /// The arguments of `tandem migrate`.
 #[derive(Debug, clap::Args)]
@@ -66,6 +69,9 @@ enum Step {
         /// Push the documents' own versions, for applications that write with external versions
         #[arg(long, conflicts_with = "no_push")]
         keep_versions: bool,
+        /// Call off a rollback that cannot open the old cluster, although that may take writes already
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         consent: Consent,
     },
@@ -79,6 +85,8 @@ enum Step {
     },
     /// Stops keeping the old cluster current
     Finish(Consent),
+    /// Opens the old cluster for writes when Tandem is gone; --url and the credentials are those of the old cluster
+    Unfence(Consent),
 }
 
 #[derive(Debug, clap::Args)]
@@ -127,6 +135,9 @@ struct Migration {
 /// Runs a step.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let api = arguments.target.api()?;
+    if let Step::Unfence(consent) = &arguments.step {
+        return Box::pin(unfence::run(&api, consent, output)).await;
+    }
     let all = api.get(API).await?;
     let alias = match (&arguments.from, items(&all["connections"])) {
         (Some(alias), _) => alias.clone(),
@@ -163,16 +174,21 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
             Ok(trouble_if(pages::is_wrong(&status)))
         }
         Step::Compare { file } => Box::pin(compare::run(&migration, file)).await,
-        Step::Cutover { drain_timeout, no_push, keep_versions, consent } => {
-            let body =
+        Step::Cutover { drain_timeout, no_push, keep_versions, force, consent } => {
+            let mut body =
                 json!({"drain_timeout": drain_timeout, "push": !no_push, "versions": if *keep_versions { "keep" } else { "sequence" }});
-            Box::pin(migration.change("_cutover", &body, consent, pages::cutover(&migration.alias, !no_push))).await
+            let mut plan = pages::cutover(&migration.alias, !no_push);
+            if *force && before["phase"] == "restoring" {
+                (body["force"], plan) = (Value::Bool(true), pages::override_rollback(&migration.alias));
+            }
+            Box::pin(migration.change("_cutover", &body, consent, plan)).await
         }
         Step::Rollback { drain_timeout, consent } => {
             Box::pin(migration.change("_rollback", &json!({"drain_timeout": drain_timeout}), consent, pages::rollback(&migration.alias)))
                 .await
         }
         Step::Finish(consent) => Box::pin(migration.change("_finish", &json!({}), consent, pages::finish(&migration.alias))).await,
+        Step::Unfence(_) => Err(Error::internal("[unfence] needs no migration")),
     }
 }
 
@@ -199,7 +215,7 @@ impl Migration {
         }
     }
 
-    /// Confirms and begins a step, and watches it until the migration is in a phase that lasts.
+    /// Confirms and begins a step, and watches it until the migration is in a phase that lasts, or is stuck.
     async fn change(&self, step: &str, body: &Value, consent: &Consent, plan: Plan) -> Result<ExitCode> {
         let before = self.api.get(&self.path()).await?;
         let plan = Plan { subject: pages::status(&before), fields: json!({"migration": before}), ..plan };
@@ -208,18 +224,30 @@ impl Migration {
         }
         let mut status = self.post(step, body).await?;
         let path = format!("{}?wait_for_completion=true&timeout={}ms", self.path(), POLL_INTERVAL.as_millis());
-        let mut progress = Progress::new("");
-        while status["settled"] != true {
+        let (mut progress, mut went_on) = (Progress::new(""), clock::now());
+        while status["settled"] != true && clock::now() < went_on + STUCK_LIMIT {
             progress.rename(status["detail"].as_str().unwrap_or_else(|| pages::phase(&status)));
             progress.tick();
             status = self.api.poll(&path).await?;
+            if !pages::is_stuck(&status) {
+                went_on = clock::now();
+            }
         }
         drop(progress);
         let mut page = pages::status(&status);
+        if status["phase"] == "restoring" {
+            let command = self.api.command(&format!("migrate cutover --force --from {}", quoted(&self.alias)));
+            page.line(&format!("If the old cluster takes no writes, and this one is to take them again: {command}"));
+        }
         if status["phase"] == "rolled_back" {
             page.line(&format!("To move again: {}", self.api.command(&format!("migrate start --from {}", quoted(&self.alias)))));
         }
         self.output.print(&status, &page);
-        Ok(failure_if(!status["failure"].is_null() && status["phase"] != "finished"))
+        let is_done = match step {
+            "_cutover" => status["phase"] == "moved",
+            "_rollback" => status["settled"] == true && status["failure"].is_null(),
+            _ => status["phase"] == "finished",
+        };
+        Ok(failure_if(!is_done))
     }
 }

@@ -66,7 +66,7 @@ pub(super) fn phase(status: &Value) -> &'static str {
         "moved" if status["push"] == true => "This cluster takes the writes, and keeps the old one current",
         "moved" => "This cluster takes the writes",
         "draining_push" => "Waiting until the old cluster has every write",
-        "restoring" => "Giving the old indices their settings back",
+        "restoring" => "Opening the old cluster",
         "rolled_back" => "The old cluster takes the writes again; the indices here are blocked, and fall behind",
         "finishing" => "Ending the push",
         "finished" => "This cluster takes the writes, and no longer needs the old one",
@@ -74,9 +74,13 @@ pub(super) fn phase(status: &Value) -> &'static str {
     }
 }
 
+/// Whether a migration waits for what may never come: in a phase that lasts, or in one that opens the old cluster and has no timeout.
+pub(super) fn is_stuck(status: &Value) -> bool {
+    (status["settled"] == true || matches!(text(&status["phase"]), "restoring" | "unblocking")) && !status["detail"].is_null()
+}
+
 pub(super) fn is_wrong(status: &Value) -> bool {
-    let is_stuck = status["settled"] == true && !status["detail"].is_null();
-    is_stuck || !status["failure"].is_null() || items(&status["indices"]).iter().any(|index| index["state"] == "paused")
+    is_stuck(status) || !status["failure"].is_null() || items(&status["indices"]).iter().any(|index| index["state"] == "paused")
 }
 
 pub(super) fn status(status: &Value) -> Page {
@@ -101,6 +105,14 @@ pub(super) fn status(status: &Value) -> Page {
     if let Some(left) = status["time_left_millis"].as_u64() {
         page.line(&format!("The first copy needs about {} more.", millis(left)));
     }
+    let deleted: Vec<&str> =
+        items(&status["indices"]).iter().filter(|index| index["state"] == "deleted").map(|index| text(&index["index"])).collect();
+    if !deleted.is_empty() {
+        page.line(&format!("Deleted here, and yours to delete in the old cluster: {}", deleted.join(", ")));
+    }
+    for warning in texts(&status["warnings"]) {
+        page.toned(Tone::Warning, &format!("! {warning}"));
+    }
     if let Some(detail) = status["detail"].as_str() {
         page.toned(Tone::Warning, detail);
     }
@@ -112,7 +124,7 @@ pub(super) fn status(status: &Value) -> Page {
 
 pub(super) fn cutover(alias: &str, pushes: bool) -> Plan {
     let mut steps = vec![
-        format!("Block writes to these indices in {alias}"),
+        format!("Block writes to these indices in {alias}, and to new ones with selected names"),
         "Wait for the last writes, and verify the copy; if that fails, lift the block".to_owned(),
         "Open the indices here for writes, with their write aliases and policies".to_owned(),
     ];
@@ -127,10 +139,17 @@ pub(super) fn cutover(alias: &str, pushes: bool) -> Plan {
 
 pub(super) fn rollback(alias: &str) -> Plan {
     let steps = vec![
-        format!("Wait until {alias} has every write, and block writes here"),
-        format!("End the push, and give the indices in {alias} their settings back"),
+        format!("Check that {alias} has every index, alias and definition as it is here"),
+        format!("Wait until {alias} has every write, and block writes here; if that fails, lift the block"),
+        format!("Lift the fence in {alias}, and end the push"),
     ];
     Plan { steps, warnings: vec![format!("Writers are refused until they turn to {alias}.")], ..Plan::default() }
+}
+
+pub(super) fn override_rollback(alias: &str) -> Plan {
+    let steps = vec!["Open the indices here for writes again".to_owned(), format!("Fence {alias} again as soon as it answers")];
+    let warning = format!("{alias} may be open. Keep its clients away: what they write there does not come here.");
+    Plan { steps, warnings: vec![warning], ..Plan::default() }
 }
 
 pub(super) fn finish(alias: &str) -> Plan {

@@ -85,6 +85,10 @@ pub(super) async fn take_deletion(services: &CcrServices, index: &str, entry: &R
     if state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index)) {
         return Ok(None);
     }
+    // A migration takes the deletion together with the aliases that move.
+    if state.migration_places_aliases(index) {
+        return Ok(None);
+    }
     let there = listing::of_leader(services, entry).await?;
     if !listing::is_deleted(&there, entry) {
         return Ok(None);

@@ -319,7 +319,7 @@ ReadChanges: {since: string}
 ChangesConsumer: {from: = now snapshot}
 Migration: {indices: [string], definitions: [string], skip_refused: boolean, accept_filtered_source: boolean}
 CompareSearches: {searches!: [{index!: string, body: object}]}
-Cutover: {drain_timeout: time, push: boolean, versions: = sequence keep}
+Cutover: {drain_timeout: time, push: boolean, versions: = sequence keep, force: boolean}
 Rollback: {drain_timeout: time}
 FollowRuleName: {leader_alias!: string, name!: string}
 FollowRule:

@@ -121,10 +121,12 @@ async fn start(app: App, call: Call) -> Result<Json<MigrationPlanJson>> {
 }
 
 async fn cutover(app: App, call: Call) -> Result<Json<MigrationJson>> {
-    let (waits, mut request) = (waits(&call)?, CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false });
+    let (waits, mut request) =
+        (waits(&call)?, CutoverRequest { drain_timeout: DRAIN_TIMEOUT, pushes: true, keeps_versions: false, overrides_rollback: false });
     for field in fields_of(&call)? {
         match field.name.as_str() {
             "drain_timeout" => request.drain_timeout = drain_timeout(&field)?,
+            "force" => request.overrides_rollback = field.bool()?,
             "push" => request.pushes = field.bool()?,
             "versions" => request.keeps_versions = keeps_versions(&field)?,
             _ => return Err(field.unknown()),
@@ -259,11 +261,14 @@ struct MigrationJson {
     time_left_millis: Option<u64>,
     detail: Option<String>,
     failure: Option<String>,
+    warnings: Option<Vec<String>>,
     indices: Vec<MigratedIndexJson>,
 }
 
 impl MigrationJson {
     fn of(alias: &str, Status { migration, indices, time_left }: Status) -> Self {
+        let refused = migration.ledger.refused.iter();
+        let warnings: Vec<String> = refused.map(|(subject, reason)| format!("the old cluster has refused {subject}: {reason}")).collect();
         Self {
             alias: alias.to_owned(),
             phase: migration.phase,
@@ -279,6 +284,7 @@ impl MigrationJson {
             time_left_millis: time_left.and_then(|left| u64::try_from(left.as_millis()).ok()),
             detail: migration.detail.clone(),
             failure: migration.failure.clone(),
+            warnings: Some(warnings).filter(|warnings| !warnings.is_empty()),
             indices: indices.into_iter().map(MigratedIndexJson::of).collect(),
         }
     }

@@ -24,6 +24,9 @@ impl Command {
         if matches!(self, Command::Rehearsal(_)) {
             state.require_feature_level(feature_level::REHEARSALS, "rehearsals")?;
         }
+        if matches!(self, Command::MigrationStep(_)) {
+            state.require_feature_level(feature_level::MIGRATION_PATTERN, "keeping the copies that a migration replaces")?;
+        }
         level_11_field(self, state).map_or(Ok(()), |field| state.require_feature_level(feature_level::FIELD_NAMES, &field))
     }
 }

@@ -23,6 +23,7 @@ pub mod lead;
 mod leader_metadata;
 pub mod lifecycle;
 mod migration;
+mod migration_step;
 mod new_mappings;
 mod nodes;
 pub mod notifications;
@@ -65,6 +66,7 @@ pub use disks::UpdateDisks;
 pub use identity::{take_identity, without_connections};
 pub use index_state::SetIndexState;
 pub use migration::{ChangeMigration, ChangePush};
+pub use migration_step::{DroppedCopy, MigrationStep};
 pub use nodes::{NewIncarnation, NodeJoined, NodeLeft};
 pub use put_mapping::{PutMapping, ReplaceMapping};
 pub use replication::{NoteContact, PauseReplication, ResumeReplication, StartReplication, StopReplication};
@@ -194,6 +196,8 @@ pub enum Command {
     Push(Box<ChangePush>),
     /// Changes a migration.
     Migration(Box<ChangeMigration>),
+    /// Takes the deletions and alias changes of a migration's old cluster.
+    MigrationStep(Box<MigrationStep>),
     /// Records how far a rule has taken the definitions of its leader.
     NoteLeaderPosition(NoteLeaderPosition),
     /// Records that a follower has caught up with its leader.
@@ -266,6 +270,7 @@ impl Command {
             | Command::Rehearsal(_)
             | Command::Push(_)
             | Command::Migration(_)
+            | Command::MigrationStep(_)
             | Command::PutFollowRule(_)
             | Command::PauseFollowRule(_)
             | Command::DeleteFollowRule(_) => ("URGENT", "replication".into()),
@@ -276,6 +281,7 @@ impl Command {
     pub fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         self.check_standby(state)?;
         operations::refuse_fenced(state, self)?;
+        migration_step::refuse_fenced(state, self)?;
         let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         let definitions = standby::definitions_before(state, self);
         rehearsals::dispatch_beside_branches(self, state, facts)?;
@@ -343,6 +349,7 @@ impl Command {
             Command::Channel(command) => command.apply(state),
             Command::Push(command) => command.apply(state),
             Command::Migration(command) => command.apply(state),
+            Command::MigrationStep(command) => command.apply(state, facts),
             Command::NoteLeaderPosition(command) => command.apply(state, facts),
             Command::NoteContact(command) => command.apply(state),
             Command::NoteReplacements(command) => command.apply(state),

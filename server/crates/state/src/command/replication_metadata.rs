@@ -210,9 +210,10 @@ impl SyncFollower {
             .filter(|(name, _)| !state.indices.contains_key(*name))
             .map(|(name, alias)| (name.clone(), alias.clone()))
             .collect();
+        let takes_aliases = !state.migration_places_aliases(&self.follower_index);
         let index = state.indices.values_mut().find(|index| index.uuid == uuid);
         let index = index.map(Arc::make_mut).ok_or_else(|| Error::IndexNotFound { index: self.follower_index.clone() })?;
-        if index.aliases != aliases {
+        if takes_aliases && index.aliases != aliases {
             index.aliases = aliases;
             index.aliases_version += 1;
         }

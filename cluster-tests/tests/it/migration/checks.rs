@@ -1,0 +1,150 @@
+//! No step of a migration blocks or destroys before it has checked, and one cluster takes writes when it has ended.
+
+use super::old::Old;
+use super::walk::migrate;
+use super::{LIMIT, MIGRATION, create, moved, sources, status_of, write};
+use serde_json::{Value, json};
+use std::sync::atomic::{AtomicBool, Ordering};
+use tandem_cluster_tests::client::Request;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+fn one_index(old: &TestNode) {
+    create(old, "a", 1, 0);
+    write(old, "a", 0..30, "first");
+}
+
+fn takes_writes(node: &TestNode) -> bool {
+    node.client().json("POST", "/a/_doc?timeout=50ms", Some(&json!({}))).unwrap().0 == 201
+}
+
+fn is_current(old: &Old, node: &TestNode) -> bool {
+    status_of(&old.node, "GET", "/a/_count") == 200 && sources(&old.node, "a") == sources(node, "a")
+}
+
+fn make_anew(old: &TestNode) {
+    old.must(200, "DELETE", "/a", None);
+    create(old, "a", 1, 0);
+    old.must(201, "PUT", "/a/_doc/only", Some(&json!({})));
+}
+
+/// Whether a request gives an index its settings back.
+fn opens(request: &Request) -> bool {
+    let body: Value = request.body.as_ref().and_then(|body| serde_json::from_slice(body).ok()).unwrap_or_default();
+    request.target.ends_with("/_settings") && body.get("index.default_pipeline") == Some(&Value::Null)
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn an_old_index_that_was_made_anew_costs_no_document() {
+    let (old, node) = moved("", one_index);
+    // Unseen, or the migration would create the missing index itself.
+    old.intercept(|_| Some((503, Value::Null)));
+    make_anew(&old.node);
+    old.intercept(|_| None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("deleted and created again"));
+    assert!(takes_writes(&node));
+    migrate(&node, 1, &["start"]);
+
+    old.node.must(200, "DELETE", "/a", None);
+    eventually(LIMIT, "the index is pushed anew", || is_current(&old, &node));
+    migrate(&node, 0, &["rollback", "--yes"]);
+    let whole = sources(&node, "a");
+    make_anew(&old.node);
+    assert!(migrate(&node, 0, &["start", "--wait"]).contains("kept as a retired index"));
+    assert_eq!(sources(&node, "a").len(), 1);
+    let retired = node.must(200, "GET", "/_plugins/_replication/_retired", None);
+    let restore = format!("/_plugins/_replication/_retired/{}/_restore", retired["retired"][0]["id"].as_str().unwrap());
+    node.must(200, "POST", &restore, Some(&json!({"index": "saved"})));
+    assert_eq!(sources(&node, "saved"), whole);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_rollback_whose_aliases_are_refused_opens_nothing() {
+    let (old, node) = moved("", |old| drop(old.must(200, "PUT", "/logs-1", Some(&json!({"aliases": {"logs": {"is_write_index": true}}})))));
+    old.intercept(|request| (request.target == "/_aliases").then_some((403, Value::Null)));
+    node.must(200, "POST", "/logs/_rollover/logs-2", None);
+    migrate(&node, 1, &["rollback", "--yes"]);
+    old.node.must(500, "POST", "/logs/_doc", Some(&json!({})));
+    node.must(201, "POST", "/logs/_doc", Some(&json!({})));
+    old.intercept(|_| None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(old.node.must(201, "POST", "/logs/_doc", Some(&json!({})))["_index"], "logs-2");
+}
+
+pub(super) fn roll_back_behind_a_refused_push(bug: &str) {
+    let (old, node) = moved(bug, one_index);
+    old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
+    write(&node, "a", 20..40, "second");
+    let target = format!("{MIGRATION}/_rollback?wait_for_completion=true&timeout=25s");
+    let status = node.must(200, "POST", &target, Some(&json!({"drain_timeout": "1s"})));
+    assert!(status["phase"] == "moved" && !takes_writes(&old.node), "the old cluster was opened without its last writes: {status}");
+    eventually(LIMIT, "this cluster takes the writes", || takes_writes(&node));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_rollback_does_not_open_an_old_cluster_that_lacks_writes() {
+    roll_back_behind_a_refused_push("");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_rollback_retreats_until_it_has_tried_to_open_the_old_cluster_and_then_needs_a_person() {
+    let (old, node) = moved("", one_index);
+    let roll_back = || migrate(&node, 1, &["rollback", "--yes", "--drain-timeout", "1s"]);
+    old.intercept(|_| Some((503, Value::Null)));
+    assert!(roll_back().contains("[drain_timeout] of [1s] has passed"));
+    assert!(takes_writes(&node));
+
+    // The block that comes just before the opening takes effect, and its answer is lost.
+    let (client, is_away) = (old.node.client(), AtomicBool::new(false));
+    old.intercept(move |request| {
+        if request.target == "/a/_settings" && !is_away.swap(true, Ordering::Relaxed) {
+            client.send(request).unwrap();
+        }
+        is_away.load(Ordering::Relaxed).then_some((503, Value::Null))
+    });
+    eventually(LIMIT, "the old cluster is current", || is_current(&old, &node));
+    roll_back();
+    assert!(takes_writes(&node) && !takes_writes(&old.node));
+    old.intercept(|request| opens(request).then_some((503, Value::Null)));
+    eventually(LIMIT, "the push goes on", || is_current(&old, &node));
+
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("migrate cutover --force"));
+    assert!(migrate(&node, 3, &["status"]).contains("keeps trying"));
+    assert!(!takes_writes(&node));
+    migrate(&node, 1, &["cutover", "--yes"]);
+    migrate(&node, 0, &["cutover", "--yes", "--force"]);
+    assert!(takes_writes(&node) && !takes_writes(&old.node));
+    old.intercept(|_| None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert!(is_current(&old, &node) && takes_writes(&old.node));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_fence_is_lifted_without_tandem_which_gives_way_when_it_returns() {
+    let mut before = Value::Null;
+    let settings = |old: &TestNode| json!([old.must(200, "GET", "/a/_settings", None), old.must(200, "GET", "/_cluster/settings", None)]);
+    let (old, mut node) = moved("", |old| {
+        one_index(old);
+        old.must(200, "PUT", "/a/_settings", Some(&json!({"gc_deletes": "5m"})));
+        old.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"action.auto_create_index": "-secret*,+*"}})));
+        before = settings(old);
+    });
+    node.kill();
+    migrate(&old.node, 4, &["unfence"]);
+    assert!(!takes_writes(&old.node));
+    for _ in 0..2 {
+        migrate(&old.node, 0, &["unfence", "--yes"]);
+        assert_eq!(settings(&old.node), before);
+    }
+    assert!(takes_writes(&old.node));
+    node.restart();
+    eventually(LIMIT, "the migration gives way", || {
+        node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "rolled_back")
+    });
+    assert!(!takes_writes(&node));
+    assert_eq!(settings(&old.node), before);
+}

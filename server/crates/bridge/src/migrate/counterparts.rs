@@ -1,0 +1,133 @@
+//! Gives every selected index here an index in the old cluster, and a push to it.
+
+use super::fence::write_block;
+use super::index_settings::{self, is_dynamic};
+use super::phases::{Work, failed, is_lasting};
+use super::survey::{OldIndex, Survey, counterpart};
+use crate::push::target::{self, Target};
+use crate::push::{self, PushRequest};
+use crate::{Method, backing, encode};
+use serde_json::Map;
+use tandem_common::Result;
+use tandem_following::changes::Start;
+use tandem_state::migration::MigratedIndex;
+use tandem_state::streams::split_backing_name;
+use tandem_state::{IndexMetadata, IndexState};
+
+/// Makes sure that an index is pushed to its namesake. Returns whether that has changed the old cluster.
+///
+/// # Errors
+/// A lasting error says what a person has to do before the index can go back.
+#[tandem_common::boxed]
+pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) -> Result<bool> {
+    let (name, services) = (&index.name, work.services);
+    if index.state != IndexState::Open {
+        return Err(failed("it is closed here, so its last writes cannot be pushed; open it".to_owned()));
+    }
+    let found = services.cluster.state().pushes.get(&index.uuid).cloned();
+    let has_put = match (&found, old.get(name)) {
+        (Some(found), _) if found.alias != work.connection.alias() || (found.target != *name && split_backing_name(name).is_none()) => {
+            return Err(failed("it is pushed to another index; delete that push".to_owned()));
+        }
+        (Some(found), Some(there)) if found.target_uuid != there.target.uuid => {
+            return Err(failed("the old index was deleted and created again; delete it there, and this one is pushed anew".to_owned()));
+        }
+        (Some(found), Some(_)) => {
+            if push::has_not_begun(found) {
+                push::begin(services, &work.context, name).await?;
+            }
+            false
+        }
+        (_, there) => {
+            match there {
+                Some(there) => require_unused(work, there).await?,
+                None => create(work, index).await?,
+            }
+            put(work, name).await?;
+            true
+        }
+    };
+    if has_put || !work.migration.has(index) {
+        note(work, old, index);
+    }
+    Ok(has_put)
+}
+
+/// An index that has never taken a write may be from an attempt that was cut short.
+#[tandem_common::boxed]
+async fn require_unused(work: &Work<'_>, there: &OldIndex) -> Result<()> {
+    match target::max_seq_nos(&work.connection, &there.name, &there.target.uuid).await {
+        Ok(shards) if !shards.is_empty() && shards.values().all(|max_seq_no| *max_seq_no < 0) => Ok(()),
+        Err(error) if !is_lasting(&error) => Err(error),
+        _ => Err(failed("the old cluster has another index of that name; delete it there, and this one is pushed anew".to_owned())),
+    }
+}
+
+/// Creates the old index with as many of the settings as its cluster takes. It is blocked until the fence of its push takes over.
+#[tandem_common::boxed]
+async fn create(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
+    if let Some(stream) = work.services.cluster.state().data_stream_of(&index.name).map(|(stream, _)| stream.clone()) {
+        return create_backing_index(work, &stream, &index.name).await;
+    }
+    let all = index_settings::shared(index);
+    // The dynamic ones can follow one by one.
+    let fixed: Map<_, _> = all.clone().into_iter().filter(|(key, _)| !is_dynamic(key)).collect();
+    let mut refusal = None;
+    for mut settings in [all, fixed] {
+        settings.extend(write_block());
+        match Target::create(&work.connection, &index.name, index, settings).await {
+            Err(error) if error.status() == 400 => refusal = Some(error.to_string()),
+            created => return created.map(drop),
+        }
+    }
+    Target::create(&work.connection, &index.name, index, write_block()).await?;
+    work.migration.ledger.refused.insert(format!("the static settings of [{}]", index.name), refusal.unwrap_or_default());
+    Ok(())
+}
+
+/// Creates the counterpart of a backing index as it came about here: with its data stream, or by a rollover.
+#[tandem_common::boxed]
+async fn create_backing_index(work: &Work<'_>, stream: &str, name: &str) -> Result<()> {
+    let (connection, path) = (&work.connection, encode(stream));
+    let version = connection.version().await?;
+    let is_it = |next: &str| next == name || backing::undated(version, next).as_deref() == Some(name);
+    let other = || failed(format!("[{stream}] is at another generation in the old cluster"));
+    match connection.json(Method::POST, &format!("/{path}/_rollover?dry_run=true"), None).await {
+        Ok(next) if next["new_index"].as_str().is_some_and(is_it) => {
+            connection.json(Method::POST, &format!("/{path}/_rollover"), None).await.map(drop)
+        }
+        Err(error) if !is_lasting(&error) => Err(error),
+        Err(_) if split_backing_name(name).is_some_and(|(_, generation)| generation == 1) => {
+            connection.json(Method::PUT, &format!("/_data_stream/{path}"), None).await.map(drop)
+        }
+        _ => Err(other()),
+    }
+}
+
+/// Puts a push that sends every document, in place of one whose target is gone.
+#[tandem_common::boxed]
+async fn put(work: &Work<'_>, name: &str) -> Result<()> {
+    push::remove(work.services, &work.context, name).await?;
+    let (alias, target) = (work.connection.alias().to_owned(), backing::name_there(&work.connection, name).await?);
+    let request = PushRequest { alias, target, start: Start::Snapshot, keeps_versions: work.migration.keeps_versions, fences: true };
+    push::put(work.services, &work.context, name, &request).await
+}
+
+/// Notes an index that has got a push.
+fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
+    let (state, migration, name) = (work.services.cluster.state(), &mut *work.migration, &index.name);
+    let Some(push) = state.pushes.get(&index.uuid) else { return };
+    // The push may have found the fence of an earlier one, or the block of a rollback, in place of the former settings.
+    let is_known = migration.has(index);
+    let earlier = migration.indices.get(name).filter(|_| is_known || counterpart(old, migration, name).is_some());
+    let mut former_settings = push.former_settings.clone();
+    former_settings.extend(earlier.map(|noted| noted.former_settings.clone()).unwrap_or_default());
+    let mut noted = MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() };
+    if !is_known {
+        index_settings::note_block(index, &mut noted);
+    }
+    migration.indices.insert(name.clone(), noted);
+    migration.ledger.old_uuids.insert(name.clone(), push.target_uuid.clone());
+    migration.ledger.settings.insert(name.clone(), Map::new());
+    migration.ledger.closed.remove(name);
+}

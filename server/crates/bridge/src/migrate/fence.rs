@@ -1,0 +1,201 @@
+//! The fence of the old cluster as a whole: no write creates a selected index there, and it keeps what the fence has replaced.
+//!
+//! The record is stored before anything that it describes is changed. `action.auto_create_index` does not stop a request that creates an
+//! index by name, so such an index is blocked when it is noticed.
+
+use super::phases::{Work, is_lasting};
+use super::survey::{self, OldIndex, Survey, Update, counterpart, is_name_pattern};
+use crate::Method;
+use serde_json::{Map, Value};
+use tandem_common::settings::catalogue::BLOCKS_WRITE;
+use tandem_common::{Error, Result, pattern};
+use tandem_state::ClusterState;
+use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, FencedNames, Migration, Phase};
+
+const SETTINGS: &str = "/_cluster/settings?flat_settings=true";
+
+fn path(migration: &Migration) -> String {
+    format!("/_ingest/pipeline/{FENCE_RECORD}{}", migration.started_millis)
+}
+
+/// Returns the settings that block writes. Pure.
+pub(super) fn write_block() -> Map<String, Value> {
+    Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::from("true"))])
+}
+
+#[tandem_common::boxed]
+async fn read(work: &Work<'_>) -> Result<Option<FenceRecord>> {
+    match work.connection.fetch(&path(work.migration)).await {
+        Ok(answer) => Ok(answer.as_object().and_then(|pipelines| pipelines.values().next()).and_then(FenceRecord::from_pipeline)),
+        Err(error) if error.status() == 404 => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// A user who may not read the record has not stored one either.
+#[tandem_common::boxed]
+async fn read_if_allowed(work: &Work<'_>) -> Result<Option<FenceRecord>> {
+    read(work).await.or_else(|error| if is_lasting(&error) { Ok(None) } else { Err(error) })
+}
+
+/// Whether a person has lifted the fence, so that the old cluster takes writes.
+#[tandem_common::boxed]
+pub(super) async fn is_lifted(work: &Work<'_>) -> Result<bool> {
+    Ok(read_if_allowed(work).await?.is_some_and(|record| record.is_lifted))
+}
+
+/// Returns the selected indices that were created in the old cluster since the cut-over began. Pure.
+fn strays<'a>(state: &ClusterState, old: &'a Survey, migration: &Migration) -> Vec<&'a OldIndex> {
+    let ledger = &migration.ledger;
+    let is_stray = |name: &String| {
+        if migration.indices.contains_key(name) {
+            return counterpart(old, migration, name).is_none();
+        }
+        !ledger.closed.contains(name) && ledger.left_behind.as_ref().map_or(!migration.skips_refused, |names| !names.contains(name))
+    };
+    let is_pushed = |there: &OldIndex| state.pushes.values().any(|push| push.target_uuid == there.target.uuid);
+    old.iter().filter(|(name, there)| is_stray(name) && !is_pushed(there)).map(|(_, there)| there).collect()
+}
+
+/// Brings the record up to date, and fences new names. Returns what a person should know of the fence.
+#[tandem_common::boxed]
+pub(super) async fn raise(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
+    let strays = strays(&work.services.cluster.state(), old, work.migration);
+    let advice = "this cluster lacks its documents, so reindex them here, and delete it there";
+    let mut problems: Vec<String> =
+        strays.iter().map(|there| format!("[{}] was created in the old cluster after the cut-over; {advice}", there.name)).collect();
+    match try_raise(work, old, &strays).await {
+        Err(error) if is_lasting(&error) => problems.push(format!("the fence of the old cluster is not complete: {error}")),
+        raised => raised?,
+    }
+    Ok(problems)
+}
+
+#[tandem_common::boxed]
+async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Result<()> {
+    let (connection, migration, stored) = (&work.connection, &*work.migration, read(work).await?);
+    // Only a new cut-over overrules a person.
+    if stored.as_ref().is_some_and(|record| record.is_lifted) && migration.phase != Phase::StoppingWrites {
+        return Ok(());
+    }
+    let mut record = FenceRecord { is_lifted: false, ..stored.clone().unwrap_or_default() };
+    note_indices(&mut record, old, migration, strays);
+    let query = if record.names.is_none() { "&include_defaults=true" } else { "" };
+    let settings = connection.fetch(&format!("{SETTINGS}{query}")).await;
+    if let (None, Ok(settings)) = (&record.names, &settings) {
+        record.names = fenced_names(&migration.patterns, settings);
+    }
+    if stored.as_ref() != Some(&record) {
+        connection.json(Method::PUT, &path(migration), Some(&record.to_pipeline())).await?;
+    }
+    let blocks: Vec<Update> = strays.iter().map(|there| there.lacking(&write_block())).collect();
+    survey::put_settings(connection, blocks).await?;
+    let settings = settings?;
+    match &record.names {
+        Some(names) if *names.value_in(&settings) == names.former => {
+            connection.json(Method::PUT, SETTINGS, Some(&names.update(names.rule.as_str().into()))).await.map(drop)
+        }
+        Some(names) if *names.value_in(&settings) != names.rule.as_str() => {
+            Err(Error::illegal_argument(format!("[{}] was changed there; set it to [{}]", FencedNames::KEY, names.rule)))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn note_indices(record: &mut FenceRecord, old: &Survey, migration: &Migration, strays: &[&OldIndex]) {
+    record.indices.retain(|name, fenced| old.values().any(|there| there.name == *name && there.target.uuid == fenced.uuid));
+    for (name, noted) in &migration.indices {
+        if let Some(there) = counterpart(old, migration, name) {
+            let fenced = FencedIndex { uuid: there.target.uuid.clone(), settings: noted.former_settings.clone() };
+            record.indices.insert(there.name.clone(), fenced);
+        }
+    }
+    for there in strays {
+        let settings = Map::from_iter([(BLOCKS_WRITE.key.to_owned(), there.target.settings[BLOCKS_WRITE.key].clone())]);
+        record.indices.entry(there.name.clone()).or_insert_with(|| FencedIndex { uuid: there.target.uuid.clone(), settings });
+    }
+}
+
+/// Returns the fence for a cluster with these settings; `None` if no write creates an index there anyway. Pure.
+fn fenced_names(patterns: &[String], settings: &Value) -> Option<FencedNames> {
+    let scope = if settings["transient"][FencedNames::KEY].is_null() { "persistent" } else { "transient" };
+    let in_force = [scope, "defaults"].into_iter().find_map(|scope| settings[scope][FencedNames::KEY].as_str()).unwrap_or("true");
+    Some(FencedNames { scope: scope.to_owned(), rule: rule(patterns, in_force)?, former: settings[scope][FencedNames::KEY].clone() })
+}
+
+/// Returns an `action.auto_create_index` that refuses the selected names, and allows no name that `former` refuses. Its first pattern that
+/// matches decides. Pure.
+fn rule(patterns: &[String], former: &str) -> Option<String> {
+    let former: Vec<&str> = match former {
+        "false" => return None,
+        "true" => vec!["+*"],
+        list => list.split(',').map(str::trim).filter(|one| !one.is_empty()).collect(),
+    };
+    let as_before = |exempt: &str| {
+        let mut rules = Vec::new();
+        for one in &former {
+            let (sign, bare) = (if one.starts_with('-') { '-' } else { '+' }, one.trim_start_matches(['-', '+']));
+            if pattern::matches(bare, exempt) {
+                rules.push(format!("{sign}{exempt}"));
+                break;
+            }
+            rules.extend(pattern::matches(exempt, bare).then(|| format!("{sign}{bare}")));
+        }
+        rules
+    };
+    let excluded = patterns.iter().filter_map(|one| one.strip_prefix('-')).filter(|one| is_name_pattern(one));
+    let mut rules: Vec<String> = excluded.flat_map(as_before).collect();
+    let (dotted, others): (Vec<&String>, Vec<&String>) =
+        patterns.iter().filter(|one| is_name_pattern(one)).partition(|one| one.starts_with('.'));
+    rules.extend(dotted.iter().map(|one| format!("-{one}")));
+    if others.iter().any(|one| one.starts_with('*')) {
+        rules.extend(as_before(".*"));
+    }
+    rules.extend(others.iter().map(|one| format!("-{one}")));
+    rules.extend(former.iter().map(|one| (*one).to_owned()));
+    Some(rules.join(","))
+}
+
+/// Gives the old cluster back all that the fence and the blocks have replaced, and deletes the record.
+#[tandem_common::boxed]
+pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
+    let (connection, migration, record) = (&work.connection, &*work.migration, read_if_allowed(work).await?);
+    let mut updates = Vec::new();
+    for (name, there) in old {
+        let noted = counterpart(old, migration, name).and(migration.indices.get(name)).map(|noted| &noted.former_settings);
+        let recorded = record.as_ref().and_then(|record| record.indices.get(&there.name)).filter(|fenced| fenced.uuid == there.target.uuid);
+        let former = noted.filter(|former| !former.is_empty()).or(recorded.map(|fenced| &fenced.settings));
+        updates.extend(former.map(|former| there.lacking(former)));
+    }
+    survey::put_settings(connection, updates).await?;
+    let Some(record) = record else { return Ok(()) };
+    if let Some(names) = &record.names {
+        let settings = connection.fetch(SETTINGS).await?;
+        if *names.value_in(&settings) == names.rule.as_str() {
+            connection.json(Method::PUT, SETTINGS, Some(&names.update(names.former.clone()))).await?;
+        }
+    }
+    // A record that stays describes the settings as they are.
+    match connection.json(Method::DELETE, &path(migration), None).await {
+        Err(error) if !is_lasting(&error) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rule_refuses_the_selected_names_and_leaves_the_others_as_they_were() {
+        for (patterns, former, expected) in [
+            (&["logs-*", "a"][..], "true", Some("-logs-*,-a,+*")),
+            (&["*", "-old*", ".mine"][..], "true", Some("+old*,-.mine,+.*,-*,+*")),
+            (&["*", "-old*"][..], ".watches,+old-1,-*", Some("+old-1,-old*,+.watches,-.*,-*,.watches,+old-1,-*")),
+            (&["*"][..], "false", None),
+        ] {
+            let patterns: Vec<String> = patterns.iter().map(|one| (*one).to_owned()).collect();
+            assert_eq!(rule(&patterns, former).as_deref(), expected, "{patterns:?} over {former}");
+        }
+    }
+}

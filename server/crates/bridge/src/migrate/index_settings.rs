@@ -1,0 +1,91 @@
+//! Gives the old indices the settings that the indices here get after the cut-over.
+
+use super::phases::{Work, is_lasting};
+use super::survey::{self, Survey, counterpart};
+use super::way_back::present;
+use serde_json::{Map, Value};
+use tandem_common::Result;
+use tandem_common::settings::SettingScope;
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_WRITE, NUMBER_OF_REPLICAS, scope_of};
+use tandem_state::migration::{MigratedIndex, Migration};
+use tandem_state::{ClusterState, IndexMetadata};
+
+/// The beginnings of the keys that are about this cluster, its nodes or its policies.
+const OWN: [&str; 11] = [
+    "index.version.",
+    "index.creation_date",
+    "index.resize.",
+    "index.blocks.",
+    "index.replication.",
+    "index.routing.allocation.",
+    "index.plugins.replication.",
+    "index.plugins.index_state_management.policy_id",
+    "index.plugins.index_state_management.auto_manage",
+    "index.opendistro.index_state_management.policy_id",
+    "index.opendistro.index_state_management.auto_manage",
+];
+/// A push must not pass through it.
+const FINAL_PIPELINE: &str = "index.final_pipeline";
+
+/// Whether a setting can be changed while its index is open. Pure.
+pub(super) fn is_dynamic(key: &str) -> bool {
+    scope_of(key) == Some(SettingScope::IndexDynamic)
+}
+
+/// Returns the settings of an index that mean the same in another cluster. Pure.
+pub(super) fn shared(index: &IndexMetadata) -> Map<String, Value> {
+    let settings = index.replicated_settings();
+    let shared = settings.iter().filter(|(key, _)| !OWN.iter().any(|start| key.starts_with(start)));
+    shared.map(|(key, value)| (key.to_owned(), value.to_json())).collect()
+}
+
+/// Returns those whose changes are sent. The fence sets the number of replicas, and a refusal when it is lifted would come too late. Pure.
+fn changeable(index: &IndexMetadata) -> Map<String, Value> {
+    let mut settings = shared(index);
+    settings.retain(|key, _| is_dynamic(key) && ![NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key.as_str()));
+    settings
+}
+
+/// Notes the settings here as those that the old indices have. Pure.
+pub(super) fn note_sent(state: &ClusterState, migration: &mut Migration) {
+    migration.ledger.settings = present(state, migration).iter().map(|index| (index.name.clone(), changeable(index))).collect();
+}
+
+/// Notes that the old index is to have a write block after a rollback if this one has one now. Pure.
+pub(super) fn note_block(index: &IndexMetadata, noted: &mut MigratedIndex) {
+    let block = if BLOCKS_WRITE.get(&index.settings) { Value::from("true") } else { Value::Null };
+    noted.former_settings.insert(BLOCKS_WRITE.key.to_owned(), block);
+}
+
+/// Returns what turns one set of settings into another. Pure.
+fn changes(before: &Map<String, Value>, now: &Map<String, Value>) -> Map<String, Value> {
+    let keys = before.keys().chain(now.keys()).filter(|key| before.get(*key) != now.get(*key));
+    keys.map(|key| (key.clone(), now.get(key).cloned().unwrap_or_default())).collect()
+}
+
+/// Sends the settings that have changed here. Those that the fence replaces wait for its end, and what is refused is noted.
+#[tandem_common::boxed]
+pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
+    let (connection, migration) = (&work.connection, &mut *work.migration);
+    for index in present(&work.services.cluster.state(), migration) {
+        let (name, now) = (&index.name, changeable(&index));
+        let Some(there) = counterpart(old, migration, name) else { continue };
+        let changed = migration.ledger.settings.get(name).map(|before| changes(before, &now)).unwrap_or_default();
+        for (key, value) in changed {
+            let former = &mut migration.indices.entry(name.clone()).or_default().former_settings;
+            if former.contains_key(&key) || key == FINAL_PIPELINE {
+                former.insert(key, value);
+                continue;
+            }
+            let subject = format!("setting [{key}] of [{name}]");
+            let update = there.lacking(&Map::from_iter([(key, value)]));
+            match survey::put_settings(connection, vec![update]).await {
+                Ok(()) => _ = migration.ledger.refused.remove(&subject),
+                Err(error) if is_lasting(&error) => _ = migration.ledger.refused.insert(subject, error.to_string()),
+                Err(error) => return Err(error),
+            }
+        }
+        migration.ledger.settings.insert(name.clone(), now);
+    }
+    Ok(())
+}

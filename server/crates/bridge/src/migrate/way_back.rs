@@ -1,0 +1,239 @@
+//! Keeps the old cluster as this one is, so that a rollback has only to open it.
+//!
+//! The old cluster has no undo, so no index is deleted there. One that is deleted here loses its aliases, and is closed.
+
+use super::cutover::for_each;
+use super::fence::{self, write_block};
+use super::phases::{Attempt, Work, is_lasting};
+use super::survey::{self, OldIndex, Survey, Update, counterpart};
+use super::{counterparts, definition_sync, index_settings};
+use crate::follower::lists;
+use crate::push::{self, target::FENCE};
+use crate::{Connection, Method};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_action::admin::block;
+use tandem_common::settings::catalogue::{BLOCKS_WRITE, VERIFIED_BEFORE_CLOSE};
+use tandem_common::{Error, Result};
+use tandem_failover::workflow::retry_on_conflict;
+use tandem_state::migration::{Migration, Phase};
+use tandem_state::resolve::IndexNames;
+use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexState};
+
+/// How far the old cluster is from being as this one.
+pub(super) struct Mirrored {
+    /// Why indices cannot go back.
+    pub(super) obstacles: Vec<String>,
+    /// Whether the aliases are as here. They wait until the indices that get them have their documents.
+    pub(super) has_aliases: bool,
+}
+
+/// Returns the indices of a migration that still exist here. Pure.
+pub(super) fn present(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
+    migration.indices.keys().filter_map(|name| state.indices.get(name)).filter(|index| migration.has(index)).cloned().collect()
+}
+
+/// Returns those, and the selected indices that were created here since. Pure.
+fn selected(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
+    let is_new = |index: &IndexMetadata| {
+        index.creation_date >= migration.started_millis
+            && !state.replications.contains_key(&index.name)
+            && !state.is_retired(index)
+            && migration.selects(&index.name)
+    };
+    state.indices.values().filter(|index| migration.has(index) || is_new(index)).cloned().collect()
+}
+
+/// Keeps the old cluster fenced and, if it is pushed to, current.
+#[tandem_common::boxed]
+pub(super) async fn keep_open(work: &mut Work<'_>) -> Result<Attempt> {
+    if fence::is_lifted(work).await? {
+        return give_way(work).await;
+    }
+    let mut old = survey::take(work).await?;
+    if work.migration.failure.is_some() {
+        fence_again(work, &old).await?;
+    }
+    let mirrored = if work.migration.pushes { Some(mirror(work, &mut old).await) } else { None };
+    let mut problems = fence::raise(work, &old).await?;
+    let mut is_settled = true;
+    match mirrored {
+        Some(Ok(Mirrored { obstacles, has_aliases })) => {
+            problems.extend(obstacles);
+            is_settled = has_aliases;
+        }
+        Some(Err(error)) => problems.push(error.to_string()),
+        None => {}
+    }
+    Ok(if is_settled && problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
+}
+
+/// Sends the old cluster all that has changed here, but for the documents. `old` is read again if indices are created.
+#[tandem_common::boxed]
+pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirrored> {
+    definition_sync::send(work).await?;
+    let (mut obstacles, mut has_changed, mut failure) = (Vec::new(), false, None);
+    for index in selected(&work.services.cluster.state(), work.migration) {
+        match counterparts::keep_pushed(work, old, &index).await {
+            Ok(has_put) => has_changed |= has_put,
+            Err(error) if is_lasting(&error) => obstacles.push(format!("[{}] cannot go back: {error}", index.name)),
+            Err(error) => {
+                failure = Some(error);
+                break;
+            }
+        }
+    }
+    if has_changed {
+        *old = survey::take(work).await?;
+    }
+    failure.map_or(Ok(()), Err)?;
+    index_settings::send(work, old).await?;
+    Ok(Mirrored { obstacles, has_aliases: send_aliases(work, old).await? })
+}
+
+/// Moves the aliases in one request, and then closes the indices that were deleted here. Returns `false` if that has to wait.
+#[tandem_common::boxed]
+pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bool> {
+    let (state, mut actions) = (work.services.cluster.state(), Vec::new());
+    for index in selected(&state, work.migration) {
+        let there = counterpart(old, work.migration, &index.name).filter(|_| work.migration.has(&index));
+        let gains = index.aliases.keys().any(|alias| there.is_none_or(|there| !there.aliases.contains_key(alias)));
+        if gains && (there.is_none() || is_being_filled(work, &index).await?) {
+            return Ok(false);
+        }
+        actions.extend(there.map(|there| alias_actions(&state, &index.aliases, there)).unwrap_or_default());
+    }
+    let is_present = |name: &String| state.indices.get(name).is_some_and(|index| work.migration.has(index));
+    let deleted: Vec<String> = work.migration.indices.keys().filter(|name| !is_present(name)).cloned().collect();
+    for there in deleted.iter().filter_map(|name| counterpart(old, work.migration, name)) {
+        actions.extend(alias_actions(&state, &BTreeMap::new(), there));
+    }
+    if !actions.is_empty() {
+        let body = Value::from_iter([("actions", Value::Array(actions))]);
+        require_acknowledged(&work.connection, "/_aliases", Some(&body)).await?;
+    }
+    close(work, old, &deleted).await?;
+    Ok(true)
+}
+
+/// Whether the push of an index is still sending the documents that it began with.
+#[tandem_common::boxed]
+async fn is_being_filled(work: &Work<'_>, index: &IndexMetadata) -> Result<bool> {
+    if index.state != IndexState::Open || !work.services.cluster.state().pushes.contains_key(&index.uuid) {
+        return Ok(false);
+    }
+    let (_, shards) = push::status(work.services, &work.context, &index.name).await?;
+    Ok(shards.iter().any(|shard| shard.position.snapshot.is_some() && shard.pending > 0))
+}
+
+/// Returns the actions that give an old index these aliases. It keeps one that no copy could have, because an index has its name. Pure.
+fn alias_actions(state: &ClusterState, wanted: &BTreeMap<String, AliasMetadata>, there: &OldIndex) -> Vec<Value> {
+    let action = |verb: &str, alias: &String, mut body: Value| {
+        (body["index"], body["alias"]) = (Value::from(there.name.as_str()), Value::from(alias.as_str()));
+        Value::from_iter([(verb, body)])
+    };
+    let removed = there.aliases.keys().filter(|alias| !wanted.contains_key(*alias) && !state.indices.contains_key(*alias));
+    let added = wanted.iter().filter(|(alias, ours)| there.aliases.get(*alias).map(AliasMetadata::to_json) != Some(ours.to_json()));
+    removed
+        .map(|alias| action("remove", alias, Value::Null))
+        .chain(added.map(|(alias, ours)| action("add", alias, ours.to_json())))
+        .collect()
+}
+
+#[tandem_common::boxed]
+async fn require_acknowledged(connection: &Connection, path: &str, body: Option<&Value>) -> Result<()> {
+    if connection.json(Method::POST, path, body).await?["acknowledged"] == true {
+        return Ok(());
+    }
+    Err(Error::Timeout { reason: format!("not every node of [{}] has taken [POST {path}]", connection.alias()) })
+}
+
+/// Replaces the fence of the `deleted` indices with a block, and closes them. Those that the old cluster lacks too are forgotten.
+#[tandem_common::boxed]
+async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<()> {
+    let (migration, mut updates, mut open, mut closed) = (&mut *work.migration, Vec::new(), BTreeSet::new(), Vec::new());
+    migration.ledger.closed.retain(|name| old.contains_key(name));
+    for name in deleted {
+        migration.ledger.settings.remove(name);
+        let Some(there) = counterpart(old, migration, name) else {
+            migration.indices.remove(name);
+            migration.ledger.old_uuids.remove(name);
+            migration.ledger.closed.remove(name);
+            continue;
+        };
+        if migration.ledger.closed.contains(name) || there.target.settings[VERIFIED_BEFORE_CLOSE.key] == "true" {
+            closed.push(name.clone());
+            continue;
+        }
+        updates.push(blocked(migration, name, there));
+        // A closed backing index would fail the searches of its data stream.
+        if there.target.stream.is_none() {
+            open.insert(there.name.clone());
+            closed.push(name.clone());
+        }
+    }
+    survey::put_settings(&work.connection, updates).await?;
+    for list in lists(&open) {
+        match require_acknowledged(&work.connection, &format!("/{list}/_close"), None).await {
+            // Amazon's service may not allow it. That must not close the way back.
+            Err(error) if is_lasting(&error) => {
+                migration.ledger.refused.insert("closing the indices that were deleted here".to_owned(), error.to_string());
+            }
+            done => done?,
+        }
+    }
+    migration.ledger.closed.extend(closed);
+    Ok(())
+}
+
+/// Returns the update that gives an old index its former settings, and a write block. Pure.
+pub(super) fn blocked(migration: &Migration, name: &str, there: &OldIndex) -> Update {
+    let mut settings = migration.indices.get(name).map(|noted| noted.former_settings.clone()).unwrap_or_default();
+    settings.extend(write_block());
+    there.lacking(&settings)
+}
+
+/// After a rollback that was given up: fences the old indices that it has blocked or opened.
+#[tandem_common::boxed]
+pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
+    let (state, mut updates, mut blocked) = (work.services.cluster.state(), Vec::new(), Vec::<String>::new());
+    for index in present(&state, work.migration) {
+        let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), counterpart(old, work.migration, &index.name)) else { continue };
+        let is_open = found.settings.iter().any(|(key, value)| value == FENCE && there.target.settings[key.as_str()] != FENCE);
+        if there.target.is_blocked() || is_open {
+            updates.push(there.lacking(&found.settings));
+        }
+        blocked.extend(there.target.is_blocked().then(|| index.name.clone()));
+    }
+    survey::put_settings(&work.connection, updates).await?;
+    // The block may have paused the push, or be about to.
+    for name in &blocked {
+        retry_on_conflict(&work.context, || push::release(work.services, &work.context, name)).await?;
+    }
+    Ok(())
+}
+
+/// Ends the pushes.
+#[tandem_common::boxed]
+pub(super) async fn remove_pushes(work: &Work<'_>) -> Result<()> {
+    let names: Vec<String> = present(&work.services.cluster.state(), work.migration).iter().map(|index| index.name.clone()).collect();
+    for_each(names, |name| async move { push::remove(work.services, &work.context, &name).await }).await.map(drop)
+}
+
+/// Leaves the writes to the old cluster, whose fence a person has lifted. No index there is known to have all documents.
+#[tandem_common::boxed]
+pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
+    let mut names = Vec::new();
+    for index in selected(&work.services.cluster.state(), work.migration) {
+        work.migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
+        names.extend((index.state == IndexState::Open && !BLOCKS_WRITE.get(&index.settings)).then(|| index.name.clone()));
+    }
+    if !names.is_empty() {
+        block::add(work.services, &work.context, IndexNames { names, ..IndexNames::default() }, "write").await?;
+    }
+    remove_pushes(work).await?;
+    work.migration.ledger.old_uuids.clear();
+    work.migration.failure = Some("the fence was lifted in the old cluster, which may lack the last writes that were made here".to_owned());
+    Ok(Attempt::Done(Phase::RolledBack))
+}

@@ -1,0 +1,81 @@
+//! `tandem migrate unfence`: lifts the fences of an old cluster from the records that it keeps. No Tandem takes part.
+//!
+//! A record is marked first, so that a Tandem which comes back gives way. It is emptied last, so that the command can be repeated.
+
+use crate::answer::entries;
+use crate::api::{Api, segment};
+use crate::output::Output;
+use crate::plan::{Consent, Plan};
+use serde_json::Value;
+use std::process::ExitCode;
+use tandem_common::{Error, Result};
+use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, FencedNames};
+
+const SETTINGS: &str = "/_cluster/settings?flat_settings=true";
+
+/// Lifts every fence of the cluster behind `api`.
+pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> {
+    let found = api.get(&format!("/_ingest/pipeline/{FENCE_RECORD}*")).await.or_else(null_if_missing)?;
+    let mut records: Vec<(String, FenceRecord)> =
+        entries(&found).filter_map(|(id, pipeline)| Some((id.to_owned(), FenceRecord::from_pipeline(pipeline)?))).collect();
+    if records.is_empty() {
+        return Err(Error::ResourceNotFound { reason: format!("{} keeps no record of a fence; is it the old cluster?", api.url()) });
+    }
+    // A later fence has replaced the settings of an earlier one.
+    records.sort_by(|one, other| other.0.cmp(&one.0));
+    let names: Vec<String> = records.iter().flat_map(|(_, record)| record.indices.keys().cloned()).collect();
+    let steps = vec![
+        format!("Give these indices of {} their settings back: {}", api.url(), names.join(", ")),
+        format!("Give [{}] its value back", FencedNames::KEY),
+    ];
+    let warning = "The writes that Tandem has not pushed are missing here. If it still runs, it takes writes until it sees this.";
+    if !consent.is_given(&Plan { steps, warnings: vec![warning.to_owned()], ..Plan::default() }, output)? {
+        return Ok(ExitCode::SUCCESS);
+    }
+    for (id, record) in records {
+        Box::pin(lift(api, &id, record)).await?;
+    }
+    output.print_line(&Value::from_iter([("indices", names)]), &format!("{} takes writes again.", api.url()));
+    Ok(ExitCode::SUCCESS)
+}
+
+fn null_if_missing(error: Error) -> Result<Value> {
+    if error.status() == 404 { Ok(Value::Null) } else { Err(error) }
+}
+
+async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<()> {
+    let (path, record) = (format!("/_ingest/pipeline/{}", segment(id)), FenceRecord { is_lifted: true, ..record });
+    put(api, &path, &record.to_pipeline()).await?;
+    for (name, fenced) in &record.indices {
+        restore(api, name, fenced).await?;
+    }
+    if let Some(names) = &record.names {
+        let settings = api.get(SETTINGS).await?;
+        if *names.value_in(&settings) == names.rule.as_str() {
+            put(api, SETTINGS, &names.update(names.former.clone())).await?;
+        }
+    }
+    put(api, &path, &FenceRecord { is_lifted: true, ..FenceRecord::default() }.to_pipeline()).await
+}
+
+async fn restore(api: &Api, name: &str, fenced: &FencedIndex) -> Result<()> {
+    let path = format!("/{}/_settings", segment(name));
+    let shown = api.get(&format!("{path}?flat_settings=true")).await.or_else(null_if_missing)?;
+    let (present, mut changes) = (&shown[name]["settings"], fenced.settings.clone());
+    changes.retain(|key, value| present[key.as_str()] != *value);
+    if present["index.uuid"] != fenced.uuid.as_str() || changes.is_empty() {
+        return Ok(());
+    }
+    // The block refuses the writes that wait at the fence, whose clients may have given up long ago.
+    let block = "index.blocks.write";
+    put(api, &path, &Value::from_iter([(block, "true")])).await?;
+    changes.insert(block.to_owned(), fenced.settings.get(block).cloned().unwrap_or_default());
+    put(api, &path, &Value::Object(changes)).await
+}
+
+async fn put(api: &Api, path: &str, body: &Value) -> Result<()> {
+    if api.call("PUT", path, Some(body)).await?["acknowledged"] == true {
+        return Ok(());
+    }
+    Err(Error::Timeout { reason: format!("not every node of {} has taken [PUT {path}]; repeat the command", api.url()) })
+}
