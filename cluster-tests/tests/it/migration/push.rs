@@ -70,6 +70,23 @@ fn a_push_that_keeps_versions_pauses_when_one_falls() {
     assert!(paused_for(&node).contains("[409] for the document [1]"));
 }
 
+#[test]
+fn a_conflict_is_a_delivery_only_if_the_push_has_caused_it() {
+    let (old, node) = pushing("", "sequence");
+    let (client, is_first) = (old.node.client(), AtomicBool::new(true));
+    old.intercept(move |request| {
+        let loses_answer = is_bulk(request) && is_first.swap(false, Ordering::Relaxed);
+        loses_answer.then(|| client.send(request).unwrap()).map(|_| (503, Value::Null))
+    });
+    write(&node, "a", 40..90, "second");
+    assert_pushed(&old, &node);
+    node.must(200, "DELETE", PUSH, None);
+    old.node.must(200, "PUT", "/a/_doc/1?version_type=external&version=4000000000000000000", Some(&json!({})));
+    node.must(200, "PUT", PUSH, Some(&json!({"target_alias": "old", "from": "now"})));
+    node.must(200, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
+    assert!(paused_for(&node).contains("[409] for the document [1]"));
+}
+
 pub(super) fn reject_one_item(bug: &str) {
     let (old, node) = pushing(bug, "sequence");
     let is_first = AtomicBool::new(true);

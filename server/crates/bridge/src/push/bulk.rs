@@ -13,6 +13,8 @@ pub(super) struct Batch {
     changes: Vec<Change>,
     /// The sequence number of the page's last change of each document.
     last: BTreeMap<String, i64>,
+    /// No earlier attempt has sent a change above this sequence number.
+    max_seq_no: i64,
 }
 
 /// What an item of the answer means.
@@ -27,8 +29,8 @@ enum Outcome {
 }
 
 impl Batch {
-    pub(super) fn new(changes: Vec<Change>) -> Self {
-        Self { last: changes.iter().map(|change| (change.id.clone(), change.seq_no)).collect(), changes }
+    pub(super) fn new(changes: Vec<Change>, max_seq_no: i64) -> Self {
+        Self { last: changes.iter().map(|change| (change.id.clone(), change.seq_no)).collect(), changes, max_seq_no }
     }
 
     pub(super) fn is_settled(&self) -> bool {
@@ -57,7 +59,7 @@ impl Batch {
                 format!("[{}] answered [{}] for the document [{}]: {kind}: {reason}", push.target, item["status"], change.id)
             };
             match outcome(item) {
-                Outcome::Conflict if self.must_be_read(push, change) && !is_there(connection, push, change).await? => {
+                Outcome::Conflict if !self.is_delivered(connection, push, change, item).await? => {
                     return Err(refused(why()));
                 }
                 Outcome::Applied | Outcome::Conflict => {}
@@ -72,9 +74,27 @@ impl Batch {
         first.map_or(Ok(()), |reason| Err(Error::Rejected { reason }))
     }
 
-    /// A document's own version can fall, so a conflict does not show that the target has the change or a later one.
-    fn must_be_read(&self, push: &Push, change: &Change) -> bool {
-        push.versions == PushVersions::Keep && push.target_stream.is_none() && self.last.get(&change.id) == Some(&change.seq_no)
+    /// Whether the conflict `item` is with this change or a later one of this push, and not with what another writer has left.
+    #[tandem_common::boxed]
+    async fn is_delivered(&self, connection: &Connection, push: &Push, change: &Change, item: &Value) -> Result<bool> {
+        let highest = match push.versions {
+            PushVersions::Above(base) if push.target_stream.is_none() => Some(base + self.max_seq_no),
+            _ => None,
+        };
+        if let Some((current, highest)) = current_version(item).zip(highest) {
+            return Ok(current <= highest);
+        }
+        // A document's own version can fall, and a data stream takes none. So the document is read, after its last change.
+        if self.last.get(&change.id) != Some(&change.seq_no) {
+            return Ok(true);
+        }
+        let index = item["error"]["index"].as_str().filter(|_| push.target_stream.is_some()).unwrap_or(&push.target);
+        let Some(document) = read(connection, push, index, change).await? else { return Ok(change.source.is_none()) };
+        if let Some(highest) = highest {
+            return Ok(document["_version"].as_i64().is_some_and(|current| current <= highest));
+        }
+        let ours = change.source.as_deref().and_then(|source| serde_json::from_str::<Value>(source).ok());
+        Ok((push.target_stream.is_some() || document["_version"] == change.version) && document.get("_source") == ours.as_ref())
     }
 }
 
@@ -127,18 +147,18 @@ fn outcome(item: &Value) -> Outcome {
     }
 }
 
-/// Whether the target's document is as the change leaves it.
-async fn is_there(connection: &Connection, push: &Push, change: &Change) -> Result<bool> {
+/// Returns the version that a change has met. Only the text of the conflict has it, and no request shows that of a deleted document.
+fn current_version(item: &Value) -> Option<i64> {
+    item["error"]["reason"].as_str()?.rsplit_once("current version [")?.1.split_once(']')?.0.parse().ok()
+}
+
+/// Gets the document of a change from an index of the target's cluster.
+async fn read(connection: &Connection, push: &Push, index: &str, change: &Change) -> Result<Option<Value>> {
     let routing = change.routing.as_ref().map(|routing| format!("?routing={}", encode(routing))).unwrap_or_default();
     let type_name = encode(push.target_type.as_deref().unwrap_or("_doc"));
     let reply =
-        connection.send(Method::GET, &format!("/{}/{type_name}/{}{routing}", encode(&push.target), encode(&change.id)), Body::None).await?;
-    if reply.status == 404 {
-        return Ok(change.source.is_none());
-    }
-    let document: Value = reply.json()?;
-    let ours = change.source.as_deref().and_then(|source| serde_json::from_str::<Value>(source).ok());
-    Ok(document["_version"] == change.version && document.get("_source") == ours.as_ref())
+        connection.send(Method::GET, &format!("/{}/{type_name}/{}{routing}", encode(index), encode(&change.id)), Body::None).await?;
+    if reply.status == 404 { Ok(None) } else { reply.json().map(Some) }
 }
 
 #[cfg(test)]

@@ -109,7 +109,7 @@ impl Task {
             }
             let page = shard::read(&primary, from, BULK).await?;
             planted!(LeaseAheadOfAcknowledgement, shard::retain(&primary, LEASE, page.next).await?);
-            self.unsettled = Some((Batch::new(page.changes), page.next));
+            self.unsettled = Some((Batch::new(page.changes, primary.max_seq_no().0), page.next));
         }
         self.check_target(&connection, &primary).await?;
         // Read after the changes, so that it has every field that they need.
