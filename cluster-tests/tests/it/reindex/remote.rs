@@ -78,6 +78,10 @@ fn an_old_or_unreliable_server_is_read_whole_or_the_task_fails() {
     assert_eq!(node.must(200, "POST", "/_reindex", Some(&request))["retries"]["search"], 5);
     assert!(server.join().unwrap()[4].contains(r#""_source":{"exclude_vectors":false}"#));
 
+    let server = serve(&listener, vec![version("3.8.0"), first.clone(), page(json!(1), json!([])), fault(200)]);
+    node.must(200, "POST", "/_reindex", Some(&request));
+    assert!(server.join().unwrap()[1].contains(r#""_source":true"#));
+
     // With `max_docs`, the page that a repeated request may skip would not be missed.
     let (server, mut limited) = (serve(&listener, vec![version("9.1.0"), first, fault(504), fault(200)]), request.clone());
     limited["max_docs"] = 50.into();

@@ -145,8 +145,9 @@ impl RemoteScroll {
             return if is_old { request.body(id.clone()) } else { with_json(request, &json!({"scroll_id": id})) };
         }
         let mut body = self.body.clone();
+        // Unless it is asked for the whole source, OpenSearch may leave the vectors out.
+        body.entry("_source").or_insert(true.into());
         if is_old {
-            body.entry("_source").or_insert(true.into());
             body.insert("fields".into(), json!(["_routing", "_parent"]));
         } else {
             body.entry("sort").or_insert_with(|| json!(["_doc"]));
