@@ -70,11 +70,19 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
     for attempt in 1..=ATTEMPTS {
         for (search, outcome) in searches.iter().zip(&mut outcomes) {
             if attempt == 1 || outcome.difference.is_some() {
-                let old = match connection.json(Method::POST, &format!("/{}/_search", encode(&search.index)), Some(&search.body)).await {
-                    Err(error) if !error.is_status() && !error.is_missing_index() => return Err(error),
-                    old => old,
-                };
-                *outcome = judge(&search.body, old, search_here(search.clone()).await);
+                let mut old = search_there(&connection, search).await?;
+                let mut new = search_here(search.clone()).await;
+                if let (Ok(old), Ok(new)) = (&mut old, &mut new)
+                    && total(old).zip(total(new)).is_none()
+                    && search.body.is_object()
+                {
+                    // Counting stops at 10,000 by default. The times stay those of the search as it was given.
+                    let mut counting = search.clone();
+                    counting.body["track_total_hits"] = true.into();
+                    set_total(old, search_there(&connection, &counting).await?);
+                    set_total(new, search_here(counting).await);
+                }
+                *outcome = judge(&search.body, old, new);
             }
         }
         if attempt == ATTEMPTS || outcomes.iter().all(|outcome| outcome.difference.is_none()) {
@@ -85,11 +93,38 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
     Ok(outcomes)
 }
 
+/// The inner error is the old cluster's refusal.
+async fn search_there(connection: &Connection, search: &Search) -> Result<Result<Value>> {
+    match connection.json(Method::POST, &format!("/{}/_search", encode(&search.index)), Some(&search.body)).await {
+        Err(error) if !error.is_status() && !error.is_missing_index() => Err(error),
+        answer => Ok(answer),
+    }
+}
+
+fn total(response: &Value) -> Option<u64> {
+    exact_total(&response["hits"]["total"])
+}
+
+/// Gives a response the total of another, if that is complete.
+fn set_total(response: &mut Value, counted: Result<Value>) {
+    let counted = counted.ok().filter(|counted| !is_partial(counted)).as_ref().and_then(total);
+    if let Some(hits) = response.get_mut("hits").and_then(Value::as_object_mut) {
+        hits.insert("total".into(), counted.into());
+    }
+}
+
+fn is_partial(response: &Value) -> bool {
+    response["timed_out"] == true || response["_shards"]["successful"].as_u64() < response["_shards"]["total"].as_u64()
+}
+
 /// Pure.
 fn judge(body: &Value, old: Result<Value>, new: Result<Value>) -> Compared {
     let differing = |difference| Compared { difference: Some(difference), ..Compared::default() };
     let (old, new) = match (old, new) {
         (Ok(old), Ok(new)) => (old, new),
+        (Err(old), Err(new)) if old.status() != new.status() => {
+            return differing(format!("the old cluster refuses it with [{}], and this one with [{}]: {new}", old.status(), new.status()));
+        }
         (Err(error), Err(_)) => return Compared { refused_by_both: Some(error.to_string()), ..Compared::default() },
         (Ok(_), Err(error)) => return differing(format!("only this cluster refuses it: {error}")),
         (Err(error), Ok(_)) => return differing(format!("only the old cluster refuses it: {error}")),
@@ -98,11 +133,14 @@ fn judge(body: &Value, old: Result<Value>, new: Result<Value>) -> Compared {
     let sort = body["sort"].to_string();
     let is_sorted =
         theirs.iter().all(|hit| hit.get("sort").is_some()) && !["\"_score", "\"_doc\"", "\"_shard_doc"].iter().any(|by| sort.contains(by));
-    let [old_total, new_total] = [&old, &new].map(|response| exact_total(&response["hits"]["total"]));
+    let [old_total, new_total] = [&old, &new].map(total);
     let is_whole = old_total.is_some_and(|total| total <= theirs.len() as u64);
     let is_ranked = !is_sorted && theirs.windows(2).any(|pair| pair[0]["_score"] != pair[1]["_score"]);
     let common = ids(theirs).intersection(&ids(ours)).count();
     let difference = match old_total.zip(new_total) {
+        _ if is_partial(&old) => Some("the old cluster has answered only in part".to_owned()),
+        _ if is_partial(&new) => Some("this cluster has answered only in part".to_owned()),
+        None => Some("hits.total: the matches could not be counted".to_owned()),
         Some((old, new)) if old != new => Some(format!("hits.total: [{old}] there, [{new}] here")),
         _ if theirs.len() != ours.len() => Some(format!("hits: [{}] there, [{}] here", theirs.len(), ours.len())),
         _ if is_whole && common < ids(theirs).len() => Some(format!("hits: only [{common}] of [{}] are the same documents", theirs.len())),
@@ -197,6 +235,25 @@ mod tests {
     fn a_ranking_has_an_overlap_and_no_difference() {
         let compared = judge(&json!({}), page("_score", &[("a", 2), ("b", 1)]), page("_score", &[("a", 3), ("c", 1)]));
         assert_eq!((compared.difference, compared.overlap), (None, Some(0.5)));
+    }
+
+    #[test]
+    fn what_was_not_compared_in_whole_is_not_the_same() {
+        let whole = || page("_score", &[]);
+        let with = |key: &str, value: Value| {
+            let mut response = whole().unwrap();
+            response[key] = value;
+            Ok(response)
+        };
+        let refusal = |status| Err(Error::named("status_exception", status, ""));
+        for (old, new) in [
+            (with("timed_out", json!(true)), whole()),
+            (whole(), with("_shards", json!({"total": 2, "successful": 1}))),
+            (with("hits", json!({"total": {"value": 9, "relation": "gte"}})), whole()),
+            (refusal(429), refusal(400)),
+        ] {
+            assert!(judge(&json!({}), old, new).difference.is_some());
+        }
     }
 
     #[test]

@@ -44,9 +44,10 @@ pub(super) async fn run(migration: &Migration, file: &Path) -> Result<ExitCode> 
     }
     drop(progress);
     let different = outcomes.iter().filter(|outcome| !outcome["difference"].is_null()).count();
+    let is_incomplete = !unread.is_empty() || outcomes.iter().any(|outcome| !outcome["refused_by_both"].is_null());
     let json = json!({"same": outcomes.len() - different, "different": different, "unread_lines": unread, "searches": outcomes});
     migration.output.print(&json, &page(&json));
-    Ok(trouble_if(different > 0))
+    Ok(trouble_if(different > 0 || is_incomplete))
 }
 
 fn page(compared: &Value) -> Page {
@@ -69,6 +70,10 @@ fn page(compared: &Value) -> Page {
     if let [first, ..] = items(&compared["unread_lines"]) {
         let lines = counted(items(&compared["unread_lines"]).len() as u64, "line");
         page.toned(Tone::Warning, &format!("{lines} without a search, first line {first}"));
+    }
+    let refused = items(&compared["searches"]).iter().filter(|outcome| !outcome["refused_by_both"].is_null()).count();
+    if refused > 0 {
+        page.toned(Tone::Warning, &format!("{refused} of those that count as the same were refused by both, so nothing was compared"));
     }
     page.line(&format!("{} same, {} different", compared["same"], compared["different"]));
     page

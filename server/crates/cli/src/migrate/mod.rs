@@ -53,7 +53,7 @@ enum Step {
     },
     /// Shows the progress and the lag; exit code 3 if something is paused or has failed
     Status,
-    /// Sends your searches to both clusters; exit code 3 if an answer differs
+    /// Sends your searches to both clusters; exit code 3 if an answer differs, or a line could not be compared
     Compare {
         /// Lines of {"index": ..., "body": ...}, or a search slow log
         file: PathBuf,
@@ -171,7 +171,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Step::Status => {
             let status = migration.api.get(&migration.path()).await?;
             output.print(&status, &pages::status(&status));
-            Ok(trouble_if(pages::is_wrong(&status)))
+            let is_hindered = items(&status["indices"]).iter().any(|index| !index["reason"].is_null());
+            Ok(trouble_if(pages::is_wrong(&status) || is_hindered))
         }
         Step::Compare { file } => Box::pin(compare::run(&migration, file)).await,
         Step::Cutover { drain_timeout, no_push, keep_versions, force, consent } => {
