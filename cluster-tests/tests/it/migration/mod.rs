@@ -3,6 +3,7 @@
 mod changes;
 mod checks;
 mod dated;
+mod evidence;
 mod many;
 mod night;
 mod old;

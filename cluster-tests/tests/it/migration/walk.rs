@@ -239,16 +239,22 @@ fn a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_
     write(&old.node, "a", 0..30, "first");
     migrate(&node, 0, &["start", "--wait"]);
     let (blocked, was_blocked) = mpsc::channel();
+    let (client, is_overloaded) = (old.node.client(), Arc::new(AtomicBool::new(false)));
+    let refuses = Arc::clone(&is_overloaded);
+    // From the last write before each block on, searches are refused.
     old.intercept(move |request| {
         if request.target.contains("_block") {
+            refuses.store(true, Ordering::Relaxed);
+            client.json("PUT", "/a/_doc/last", Some(&json!({}))).unwrap();
             blocked.send(()).unwrap();
         }
-        request.target.starts_with("/a/_search").then_some((429, Value::Null))
+        (refuses.load(Ordering::Relaxed) && request.target.starts_with("/a/_search")).then_some((429, Value::Null))
     });
     write(&old.node, "a", 20..40, "second");
     let printed = migrate(&node, 1, &["cutover", "--yes", "--drain-timeout", "500ms"]);
     assert!(printed.contains("[drain_timeout] of [500ms] has passed"), "{printed}");
     assert!(was_blocked.try_iter().count() > 0);
+    is_overloaded.store(false, Ordering::Relaxed);
     write(&old.node, "a", 35..50, "third");
     node.must(200, "POST", &format!("{MIGRATION}/_cutover"), None);
     was_blocked.recv_timeout(LIMIT).unwrap();

@@ -15,6 +15,7 @@ pub mod push;
 pub mod requests;
 mod retries;
 mod source;
+mod streams;
 pub mod translate;
 
 pub use connection::{Body, Connection, ConnectionInfo, Reply, aliases, connection_info, encode, is_rest};

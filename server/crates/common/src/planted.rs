@@ -217,6 +217,8 @@ bugs! {
     SealedBeforeDurable,
     /// A follower counts as drained before it has looked for deletes.
     PromotedBeforeSweep,
+    /// A follower reads through the default search pipeline of the leader index.
+    SearchPipelineApplied,
 }
 
 /// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is planted by folder also takes the path that

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tandem_common::env::clock;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, IndexUuid, Result, blocking, planted};
 use tandem_following::CcrServices;
 use tandem_state::document_routing::shard_of;
@@ -24,6 +24,10 @@ use tandem_state::{IndexMetadata, ReplicationEntry};
 /// The first wait for the global checkpoint, and the longest.
 const HOLD_PAUSE_FIRST: Duration = Duration::from_millis(20);
 const HOLD_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// For how long it is believed that a server does or does not have search pipelines. It may be upgraded.
+const PIPELINES_KNOWN_FOR: Duration = Duration::from_secs(300);
+/// The longest range that a query has as a list of its numbers.
+const LISTED_MAX: i64 = 2;
 /// How many routing values are tried to find one that leads to a shard.
 const ROUTINGS_MAX: u32 = 1 << 20;
 /// The parts of the cluster state that change with the mapping, the settings or the aliases of an index.
@@ -43,6 +47,8 @@ pub(super) fn versions_of(metadata: &Value) -> Versions {
 pub(super) struct LeaderIndex {
     stats: Fresh<Stats>,
     state: Fresh<Value>,
+    /// Whether a server that does not tell its release has search pipelines, and when it was asked.
+    has_pipelines: Mutex<Option<(bool, Instant)>>,
 }
 
 pub(super) struct LeaderShard {
@@ -57,6 +63,10 @@ pub(super) struct LeaderShard {
     versions: Mutex<Versions>,
     /// Whether a document has been seen to give itself a `_doc_count`. Histograms must then count values, which takes half as long again.
     has_doc_counts: AtomicBool,
+    /// Whether a search was refused, perhaps for a low `index.max_terms_count`. No numbers are listed then.
+    has_refused: AtomicBool,
+    /// How long a request about the whole index waits for the other shards to want it too.
+    pub(super) gather: Mutex<Duration>,
 }
 
 #[derive(Deserialize)]
@@ -146,6 +156,8 @@ impl LeaderShard {
             routing: routing.ok_or_else(|| cannot_follow(format!("no routing value leads to shard [{number}]")))?,
             versions: Mutex::new(None),
             has_doc_counts: AtomicBool::new(false),
+            has_refused: AtomicBool::new(false),
+            gather: Mutex::new(Duration::ZERO),
         })
     }
 
@@ -153,36 +165,71 @@ impl LeaderShard {
         *self.versions.lock()
     }
 
+    /// Whether a search must turn off the index's default search pipeline. A server without them refuses the parameter.
+    #[tandem_common::boxed]
+    async fn has_pipelines(&self) -> Result<bool> {
+        planted!(SearchPipelineApplied, return Ok(false));
+        let version = self.connection.version().await?;
+        if !version.may_be_disguised() {
+            return Ok(version.is_at_least(Product::OpenSearch, (2, 9)));
+        }
+        let known = *self.shared.has_pipelines.lock();
+        if let Some((has_pipelines, _)) = known.filter(|(_, asked)| asked.elapsed() < PIPELINES_KNOWN_FOR) {
+            return Ok(has_pipelines);
+        }
+        let target = format!("/{}/_search?size=0&preference={}", encode(&self.index), encode(&format!("_shards:{}", self.number)));
+        let has_pipelines = match self.connection.fetch(&format!("{target}&search_pipeline=_none")).await {
+            // The refusal is of the parameter only if the search succeeds without it.
+            Err(error) if error.status() == 400 => self.connection.fetch(&target).await.map(|_| false)?,
+            answer => answer.map(|_| true)?,
+        };
+        *self.shared.has_pipelines.lock() = Some((has_pipelines, clock::now()));
+        Ok(has_pipelines)
+    }
+
     async fn search(&self, node: Option<&str>, ranges: &[Range], mut body: Value) -> Result<Response> {
         let only = node.map(|node| format!("|_only_nodes:{node}")).unwrap_or_default();
         let preference = encode(&format!("_shards:{}{only}", self.number));
-        let has_pipelines = self.connection.version().await?.is_at_least(Product::OpenSearch, (2, 9));
-        let pipeline = if has_pipelines { "&search_pipeline=_none" } else { "" };
+        let pipeline = if self.has_pipelines().await? { "&search_pipeline=_none" } else { "" };
         // With `filter_path` the leader would parse and rewrite each source.
         let target = format!(
             "/{}/_search?preference={preference}&allow_partial_search_results=false&request_cache=false{pipeline}",
             encode(&self.index)
         );
-        let each = ranges.iter().map(|range| match *range.end() {
-            i64::MAX => json!({"range": {"_seq_no": {"gte": range.start()}}}),
-            end => json!({"range": {"_seq_no": {"gte": range.start(), "lte": end}}}),
-        });
-        body["query"] = json!({"constant_score": {"filter": {"bool": {"should": each.collect::<Vec<_>>()}}}});
+        let listed_max = if self.has_refused.load(Ordering::Relaxed) { 0 } else { LISTED_MAX };
+        body["query"] = json!({"constant_score": {"filter": {"bool": {"should": clauses(ranges, listed_max)}}}});
         let reply = self.connection.send(Method::POST, &target, Body::from(&body)).await?;
+        self.has_refused.fetch_or(reply.status == 400, Ordering::Relaxed);
         blocking::run(move || reply.json()).await
     }
 }
 
+/// Each delete leaves a gap, and the leader looks each clause up in every segment. So the ranges of at most `listed_max` numbers share
+/// one clause. Pure.
+fn clauses(ranges: &[Range], listed_max: i64) -> Vec<Value> {
+    let (short, long): (Vec<Range>, Vec<Range>) =
+        ranges.iter().cloned().partition(|range| (0..listed_max).contains(&(*range.end() - *range.start())));
+    let each = long.iter().map(|range| match *range.end() {
+        i64::MAX => json!({"range": {"_seq_no": {"gte": range.start()}}}),
+        end => json!({"range": {"_seq_no": {"gte": range.start(), "lte": end}}}),
+    });
+    let numbers: Vec<i64> = short.into_iter().flatten().collect();
+    let terms = (!numbers.is_empty()).then(|| Value::from_iter([("terms", Value::from_iter([("_seq_no", numbers)]))]));
+    each.chain(terms).collect()
+}
+
 impl Leader for LeaderShard {
     async fn poll(&self) -> Result<Poll> {
-        self.shared.stats.get(poller::poll_index(&self.connection, &self.index)).await?.shard(&self.index, &self.uuid, self.number)
+        let gather = *self.gather.lock();
+        self.shared.stats.get(gather, poller::poll_index(&self.connection, &self.index)).await?.shard(&self.index, &self.uuid, self.number)
     }
 
     async fn primary(&self) -> Result<Primary> {
         let (index, number) = (&self.index, self.number);
         let parts = format!("{VERSIONS},metadata.indices.*.primary_terms,routing_table");
         let target = format!("/_cluster/state/metadata,routing_table/{}?filter_path={parts}", encode(index));
-        let state = self.shared.state.get(self.connection.fetch(&target)).await?;
+        let gather = *self.gather.lock();
+        let state = self.shared.state.get(gather, self.connection.fetch(&target)).await?;
         let (metadata, key) = (&state["metadata"]["indices"][index], number.to_string());
         let mut copies = state["routing_table"]["indices"][index]["shards"][&key].as_array().into_iter().flatten();
         let node = copies.find(|copy| poller::is_active_primary(copy)).and_then(|copy| copy["node"].as_str());
@@ -207,7 +254,9 @@ impl Leader for LeaderShard {
     async fn read(&self, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Answer<Vec<Hit>>> {
         // An index without a mapping does not know even this field.
         let sort = json!([{"_seq_no": {"unmapped_type": "long"}}]);
-        let body = json!({"size": size, "sort": sort, "version": true, "seq_no_primary_term": true, "track_total_hits": false});
+        let mut body = json!({"size": size, "sort": sort, "version": true, "seq_no_primary_term": true, "track_total_hits": false});
+        // Unless it is asked for the whole source, OpenSearch may leave the vectors out.
+        body["_source"] = true.into();
         self.search(node, ranges, body).await?.into_hits(ranges)
     }
 
@@ -257,6 +306,13 @@ mod tests {
             || read(ONE_SHARD, &format!(r#"{{"_id":"1","_seq_no":3,"_version":1,"_source":{source}}}"#)).unwrap()[0].source == source;
         assert!(is_kept());
         assert!(!cfg!(debug_assertions) || !planted::with(Bug::SourceRewritten, is_kept));
+    }
+
+    #[test]
+    fn short_ranges_share_a_clause() {
+        let range = |bounds: Value| json!({"range": {"_seq_no": bounds}});
+        let expected = [range(json!({"gte": 6, "lte": 8})), range(json!({"gte": 10})), json!({"terms": {"_seq_no": [1, 3, 4]}})];
+        assert_eq!(clauses(&[1..=1, 3..=4, 6..=8, 10..=i64::MAX], LISTED_MAX), expected);
     }
 
     #[test]

@@ -10,10 +10,13 @@ pub(super) struct Limits {
     pub(super) ranges_max: usize,
     /// The hits of the first page.
     pub(super) page_first: usize,
+    /// By how much a page may exceed the one before.
+    pub(super) page_growth: usize,
     /// The hits of the largest page.
     pub(super) page_max: usize,
     /// The buckets of the largest histogram.
     pub(super) buckets_max: usize,
 }
 
-pub(super) const LIMITS: Limits = Limits { window: 50_000, ranges_max: 500, page_first: 1_000, page_max: 8_000, buckets_max: 2_048 };
+pub(super) const LIMITS: Limits =
+    Limits { window: 50_000, ranges_max: 500, page_first: 4, page_growth: 4, page_max: 4_000, buckets_max: 2_048 };

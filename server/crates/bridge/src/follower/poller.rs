@@ -66,9 +66,15 @@ pub(super) fn no_primary(index: &str, number: u32) -> Error {
 }
 
 /// Polls one index.
+///
+/// # Errors
+/// The leader does not answer. The index is missing, also if an alias or a data stream has taken its name.
 pub(super) async fn poll_index(connection: &Connection, index: &str) -> Result<Stats> {
     let mut stats = Stats::default();
     stats.add(&connection.fetch(&format!("/{}/{STATS}", encode(index))).await?);
+    if !stats.0.is_empty() && !stats.0.contains_key(index) {
+        return Err(Error::IndexNotFound { index: index.to_owned() });
+    }
     Ok(stats)
 }
 

@@ -1,6 +1,7 @@
 //! How far the shards of a follower have come, and waiting until they have everything.
 
 use super::round::Rounds;
+use super::second_source::lacks_documents;
 use super::{GetRestProgress, poller};
 use crate::Connection;
 use crate::follower::Memory;
@@ -151,6 +152,12 @@ impl ShardProgress {
         !self.leader_answered && self.error.as_ref().is_some_and(|(error, _)| matches!(error, Error::Connect { .. } | Error::Io { .. }))
     }
 
+    /// Whether the leader's cluster answers, if only to say that the index is gone or closed.
+    fn is_leader_reachable(&self) -> bool {
+        let is_answer = |error: &Error| error.is_missing_index() || (error.is_status() && error.status() == 400);
+        self.leader_answered || self.error.as_ref().is_some_and(|(error, _)| is_answer(error))
+    }
+
     pub(crate) fn status(&self, index: &str) -> ShardStatus {
         let shard_id = format!("[{index}][{}]", self.shard);
         let (failure, failed_millis) = self.error.clone().unzip();
@@ -167,7 +174,8 @@ impl ShardProgress {
             return ShardStatus::Bootstrapping { shard_id, details, failure, failed_millis };
         }
         let (details, lag) = self.numbers();
-        let leader = LeaderContact { is_reachable: self.leader_answered, answered_millis: self.answered_millis, failure, failed_millis };
+        let leader =
+            LeaderContact { is_reachable: self.is_leader_reachable(), answered_millis: self.answered_millis, failure, failed_millis };
         ShardStatus::Syncing { shard_id, details, lag, leader }
     }
 
@@ -224,18 +232,27 @@ pub(crate) async fn known_progress(services: &CcrServices, context: &Context, in
 }
 
 /// Lets a follower catch up: barrier, read, sweep and confirmation, until each shard is drained or `limit` has passed. It does not wait for
-/// a paused follower, or for a leader that cannot be reached.
+/// a paused follower, or for a leader that cannot be reached. A shard that has fewer documents than the leader's statistics count is not
+/// drained, whatever the searches have shown.
 ///
 /// # Errors
 /// The index is no follower.
 pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
     let drain = Drain::within(limit);
     loop {
-        let shards = collect(services, context, index, drain.left()).await?;
+        let mut shards = collect(services, context, index, drain.left()).await?;
         let runs = tandem_following::api::entry_of(&services.cluster.state(), index)?.is_running();
         let is_behind = runs && shards.iter().any(|shard| !shard.is_drained && !shard.is_cut_off());
         // A shard reads its leader only for the time that is left after the pause.
         if !drain.goes_on(is_behind && drain.left() > LOOK_INTERVAL).await {
+            let mapping = Arc::clone(&services.cluster.state().index(index)?.mapping);
+            for shard in shards.iter_mut().filter(|shard| shard.is_drained) {
+                let (theirs, ours) = (shard.total_documents, shard.copied_documents);
+                if lacks_documents(&mapping, (theirs, ours), 0) {
+                    shard.is_drained = false;
+                    shard.failure = Some(format!("[docs.count] is [{theirs}] there and [{ours}] here"));
+                }
+            }
             return Ok(shards);
         }
     }

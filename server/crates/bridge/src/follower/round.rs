@@ -4,17 +4,16 @@
 //! be dropped at any of their calls, and the next one goes on safely.
 
 use super::cursor::{Batch, Cursor};
+use super::page::{Pager, Size};
 use super::sides::{Hit, Leader, Missing, Poll, Primary, Range, Store, cannot_follow};
 use super::sweep::Sweep;
 use std::time::Duration;
 use tandem_common::{Error, Result, planted};
 
-/// A page with fewer source bytes than half of this is followed by a larger one.
-const PAGE_BYTES: usize = 8 << 20;
 /// The fewest buckets that refusals reduce a histogram to.
 const BUCKETS_MIN: usize = 8;
-/// How many requests must succeed after a refusal before they grow again.
-const PATIENCE: u32 = 32;
+/// After a sweep that found a delete for one in this many buckets of a histogram, the next expects as many and does not count first.
+const BUCKETS_PER_EXPECTED: usize = 32;
 /// After this many polls without a new refresh, a busy shard gets a barrier too.
 const STALLS_MAX: u32 = 4;
 /// How often the global checkpoint is polled before held hits are given up.
@@ -47,30 +46,6 @@ pub(super) enum Sweeping {
     Deferred,
 }
 
-/// The size of a request, which halves when the leader refuses it.
-#[derive(Debug)]
-struct Size {
-    now: usize,
-    patience: u32,
-}
-
-impl Size {
-    fn note<T>(&mut self, outcome: Result<T>, least: usize) -> Result<T> {
-        match &outcome {
-            Err(Error::Connect { .. }) => {}
-            Err(_) => (self.now, self.patience) = ((self.now / 2).max(least), PATIENCE),
-            Ok(_) => self.patience = self.patience.saturating_sub(1),
-        }
-        outcome
-    }
-
-    fn grow(&mut self, most: usize) {
-        if self.patience == 0 {
-            self.now = self.now.saturating_mul(2).min(most).max(self.now);
-        }
-    }
-}
-
 /// The state that the rounds of one shard share.
 #[derive(Debug)]
 pub(super) struct Rounds {
@@ -94,7 +69,9 @@ pub(super) struct Rounds {
     swept: i64,
     /// Whether a read has reached the leader's newest document.
     has_caught_up: bool,
-    page: Size,
+    /// How many missing documents the last sweep found, at least.
+    lacked: usize,
+    pager: Pager,
     buckets: Size,
 }
 
@@ -114,8 +91,9 @@ impl Rounds {
             found_surplus: false,
             swept: -1,
             has_caught_up: false,
-            page: Size { now: limits.page_first, patience: 0 },
-            buckets: Size { now: limits.buckets_max, patience: 0 },
+            lacked: 0,
+            pager: Pager::new(limits),
+            buckets: Size::new(limits.buckets_max),
         }
     }
 
@@ -197,7 +175,9 @@ impl Rounds {
         }
         let sweep_took = self.sweep((leader, store), &primary).await?;
         planted!(DeleteNotConfirmed, self.confirm(store).await?);
-        Ok(Outcome { has_more: self.unconfirmed.is_some() || self.needs_barrier, sweep_took })
+        // A shard that is written to is read at the next tick anyway, and that read confirms as well as one of its own.
+        let is_urgent = occasion == Occasion::Drain || self.poll.as_ref().is_some_and(|poll| poll.max_seq_no == self.cursor.sealed());
+        Ok(Outcome { has_more: (self.unconfirmed.is_some() && is_urgent) || self.needs_barrier, sweep_took })
     }
 
     fn note_poll(&mut self, poll: &Poll, primary: &Primary) -> Result<()> {
@@ -236,20 +216,8 @@ impl Rounds {
     }
 
     async fn read(&mut self, leader: &impl Leader, primary: &Primary, max_seq_no: i64) -> Result<Batch> {
-        let size = self.page.now;
-        let ranges = self.cursor.unseen(max_seq_no, size);
-        let hits = self.page.note(leader.read(searched(primary), &ranges, size).await, 2)?.complete()?;
-        let bytes: usize = hits.iter().map(|hit| hit.source.len()).sum();
-        if hits.len() >= size && hits.first().map(|hit| hit.seq_no) == hits.last().map(|hit| hit.seq_no) {
-            // No smaller page gets past a number that so many documents share.
-            self.page.now = size * 2;
-        } else if bytes > PAGE_BYTES {
-            self.page.now = (size / 2).max(2);
-        } else if bytes < PAGE_BYTES / 2 && hits.len() * 2 >= size {
-            self.page.grow(self.cursor.limits().page_max);
-        }
         let refreshed = self.cursor.refreshed();
-        let batch = self.cursor.select(&ranges, size, hits);
+        let batch = self.pager.read(leader, searched(primary), &mut self.cursor, max_seq_no).await?;
         if self.cursor.refreshed() > refreshed {
             self.stalls = 0;
         }
@@ -324,15 +292,18 @@ impl Rounds {
         if sealed < 0 {
             return Ok(Ok(Missing::default()));
         }
-        let ours = count(store, 0..=sealed).await?;
-        let theirs = leader.count(node, 0..=sealed).await?;
-        *took += theirs.took;
-        let lacking = match ours.checked_sub(theirs.complete()?) {
-            None => return Ok(Err(0..=sealed)),
-            Some(0) => return Ok(Ok(Missing::default())),
-            Some(lacking) => lacking,
-        };
-        self.buckets.grow(self.cursor.limits().buckets_max);
+        let (mut lacking, buckets_max) = (std::mem::take(&mut self.lacked) as u64, self.cursor.limits().buckets_max);
+        if lacking <= (buckets_max / BUCKETS_PER_EXPECTED) as u64 {
+            let ours = count(store, 0..=sealed).await?;
+            let theirs = leader.count(node, 0..=sealed).await?;
+            *took += theirs.took;
+            lacking = match ours.checked_sub(theirs.complete()?) {
+                None => return Ok(Err(0..=sealed)),
+                Some(0) => return Ok(Ok(Missing::default())),
+                Some(lacking) => lacking,
+            };
+        }
+        self.buckets.grow(2, buckets_max);
         let mut sweep = Sweep::new(sealed, lacking, self.buckets.now);
         while let Some((ranges, interval)) = sweep.next_histogram() {
             let theirs = self.buckets.note(leader.histogram(node, &ranges, interval).await, BUCKETS_MIN)?;
@@ -341,6 +312,7 @@ impl Rounds {
                 return Ok(Err(range));
             }
         }
+        self.lacked = sweep.numbers.len() + sweep.emptied.len();
         sweep.numbers.sort_unstable();
         let numbers: Vec<Range> = sweep.numbers.iter().map(|number| *number..=*number).collect();
         let holders = store.histogram(&numbers, 1).await?;

@@ -26,8 +26,12 @@ const SWEEP_SAVINGS: Duration = Duration::from_secs(60);
 const SWEEP_CHARGE_MAX: Duration = Duration::from_secs(360);
 /// A sweep is followed by a pause of this many times its `took`, but of at most so many poll intervals. Deletes may lag that much, and
 /// one sweep for all of them costs hardly more than one for each.
-const SWEEP_PAUSE_FACTOR: u32 = 200;
-const SWEEP_PAUSE_POLLS_MAX: u32 = 5;
+const SWEEP_PAUSE_FACTOR: u32 = 400;
+const SWEEP_PAUSE_POLLS_MAX: u32 = 10;
+/// The shards of an index read at the same tick, and end a little apart. For one request to hold the hits of all, it waits for one part in
+/// this many of the poll interval.
+const GATHER_SHARE: u32 = 20;
+const GATHER_MAX: Duration = Duration::from_millis(50);
 /// The pause between the rounds of a drain that wait for the leader's global checkpoint.
 const DRAIN_PAUSE: Duration = Duration::from_millis(10);
 
@@ -177,13 +181,18 @@ impl CopyTask {
             }
             has_swept |= !self.rounds.is_sweeping() || self.rounds.checkpoint() > before;
         }
-        Ok(())
+        // The number of documents is that of the last refresh, and is compared next.
+        self.local.searcher().await.map(drop)
     }
 
     #[tandem_common::boxed]
     async fn round(&mut self, shared: Option<Poll>, occasion: Occasion) -> Result<bool> {
         let local = &self.local;
         let _turn = self.poller.turns.acquire().await;
+        let has_siblings = local.entry.rest.as_ref().is_some_and(|rest| rest.histories.len() > 1);
+        let has_time = occasion == Occasion::Tick && self.poller.turns.available_permits() > 0;
+        let gather = (local.leader.connection.poll_interval() / GATHER_SHARE).min(GATHER_MAX);
+        *local.leader.gather.lock() = if has_siblings && has_time { gather } else { Duration::ZERO };
         let may_sweep = clock::now() + SWEEP_SAVINGS >= self.sweeps_paid && clock::now() >= self.next_sweep;
         let sweeping = if may_sweep { Sweeping::Allowed } else { Sweeping::Deferred };
         let outcome = self.rounds.run((&local.leader, local), shared, (occasion, sweeping)).await;

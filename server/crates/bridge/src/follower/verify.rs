@@ -2,10 +2,13 @@
 //!
 //! Only sealed numbers are compared, which documents can leave but never enter. So the follower's count after a drain must lie between the
 //! leader's counts before and after it, and whatever the leader shows later must be in a searcher of the follower from that time.
+//! Those are searches, like the copy itself, so a `second_source` must agree too.
 
 use super::cursor::Cursor;
 use super::limits::LIMITS;
+use super::page::Pager;
 use super::round::count;
+use super::second_source;
 use super::sides::{Hit, Leader};
 use super::store::LocalShard;
 use crate::follower::Memory;
@@ -18,8 +21,8 @@ use tandem_index::searcher::ShardSearcher;
 
 /// How long the follower may take to catch up.
 const DRAIN_LIMIT: Duration = Duration::from_secs(60);
-/// The documents of one page, unless the leader refuses that many.
-const PAGE: usize = 1_000;
+/// How often in a row a page is made smaller because the leader refuses it.
+const REFUSALS_MAX: u32 = 12;
 
 /// Compares a shard whose primary is on this node.
 ///
@@ -42,7 +45,10 @@ pub(crate) async fn verify_shard(services: &CcrServices, index: &str, number: u3
     let mut difference =
         (leader_documents != follower_documents).then_some(Difference { from: 0, to: checkpoint, leader_documents, follower_documents });
     if depth == Depth::Full {
-        difference = first_difference(leader, node, searcher, checkpoint).await?.or(difference);
+        difference = first_difference(leader, node, searcher.clone(), checkpoint).await?.or(difference);
+    }
+    if difference.is_none() {
+        difference = second_source::difference(&local, &primary.node, searcher, checkpoint).await?;
     }
     if leader.primary().await? != primary {
         return Err(Error::UnavailableShards { reason: "the primary of the leader's shard has changed during the comparison".into() });
@@ -70,22 +76,20 @@ async fn first_difference(
     searcher: ShardSearcher,
     checkpoint: i64,
 ) -> Result<Option<Difference>> {
-    let (mut cursor, mut size, mut may_shrink) = (Cursor::resume(BTreeSet::new(), LIMITS), PAGE, true);
+    let (mut cursor, mut pager, mut refusals) = (Cursor::resume(BTreeSet::new(), LIMITS), Pager::new(LIMITS), 0);
     cursor.note_refresh(checkpoint);
     while cursor.sealed() < checkpoint {
-        let (ranges, sealed) = (cursor.unseen(checkpoint, size), cursor.sealed());
-        let hits = match leader.read(node, &ranges, size).await {
-            Err(error) if matches!(error.status(), 400 | 429) && may_shrink && size > 2 => {
-                size /= 2;
+        let sealed = cursor.sealed();
+        let batch = match pager.read(leader, node, &mut cursor, checkpoint).await {
+            Err(error) if matches!(error.status(), 400 | 429) && refusals < REFUSALS_MAX => {
+                refusals += 1;
                 continue;
             }
-            outcome => outcome?.complete()?,
+            outcome => outcome?,
         };
-        let batch = cursor.select(&ranges, size, hits);
         cursor.advance(&batch);
-        if cursor.sealed() == sealed {
-            // All hits of the page share one number.
-            (size, may_shrink) = (size * 2, false);
+        if cursor.sealed() > sealed {
+            refusals = 0;
         }
         let searcher = searcher.clone();
         let differing = blocking::run(move || {

@@ -76,7 +76,8 @@ pub(super) type Found = (&'static str, String, Value);
 /// The old cluster does not answer.
 pub(super) async fn judge(services: &CcrServices, connection: &Connection, patterns: &[String], check: PolicyCheck) -> Result<Vec<Item>> {
     let version = connection.version().await?;
-    let is_asked = |kind: &str| !patterns.is_empty() && (kind != SEARCH_PIPELINE || version.product == Product::OpenSearch);
+    let may_be_opensearch = version.product == Product::OpenSearch || version.may_be_disguised();
+    let is_asked = |kind: &str| !patterns.is_empty() && (kind != SEARCH_PIPELINE || may_be_opensearch);
     let (found, mut items) = list(connection, is_asked).await?;
     items.extend(judge_found(services, version, found, |_, name| selects(patterns, name), check));
     Ok(items)

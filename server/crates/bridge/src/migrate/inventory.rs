@@ -1,6 +1,7 @@
 //! Lists the indices of an old cluster, and judges each.
 
 use super::plan::Item;
+use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
 use serde_json::Value;
@@ -19,6 +20,8 @@ pub(super) struct Listed {
     name_there: String,
     is_open: bool,
     bytes: Option<u64>,
+    /// Why it would not back the same data stream here.
+    pub(super) misfit: Option<String>,
 }
 
 /// Returns the selected indices of the old cluster, by their names here. Those that were closed in place of a deletion do not count.
@@ -26,14 +29,18 @@ pub(super) async fn list(services: &CcrServices, connection: &Connection, patter
     let version = connection.version().await?;
     let wildcards = if version.has_hidden_indices() { "&expand_wildcards=all" } else { "" };
     let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}")).await?;
+    let streams = Streams::fetch(connection).await?;
     let state = services.cluster.state();
     let listed = |row: &Value| {
         let there = row["index"].as_str()?;
-        let name = Some(backing::name_here(&state, connection.alias(), version, there)).filter(|name| selects_index(patterns, name))?;
+        let is_of_selected = streams.owner(there, patterns).is_some_and(|stream| selects_index(patterns, stream));
+        let name = Some(backing::name_here(&state, connection.alias(), version, there))
+            .filter(|name| is_of_selected || selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
         let is_open = row["status"] != "close";
         let is_deleted = !is_open && state.migrations.get(connection.alias()).is_some_and(|found| found.ledger.closed.contains(&name));
-        (!is_deleted).then(|| (name.clone(), Listed { name, name_there: there.to_owned(), is_open, bytes }))
+        (!is_deleted)
+            .then(|| (name.clone(), Listed { misfit: streams.misfit(there, &name), name, name_there: there.to_owned(), is_open, bytes }))
     };
     Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
 }
@@ -73,7 +80,9 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
     let is_ours = is_followed(&state, connection.alias(), name) || is_rolled_back(&state, connection.alias(), name);
     let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });
     notes.extend(named.err().map(|error| Note::refused("its name in this cluster", &error)));
-    if described["data_stream"].as_str().is_some_and(|stream| split_backing_name(name).is_none_or(|(named, _)| named != stream)) {
+    if let Some(reason) = &listed.misfit {
+        notes.push(Note::new(Verdict::Refused, "name", reason.as_str()));
+    } else if described["data_stream"].as_str().is_some_and(|stream| split_backing_name(name).is_none_or(|(named, _)| named != stream)) {
         let reason = "a backing index must be called [.ds-<stream>-<generation>]; reindex the data stream";
         notes.push(Note::new(Verdict::Refused, "name", reason));
     }

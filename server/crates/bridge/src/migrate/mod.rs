@@ -11,6 +11,7 @@ mod counterparts;
 pub mod cutover;
 mod definition_sync;
 mod definitions;
+mod evidence;
 mod fence;
 mod following;
 mod index_settings;

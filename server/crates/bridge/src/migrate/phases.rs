@@ -122,7 +122,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
     let mut work = Work { services, context, connection, migration };
     let attempted = match work.migration.phase {
         Phase::Following => following::keep_up(&mut work).await,
-        Phase::CatchingUp => cutover::catch_up(&mut work).await,
+        Phase::CatchingUp => super::evidence::catch_up(&mut work).await,
         Phase::StoppingWrites => cutover::stop_writes(&work).await,
         Phase::Draining => cutover::drain(&mut work).await,
         Phase::Unblocking => cutover::unblock(&work).await,

@@ -28,10 +28,14 @@ impl ServerVersion {
     pub fn from_root(root: &Value) -> Option<Self> {
         let mut numbers = root["version"]["number"].as_str()?.split(['.', '-']).map(str::parse::<u32>);
         let (major, minor) = (numbers.next()?.ok()?, numbers.next()?.ok()?);
-        // With `compatibility.override_main_response_version`, OpenSearch calls itself 7.10.2, and its API is that release's.
         let product =
             if root["version"]["distribution"] == "opensearch" || major < 5 { Product::OpenSearch } else { Product::Elasticsearch };
         Some(Self { product, major, minor })
+    }
+
+    /// Whether it may be any release of OpenSearch 1 or 2, which calls itself 7.10.2 with `compatibility.override_main_response_version`.
+    pub fn may_be_disguised(self) -> bool {
+        (self.major, self.minor) == (7, 10)
     }
 
     /// Whether mappings and documents have a type, as before Elasticsearch 7.

@@ -13,8 +13,10 @@ use std::cell::RefCell;
 use tandem_common::Result;
 use tandem_common::planted::{self, Bug};
 
-const LOW_LIMITS: Limits = Limits { window: 24, ranges_max: 4, page_first: 4, page_max: 16, buckets_max: 16 };
+const LOW_LIMITS: Limits = Limits { window: 24, ranges_max: 4, page_first: 4, page_growth: 2, page_max: 16, buckets_max: 16 };
 const SEEDS: u64 = 60;
+/// The search for a planted bug ends with the first seed that finds it.
+const PLANTED_SEEDS: u64 = 300;
 const BUSY_ROUNDS: usize = 40;
 const CALM_ROUNDS: usize = 300;
 
@@ -125,6 +127,7 @@ fn each_planted_bug_is_found() {
         Bug::SealedBeforeDurable,
         Bug::PromotedBeforeSweep,
     ];
-    let unfound: Vec<Bug> = bugs.into_iter().filter(|bug| planted::with(*bug, || (0..SEEDS).all(|seed| fault(seed).is_none()))).collect();
+    let unfound: Vec<Bug> =
+        bugs.into_iter().filter(|bug| planted::with(*bug, || (0..PLANTED_SEEDS).all(|seed| fault(seed).is_none()))).collect();
     assert_eq!(unfound, []);
 }

@@ -1,0 +1,66 @@
+//! Verifies every copy before a cut-over stops the writes, so that writers do not wait for it and a wrong copy blocks nobody.
+
+use super::cutover::{self, for_each};
+use super::inventory;
+use super::phases::{Attempt, Work, failed};
+use crate::follower::{self, Depth};
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use tandem_common::{IndexUuid, Result};
+use tandem_following::verify::Difference;
+
+/// The copies that were found equal, each with the beginning of that cut-over. All of them may take longer than one attempt.
+#[derive(Default)]
+struct Verified(Mutex<BTreeMap<IndexUuid, i64>>);
+
+/// As [`cutover::catch_up`], but it is done only when every copy is verified and no data stream lacks an index.
+#[tandem_common::boxed]
+pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
+    let attempt = cutover::catch_up(work).await?;
+    if !matches!(attempt, Attempt::Done(_)) {
+        return Ok(attempt);
+    }
+    let work = &*work;
+    let verified_now = for_each(work.names(), |name| async move { verify_once(work, &name).await }).await?;
+    if verified_now.contains(&true) {
+        // What the attempt has noted about the old cluster may be out of date by now.
+        return Ok(Attempt::Waiting(String::new()));
+    }
+    if !work.migration.skips_refused {
+        let listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
+        if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
+            return Err(failed(format!("index [{name}]: {reason}")));
+        }
+    }
+    let state = work.services.cluster.state();
+    work.services.memory::<Verified>().0.lock().retain(|uuid, _| state.index_by_uuid(uuid).is_some());
+    Ok(attempt)
+}
+
+/// Returns `false` if this cut-over has verified the index before.
+#[tandem_common::boxed]
+async fn verify_once(work: &Work<'_>, name: &str) -> Result<bool> {
+    let (verified, began) = (&work.services.memory::<Verified>().0, work.migration.since_millis);
+    let uuid = work.services.cluster.state().index(name)?.uuid.clone();
+    let is_verified = verified.lock().get(&uuid) == Some(&began);
+    if is_verified {
+        return Ok(false);
+    }
+    let shards = follower::verify(work.services, &work.context, name, Depth::Counts).await?;
+    if let Some((shard, difference)) = shards.iter().find_map(|shard| Some((shard.shard, shard.difference?))) {
+        return Err(failed(format!(
+            "[{name}][{shard}] {}; mend what hides it from searches there, then stop and delete the index here to copy it again",
+            in_words(difference)
+        )));
+    }
+    verified.lock().insert(uuid, began);
+    Ok(true)
+}
+
+fn in_words(Difference { from, leader_documents, follower_documents, .. }: Difference) -> String {
+    if leader_documents == follower_documents {
+        format!("differs from what a get shows there, in the document with the [_seq_no] [{from}]")
+    } else {
+        format!("has [{follower_documents}] documents here and [{leader_documents}] there")
+    }
+}
