@@ -38,6 +38,7 @@ pub(super) fn present(state: &ClusterState, migration: &Migration) -> Vec<Arc<In
 fn selected(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
     let is_new = |index: &IndexMetadata| {
         index.creation_date >= migration.started_millis
+            && !index.is_branch()
             && !state.replications.contains_key(&index.name)
             && !state.is_retired(index)
             && migration.selects(&index.name)
