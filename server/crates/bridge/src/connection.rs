@@ -3,6 +3,7 @@
 //! Its URLs and credentials are node settings, so no request can choose where they go. The files are read again from time to time and
 //! after a refusal, so that a renewed certificate or token needs no restart.
 
+use super::lenient;
 use super::translate::ServerVersion;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -23,7 +24,7 @@ use tandem_common::settings::catalogue::{
     REST_AUTHORITIES, REST_AWS_CLIENT, REST_AWS_REGION, REST_CERTIFICATE, REST_KEY, REST_PASSWORD_FILE, REST_POLL_INTERVAL,
     REST_SOCKET_TIMEOUT, REST_TOKEN_FILE, REST_TOKEN_TYPE, REST_URLS, REST_USERNAME,
 };
-use tandem_common::{Error, Result, Settings, outside};
+use tandem_common::{Backoff, Error, Result, Settings, outside, retry};
 use tandem_following::CcrServices;
 use tandem_repository::AwsSigner;
 use tandem_tls::http;
@@ -35,6 +36,9 @@ const PROBE_LIMIT: Duration = Duration::from_secs(2);
 const REOPEN_AFTER: Duration = Duration::from_secs(300);
 /// The same after a failure that new files might mend.
 const REOPEN_AFTER_FAILURE: Duration = Duration::from_secs(5);
+/// How often a patient connection repeats a request, and its first and longest pause.
+const PATIENT_RETRIES: u32 = 6;
+const PATIENT_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
 /// The maximum number of characters of a refusal that are passed on.
 const REASON_CHARS_MAX: usize = 500;
 /// All but the unreserved characters of RFC 3986.
@@ -44,9 +48,9 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b
 #[derive(Default)]
 struct Connections(Mutex<BTreeMap<String, Connection>>);
 
-/// A connection in `rest` mode. Cheap to clone.
+/// A connection in `rest` mode. Cheap to clone. The number is how often it repeats a request for which the server is too busy.
 #[derive(Clone)]
-pub struct Connection(Arc<Shared>);
+pub struct Connection(Arc<Shared>, u32);
 
 struct Shared {
     alias: String,
@@ -117,8 +121,9 @@ impl Reply {
     /// # Errors
     /// As [`Self::success`], or the body has another shape.
     pub fn json<T: DeserializeOwned>(self) -> Result<T> {
-        let unexpected = |error| Error::named("status_exception", 502, format!("the remote cluster's answer is not understood: {error}"));
-        serde_json::from_slice(&self.success()?).map_err(unexpected)
+        let unexpected =
+            |error: String| Error::named("status_exception", 502, format!("the remote cluster's answer is not understood: {error}"));
+        lenient::parse(&self.success()?).map_err(unexpected)
     }
 }
 
@@ -179,15 +184,24 @@ impl Connection {
             return Err(Error::NoSuchRemoteCluster { alias: alias.to_owned() });
         }
         let new = || {
-            Self(Arc::new(Shared {
-                alias: alias.to_owned(),
-                settings: Arc::clone(&services.settings),
-                folder: services.authenticator.folder().to_owned(),
-                current: AtomicUsize::new(0),
-                open: Mutex::new(None),
-            }))
+            Self(
+                Arc::new(Shared {
+                    alias: alias.to_owned(),
+                    settings: Arc::clone(&services.settings),
+                    folder: services.authenticator.folder().to_owned(),
+                    current: AtomicUsize::new(0),
+                    open: Mutex::new(None),
+                }),
+                0,
+            )
         };
         Ok(services.memory::<Connections>().0.lock().entry(alias.to_owned()).or_insert_with(new).clone())
+    }
+
+    /// Returns the connection for a reader that has no retry of its own. It waits some seconds for a server that answers 429, 502, 503
+    /// or 504.
+    pub(crate) fn patient(self) -> Self {
+        Self(self.0, PATIENT_RETRIES)
     }
 
     /// The alias.
@@ -226,8 +240,12 @@ impl Connection {
     ///
     /// # Errors
     /// As [`Self::send`] and [`Reply::json`].
+    #[tandem_common::boxed]
     pub async fn json(&self, method: Method, target: &str, body: Option<&Value>) -> Result<Value> {
-        self.send(method, target, body.map_or(Body::None, Body::from)).await?.json()
+        let (body, mut retries) = (body.map_or(Body::None, Body::from), 0..self.1);
+        let attempt = || async { self.send(method.clone(), target, body.clone()).await?.json::<Value>() };
+        let is_busy = |error: &Error| error.is_status() && matches!(error.status(), 429 | 502..=504) && retries.next().is_some();
+        retry(Backoff::new(PATIENT_PAUSES.0, PATIENT_PAUSES.1, PATIENT_PAUSES.0), attempt, is_busy).await
     }
 
     /// Sends a request for `target`, a percent-encoded path with an optional query. It goes to the next URL only if no connection was
