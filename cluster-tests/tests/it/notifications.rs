@@ -184,3 +184,16 @@ fn the_channels_of_events_hear_of_a_paused_follower_a_takeover_and_a_failed_snap
     node.must(201, "POST", "/_plugins/_sm/policies/often", Some(&policy));
     assert_eq!(receiver.gets_json("/flaky", "snapshot_policy_creation")["details"]["policy"], "often");
 }
+
+#[test]
+fn the_channels_of_events_hear_of_a_paused_push() {
+    let (receiver, old) = (Receiver::start(), TestNode::start(NODE, "events-target"));
+    let node = TestNode::start_with(NODE, "events-push", &[&receiver.allowed(), &format!("cluster.remote.old.url={}", old.url())]);
+    channel(&node, "hook", "webhook", &json!({"url": receiver.url("/hook")}));
+    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"notifications.events.channels": ["hook"]}})));
+    old.must(200, "PUT", "/a", Some(&json!({"mappings": {"properties": {"code": {"type": "long"}}}})));
+    node.must(201, "PUT", "/a/_doc/odd", Some(&json!({"code": "no number"})));
+    node.must(200, "PUT", "/_plugins/_replication/a/_push", Some(&json!({"target_alias": "old"})));
+    let details = receiver.gets_json("/hook", "push_paused")["details"].take();
+    assert!(details["indices"] == json!(["a"]) && details["reason"].to_string().contains("[odd]"), "{details}");
+}

@@ -115,6 +115,13 @@ groups:
         annotations:
           summary: "{{ $labels.index }} in {{ $labels.job }} is {{ $value | humanizeDuration }} behind its leader."
           action: Check the link and the follower's disks. Set the threshold to the loss that you can afford.
+      - alert: TandemPushStopped
+        expr: max by (job, index, target_alias) (tandem_replication_push_state{state=~"paused|retrying"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} does not push {{ $labels.index }} to {{ $labels.target_alias }}, which falls behind."
+          action: "`GET /_plugins/_replication/{{ $labels.index }}/_push` gives the reason."
       - alert: TandemAutoFollowFailed
         expr: max by (job, rule, leader_index, reason) (tandem_replication_autofollow_failed_index) == 1
         for: 5m

@@ -212,3 +212,48 @@ fn a_group_is_pushed_back_as_a_whole_or_is_not_promoted() {
         assert_eq!(old.node.must(200, "GET", &format!("/{index}/_doc/1"), None)["_version"], 1, "what was followed is not sent back");
     }
 }
+
+#[test]
+fn a_push_outlasts_a_write_block_and_a_closed_target() {
+    let (old, node) = pushing("", "sequence");
+    let shows = |state: &str| node.scrape().contains(&format!(r#"push_state{{index="a",target_alias="old",state="{state}"}} 1"#));
+    let block = |is_on: bool| old.node.must(200, "PUT", "/a/_settings", Some(&json!({"index.blocks.write": is_on})));
+    block(true);
+    write(&node, "a", 40..60, "second");
+    eventually(LIMIT, "the metrics show the retries", || shows("retrying"));
+    block(false);
+    assert_pushed(&old, &node);
+    old.node.must(200, "POST", "/a/_close", None);
+    write(&node, "a", 50..70, "third");
+    eventually(LIMIT, "the status says why", || node.must(200, "GET", PUSH, None)["reason"].to_string().contains("closed"));
+    old.node.must(200, "POST", "/a/_open?wait_for_active_shards=1", None);
+    assert_pushed(&old, &node);
+    eventually(LIMIT, "the metrics show the recovery", || shows("syncing"));
+    assert!(node.scrape().contains(r#"push_pending_operations{index="a",target_alias="old"} 0"#));
+}
+
+#[test]
+fn a_request_that_is_too_large_is_split_and_only_a_single_document_pauses_the_push() {
+    let (old, node) = pushing("", "sequence");
+    old.intercept(|request| (is_bulk(request) && request.body.as_ref()?.len() > 2_000).then_some((413, Value::Null)));
+    write(&node, "a", 40..200, "second");
+    assert_pushed(&old, &node);
+    node.must(201, "PUT", "/a/_doc/large", Some(&json!({"text": "word ".repeat(500)})));
+    assert!(paused_for(&node).contains("[413] for the document [large]"));
+}
+
+#[test]
+fn a_push_that_keeps_versions_takes_writes_that_repeat_one() {
+    let (old, node) = pushing("", "keep");
+    let target = "/a/_doc/2?version_type=external_gte&version=77";
+    for (status, method, source) in [
+        (200, "PUT", Some(json!({"n": 1}))),
+        (200, "PUT", Some(json!({"n": 2}))),
+        (200, "DELETE", None),
+        (201, "PUT", Some(json!({"n": 3}))),
+    ] {
+        node.must(status, method, target, source.as_ref());
+        assert_pushed(&old, &node);
+    }
+    assert_eq!(node.must(200, "GET", PUSH, None)["status"], "SYNCING");
+}

@@ -113,6 +113,7 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
         events.push(Event { kind: "takeover", title: "A follower was taken over", text, details: json!({"indices": opened}) });
     }
     events.extend(two_leaders(before, after));
+    events.extend(paused_pushes(before, after));
     events
 }
 
@@ -142,6 +143,23 @@ fn two_leaders(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
         Event { kind: "two_leaders", title: "Two clusters lead", text, details: serde_json::to_value(details).unwrap_or_default() }
     };
     found.values().map(event).collect()
+}
+
+/// Returns an event for each reason for which pushes have paused. Pure.
+fn paused_pushes(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
+    let mut paused = BTreeMap::<&str, Vec<&str>>::new();
+    for (uuid, push) in after.pushes.iter().filter(|(uuid, _)| before.pushes.get(*uuid).is_some_and(|old| old.paused.is_none())) {
+        if let (Some(reason), Some(index)) = (&push.paused, after.index_by_uuid(uuid)) {
+            paused.entry(reason).or_default().push(&index.name);
+        }
+    }
+    let event = |(reason, indices): (&str, Vec<&str>)| Event {
+        kind: "push_paused",
+        title: "A push is paused",
+        text: format!("The push of {} is paused, and its target falls behind: {reason}", listed(&indices)),
+        details: Value::from_iter([("indices", Value::from(indices)), ("reason", Value::from(reason))]),
+    };
+    paused.into_iter().map(event).collect()
 }
 
 fn listed(names: &[&str]) -> String {

@@ -3,7 +3,7 @@
 use super::target::{refused, stops_other_writers};
 use crate::{Body, Connection, Method, encode};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Error, Result, planted};
 use tandem_following::changes::Change;
 use tandem_state::push::{Push, PushVersions};
@@ -15,6 +15,8 @@ pub(super) struct Batch {
     last: BTreeMap<String, i64>,
     /// No earlier attempt has sent a change above this sequence number.
     max_seq_no: i64,
+    /// Those of the changes whose next attempt may replace a document of the same version, as `external_gte` did here.
+    rewrites: BTreeSet<i64>,
 }
 
 /// What an item of the answer means.
@@ -30,23 +32,54 @@ enum Outcome {
 
 impl Batch {
     pub(super) fn new(changes: Vec<Change>, max_seq_no: i64) -> Self {
-        Self { last: changes.iter().map(|change| (change.id.clone(), change.seq_no)).collect(), changes, max_seq_no }
+        let last = changes.iter().map(|change| (change.id.clone(), change.seq_no)).collect();
+        Self { changes, last, max_seq_no, rewrites: BTreeSet::new() }
     }
 
-    pub(super) fn is_settled(&self) -> bool {
-        self.changes.is_empty()
-    }
-
-    /// Sends what is not settled.
+    /// Sends what is not settled, in requests of at most `bytes_max`. That falls whenever the target or a proxy finds one too large.
     ///
     /// # Errors
     /// A change is still not settled.
-    pub(super) async fn send(&mut self, connection: &Connection, push: &Push) -> Result<()> {
+    pub(super) async fn send(&mut self, connection: &Connection, push: &Push, bytes_max: &mut usize) -> Result<()> {
+        while !self.changes.is_empty() {
+            self.send_first(connection, push, bytes_max).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the lines of the first changes that fit, and their number, which is at least 1.
+    fn first_lines(&self, push: &Push, bytes_max: usize) -> Result<(Vec<u8>, usize)> {
         let mut body = Vec::new();
-        self.changes.iter().try_for_each(|change| write(push, change, &mut body))?;
+        for (count, change) in self.changes.iter().enumerate() {
+            let before = body.len();
+            write(push, change, if self.rewrites.contains(&change.seq_no) { "external_gte" } else { "external" }, &mut body)?;
+            if count > 0 && body.len() > bytes_max {
+                body.truncate(before);
+                return Ok((body, count));
+            }
+        }
+        Ok((body, self.changes.len()))
+    }
+
+    #[tandem_common::boxed]
+    async fn send_first(&mut self, connection: &Connection, push: &Push, bytes_max: &mut usize) -> Result<()> {
+        let (body, count) = self.first_lines(push, *bytes_max)?;
+        // A rewrite that is carried out twice would look like another client's write, so each needs a fresh look at the document.
+        let (bytes, rewritten) = (body.len(), std::mem::take(&mut self.rewrites));
         let target = if stops_other_writers(push) { "/_bulk?pipeline=_none&wait_for_active_shards=1" } else { "/_bulk?pipeline=_none" };
-        let answer: Value = connection.send(Method::POST, target, Body::Lines(body.into())).await?.json()?;
-        let items = answer["items"].as_array().filter(|items| items.len() == self.changes.len());
+        let reply = connection.send(Method::POST, target, Body::Lines(body.into())).await?;
+        if reply.status == 413 {
+            if let [only] = &self.changes[..count] {
+                return Err(refused(format!(
+                    "[{}] answered [413] for the document [{}], which needs [{bytes}] bytes",
+                    push.target, only.id
+                )));
+            }
+            *bytes_max = bytes / 2;
+            return Ok(());
+        }
+        let answer: Value = reply.json()?;
+        let items = answer["items"].as_array().filter(|items| items.len() == count);
         let items =
             items.ok_or_else(|| Error::named("status_exception", 502, "the answer to a bulk request does not have all its items"))?;
         let (mut left, mut first) = (Vec::new(), None);
@@ -60,7 +93,11 @@ impl Batch {
             };
             match outcome(item) {
                 Outcome::Conflict if !self.is_delivered(connection, push, change, item).await? => {
-                    return Err(refused(why()));
+                    if push.versions != PushVersions::Keep || push.target_stream.is_some() || rewritten.contains(&change.seq_no) {
+                        return Err(refused(why()));
+                    }
+                    self.rewrites.insert(change.seq_no);
+                    left.push(change.clone());
                 }
                 Outcome::Applied | Outcome::Conflict => {}
                 Outcome::Refused => return Err(refused(why())),
@@ -70,6 +107,7 @@ impl Batch {
                 }
             }
         }
+        left.extend(self.changes.drain(count..));
         self.changes = left;
         first.map_or(Ok(()), |reason| Err(Error::Rejected { reason }))
     }
@@ -99,7 +137,7 @@ impl Batch {
 }
 
 /// Appends the lines of a change. Pure.
-fn write(push: &Push, change: &Change, body: &mut Vec<u8>) -> Result<()> {
+fn write(push: &Push, change: &Change, version_type: &str, body: &mut Vec<u8>) -> Result<()> {
     let mut item = json!({"_index": push.target, "_id": change.id});
     if let Some(routing) = &change.routing {
         item["routing"] = routing.as_str().into();
@@ -117,7 +155,7 @@ fn write(push: &Push, change: &Change, body: &mut Vec<u8>) -> Result<()> {
         }
         (Some(_), None) => "delete",
         (None, source) => {
-            item["version_type"] = "external".into();
+            item["version_type"] = version_type.into();
             item["version"] = match push.versions {
                 PushVersions::Above(base) => (base + change.seq_no).into(),
                 PushVersions::Keep => change.version.into(),
@@ -141,7 +179,9 @@ fn outcome(item: &Value) -> Outcome {
         // The delete of an absent document is remembered like any other.
         Some(404) if item["result"] == "not_found" => Outcome::Applied,
         Some(409) => Outcome::Conflict,
-        Some(429 | 502..=504) => Outcome::Later,
+        // A block is lifted, a right is granted, and an index is opened again.
+        Some(401 | 403 | 429 | 502..=504) => Outcome::Later,
+        Some(400) if item["error"]["type"] == "index_closed_exception" => Outcome::Later,
         Some(500) if item["error"]["type"].as_str().is_some_and(|kind| kind.starts_with("node_")) => Outcome::Later,
         _ => Outcome::Refused,
     }
@@ -173,6 +213,8 @@ mod tests {
             (json!({"status": 404, "error": {"type": "index_not_found_exception"}}), Outcome::Refused),
             (json!({"status": 409}), Outcome::Conflict),
             (json!({"status": 429}), Outcome::Later),
+            (json!({"status": 403, "error": {"type": "cluster_block_exception"}}), Outcome::Later),
+            (json!({"status": 400, "error": {"type": "index_closed_exception"}}), Outcome::Later),
             (json!({"status": 500, "error": {"type": "node_closed_exception"}}), Outcome::Later),
             (json!({"status": 400}), Outcome::Refused),
             (Value::Null, Outcome::Refused),

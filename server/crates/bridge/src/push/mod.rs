@@ -5,9 +5,11 @@
 
 mod bulk;
 mod mapping;
+mod overview;
 pub(super) mod target;
 mod task;
 
+pub use overview::{Overview, overview};
 pub use target::stops_other_writers;
 pub(crate) use task::start;
 
@@ -80,7 +82,10 @@ tandem_action::requests! {
     GetShardPush(uuid: IndexUuid, number: u32, push: Push) -> ShardPush, "Push/Status" => "Push/Status" {
         let primary = services.primary_here(&uuid, number).await?;
         let position = task::position(&primary, &push, number);
-        // An acknowledged write may be above the global checkpoint for a moment.
+        // An acknowledged write may be above the global checkpoint, under `async` durability for long. Whoever asks may be waiting for it.
+        if primary.history().global_checkpoint < primary.max_seq_no() {
+            primary.request_sync();
+        }
         let pending = shard::pending(position, primary.max_seq_no());
         Ok(ShardPush { position, pending, failure: services.memory::<PushMemory>().0.lock().get(&(uuid, number)).cloned() })
     }

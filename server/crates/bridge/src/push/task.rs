@@ -50,7 +50,14 @@ pub(crate) fn start(services: &CcrServices) {
 }
 
 async fn push_shard(services: CcrServices, key: ShardKey, push: Arc<Push>) {
-    let mut task = Task { services: services.clone(), key: key.clone(), push: Arc::clone(&push), mapping_version: None, unsettled: None };
+    let mut task = Task {
+        services: services.clone(),
+        key: key.clone(),
+        push: Arc::clone(&push),
+        mapping_version: None,
+        unsettled: None,
+        bytes_max: usize::MAX,
+    };
     let (services, key, push) = (&services, &key, &*push);
     let note = |error: &Error| drop(services.memory::<PushMemory>().0.lock().insert(key.clone(), error.to_string()));
     let pause = |error: Error| async move {
@@ -78,6 +85,8 @@ struct Task {
     mapping_version: Option<u64>,
     /// The batch in flight, and the position after it.
     unsettled: Option<(Batch, FeedPosition)>,
+    /// The size of a request that the target is expected to take.
+    bytes_max: usize,
 }
 
 #[tandem_common::boxed]
@@ -119,9 +128,7 @@ impl Task {
             self.mapping_version = Some(fields.version);
         }
         if let Some((batch, next)) = &mut self.unsettled {
-            if !batch.is_settled() {
-                batch.send(&connection, &self.push).await?;
-            }
+            batch.send(&connection, &self.push, &mut self.bytes_max).await?;
             shard::retain(&primary, LEASE, *next).await?;
         }
         self.unsettled = None;
@@ -131,7 +138,11 @@ impl Task {
     /// Checks that the target is the same index, and has no more operations than the push can have sent.
     async fn check_target(&self, connection: &Connection, primary: &IndexShard) -> Result<()> {
         let (push, number) = (&self.push, self.key.1);
-        let there = target::max_seq_nos(connection, &push.target, &push.target_uuid).await?;
+        let there = match target::max_seq_nos(connection, &push.target, &push.target_uuid).await {
+            // A closed index has no statistics.
+            Err(error) if error.is_status() && error.status() == 400 => return Err(Error::UnavailableShards { reason: error.to_string() }),
+            there => there?,
+        };
         let explained = push.offsets.get(number as usize).map(|offset| offset + primary.history().max_seq_no.0);
         match there.get(&number).zip(explained) {
             Some((there, explained)) if *there > explained => Err(refused(format!(

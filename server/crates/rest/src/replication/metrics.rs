@@ -8,6 +8,7 @@ use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use tandem_action::monitor::remote_info::RemoteInfo;
+use tandem_bridge::push::{self, Overview};
 use tandem_common::{Action, Context, Result};
 use tandem_failover::followers::{self, Follower};
 use tandem_failover::lead;
@@ -61,12 +62,13 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
     let remotes = readiness::remotes_as_last_seen(services).await;
-    let (leaders, followers, rules, kept, ready, general) = tokio::join!(
+    let (leaders, followers, rules, kept, ready, pushes, general) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
         stats::rule_stats(services, context),
         followers::all(services, context),
         readiness::of_cluster_as_last_heard(services, context),
+        push::overview(services, context),
         crate::monitor::cluster_metrics::render(services, context)
     );
     let mut text = Text(general?);
@@ -76,6 +78,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     text.kept(&kept);
     text.synchronous(&kept);
     text.rules(&rules);
+    text.pushes(&pushes);
     let ages = tandem_failover::groups::moment_ages(services, context).await;
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
@@ -236,6 +239,19 @@ impl Text {
             [(format!("_sum{labels}"), waits.time.as_secs_f64().to_string()), (format!("_count{labels}"), waits.count.to_string())]
         });
         self.series("synchronous_wait_seconds", "summary", "How long writes have waited for followers.", times);
+    }
+
+    fn pushes(&mut self, pushes: &[Overview]) {
+        let states = pushes.iter().flat_map(|one| {
+            Overview::STATES.map(|state| {
+                (labels(&[("index", &one.index), ("target_alias", &one.alias), ("state", state)]), u8::from(one.state == state).to_string())
+            })
+        });
+        self.series("push_state", "gauge", "1 for the state that a push is in.", states);
+        let pending = pushes
+            .iter()
+            .filter_map(|one| Some((labels(&[("index", &one.index), ("target_alias", &one.alias)]), one.pending?.to_string())));
+        self.series("push_pending_operations", "gauge", "At most this many operations are still to be pushed.", pending);
     }
 
     fn rules(&mut self, rules: &[(FollowRule, RuleStats)]) {

@@ -14,6 +14,6 @@ settings! {
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// The ids of the channels that are told of paused followers, takeovers and failed snapshots.
+    /// The ids of the channels that are told of paused followers and pushes, takeovers and failed snapshots.
     EVENT_CHANNELS: Vec<String> = "notifications.events.channels", "", List;
 }
