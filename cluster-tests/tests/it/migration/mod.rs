@@ -4,11 +4,13 @@ mod changes;
 mod checks;
 mod dated;
 mod evidence;
+mod left_behind;
 mod many;
 mod night;
 mod old;
 mod planted;
 mod push;
+mod untidy;
 mod walk;
 
 use crate::NODE;

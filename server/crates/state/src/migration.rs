@@ -126,6 +126,8 @@ pub struct Ledger {
     pub closed: BTreeSet<String>,
     /// The settings and definitions that the old cluster has refused, each with the reason.
     pub refused: BTreeMap<String, String>,
+    /// The patterns of the migrations from the same connection that were finished before this one.
+    pub waves: BTreeSet<String>,
     /// Whether the rollback under way has done all but open the old cluster.
     pub is_ready_to_open: bool,
 }

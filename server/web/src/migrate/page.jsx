@@ -6,7 +6,7 @@ import { path } from "../lib/api.js";
 import { count, seconds } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { Badge, Button, Empty, ErrorNote, Field, FormDialog, Meter, Note, Panel } from "../ui/index.js";
-import { Comparison, Indices, Plan } from "./tables.jsx";
+import { Comparison, Indices, Plan, StaysBehind } from "./tables.jsx";
 
 /** @import { Cluster } from "../lib/api.js" */
 /** @import { Compared, MigrationPlan, Overview, Send, Status } from "./types.js" */
@@ -103,10 +103,22 @@ function Migration({ alias, status, send }) {
           onClose={() => setAsked("")}
         >
           <p>{STEPS[asked].text}</p>
+          {asked === "finish" && <Remains send={send} />}
         </FormDialog>
       )}
     </Panel>
   );
+}
+
+/**
+ * What only the old cluster has, which a plan of nothing lists.
+ * @param {{send: Send}} props
+ */
+function Remains({ send }) {
+  /** @type {{data?: MigrationPlan, error?: unknown, loading: boolean}} */
+  const { data, error } = useLoad(() => send("plan", { indices: [], definitions: [] }), []);
+  if (data) return <StaysBehind plan={data} />;
+  return error ? <ErrorNote error={error} /> : <p role="status">Asking the old cluster what stays behind…</p>;
 }
 
 /** @param {{status: Status, sentence: string}} props */

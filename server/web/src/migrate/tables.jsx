@@ -11,6 +11,9 @@ import { Badge, Note, Scroll } from "../ui/index.js";
 /** @type {Record<string, Tone>} */
 const TONES = { same: "ok", translated: "info", without_effect: "warn", refused: "bad", paused: "bad", following: "ok", pushing: "ok" };
 
+/** Further names of one kind are folded. */
+const NAMES_SHOWN = 5;
+
 const words = (/** @type {string} */ name) => name.replaceAll("_", " ");
 const badge = (/** @type {string} */ name) => <Badge tone={TONES[name]}>{words(name)}</Badge>;
 const duration = (/** @type {number | undefined} */ millis) => seconds(typeof millis === "number" ? millis / 1000 : undefined);
@@ -72,6 +75,7 @@ export function Plan({ plan }) {
   return (
     <>
       <Table label={`Plan for ${plan.server}`} columns={["Name", "Kind", "Verdict", "Documents", "Size", "Reasons"]} rows={rows} />
+      <StaysBehind plan={plan} />
       {plan.warnings.map((warning) => (
         <Note key={warning} tone="warn">
           {warning}
@@ -79,6 +83,24 @@ export function Plan({ plan }) {
       ))}
     </>
   );
+}
+
+/** @param {{plan: MigrationPlan}} props */
+export function StaysBehind({ plan }) {
+  const rows = (plan.left_behind ?? []).map((one) => [
+    words(one.kind),
+    one.count === undefined ? "not known" : count(one.count),
+    one.names.length > NAMES_SHOWN ? (
+      <details>
+        <summary>{one.names.slice(0, NAMES_SHOWN).join(", ")}, …</summary>
+        {one.names.slice(NAMES_SHOWN).join(", ")}
+      </details>
+    ) : (
+      one.names.join(", ")
+    ),
+    one.advice,
+  ]);
+  return rows.length ? <Table label="Stays behind" columns={["Stays behind", "Number", "Names", "Advice"]} rows={rows} /> : null;
 }
 
 /** @param {{searches: Compared[]}} props */

@@ -29,7 +29,8 @@ export type Status = {
 export type Overview = { connections: string[]; migrations: Status[] };
 export type PlanNote = { verdict: string; subject: string; reason: string };
 export type PlanItem = { kind: string; name: string; verdict: string; documents?: number; size_in_bytes?: number; notes: PlanNote[] };
-export type MigrationPlan = { server: string; refused: number; items: PlanItem[]; warnings: string[] };
+export type LeftBehind = { kind: string; count?: number; names: string[]; advice: string };
+export type MigrationPlan = { server: string; refused: number; items: PlanItem[]; left_behind?: LeftBehind[]; warnings: string[] };
 export type Compared = {
   difference?: string;
   refused_by_both?: string;

@@ -1,5 +1,6 @@
 //! The requests to one shard of a REST leader.
 
+use super::flush::Flush;
 use super::fresh::Fresh;
 use super::poller::{self, Stats};
 use super::sides::{Answer, Buckets, Hit, Leader, Poll, Primary, Range, Tally, cannot_follow, covers};
@@ -54,6 +55,7 @@ pub(super) struct LeaderIndex {
 pub(super) struct LeaderShard {
     shared: Arc<LeaderIndex>,
     pub(super) connection: Connection,
+    flush: Flush,
     pub(super) index: String,
     pub(super) uuid: IndexUuid,
     number: u32,
@@ -150,6 +152,7 @@ impl LeaderShard {
         Ok(Self {
             shared: services.memory::<Memory>().leader_index(&entry.follower_uuid),
             connection: Connection::get(services, &entry.leader_alias)?,
+            flush: Flush { services: services.clone(), follower: entry.follower_uuid.clone() },
             index: entry.leader_index.clone(),
             uuid: entry.leader_uuid.clone(),
             number,
@@ -283,6 +286,7 @@ impl Leader for LeaderShard {
     }
 
     async fn pause(&self, attempt: u32) {
+        self.flush.run_if_due(&self.connection, &self.index, attempt).await;
         clock::sleep(HOLD_PAUSE_FIRST.saturating_mul(1 << attempt.min(16)).min(HOLD_PAUSE_MAX)).await;
     }
 }

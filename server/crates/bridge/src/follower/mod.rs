@@ -9,6 +9,7 @@
 
 mod cursor;
 mod describe;
+mod flush;
 mod fresh;
 mod leader;
 mod limits;

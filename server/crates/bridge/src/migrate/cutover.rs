@@ -6,7 +6,7 @@ use super::fence::{self, write_block};
 use super::last_writes::{self, Marks};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{definition_sync, following, index_settings, inventory, way_back};
+use super::{definition_sync, following, index_settings, inventory, peculiar, way_back};
 use crate::follower::{self, lists};
 use crate::push::{self, Found, target};
 use crate::{Connection, Method, encode};
@@ -46,7 +46,7 @@ pub(super) async fn for_each<T: Send, F: Future<Output = Result<T>> + Send>(
 
 /// Whether the index had a write block of its own before the cut-over or the rollback.
 pub(super) fn was_blocked(index: &MigratedIndex) -> bool {
-    index.former_settings.get(BLOCKS_WRITE.key).is_some_and(|blocked| blocked == "true")
+    index.former_settings.get(BLOCKS_WRITE.key).is_some_and(|blocked| blocked == "true") || peculiar::was_read_only(index)
 }
 
 pub(super) fn require_running(work: &Work<'_>, name: &str) -> Result<()> {
@@ -124,6 +124,7 @@ pub(super) async fn stop_writes(work: &Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     // The status names what is missing of it once the writes have moved.
     fence::raise(work, &old).await?;
+    peculiar::lift_read_only(work, &old).await?;
     let mut have_ended = true;
     for list in lists(&survey::names_there(&old, work.migration)) {
         have_ended &= block_there(&work.connection, &list).await?;

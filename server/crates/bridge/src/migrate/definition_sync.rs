@@ -7,6 +7,7 @@ use super::definitions::{self, Found};
 use super::kept::is_stored;
 use super::phases::{Work, is_lasting};
 use super::plan::Item;
+use super::waves;
 use crate::push::target::FENCE;
 use crate::translate::{Product, Verdict};
 use crate::{Connection, Method, encode};
@@ -100,7 +101,8 @@ pub(super) async fn take(work: &mut Work<'_>) -> Result<Vec<String>> {
     // A template that is gone may be in the way of its successor, or be needed until that is stored.
     delete_gone(services, context, &listing, &mut migration.ledger.copied).await;
     let is_wanted = |_: &str, name: &str| selects(&migration.definitions, name);
-    let items = definitions::judge_found(services, version, listing.found.clone(), is_wanted, no_policy);
+    let mut items = definitions::judge_found(services, version, listing.found.clone(), is_wanted, no_policy);
+    waves::keep_own_definitions(&services.cluster.state(), migration, &mut items);
     let mut problems: Vec<String> = listing.refused.iter().chain(&items).filter_map(Item::refusal).collect();
     let here = Definitions::of_cluster(&services.cluster.state());
     for item in &items {
@@ -127,7 +129,7 @@ fn no_policy(_: &Services, _: &str, body: &Value) -> Result<Value> {
 pub(super) async fn make_room(services: &CcrServices, context: &Context, alias: &str, migration: &Migration) -> Result<()> {
     let mut copied = migration.ledger.copied.clone();
     if !copied.is_empty() {
-        let connection = Connection::get(services, alias)?;
+        let connection = Connection::get(services, alias)?.patient();
         let listing = list(&connection, &migration.definitions).await?;
         delete_gone(services, context, &listing, &mut copied).await;
     }

@@ -1,6 +1,7 @@
 //! The scripts, pipelines, templates and policies of an old cluster: reading, judging and storing them.
 
 use super::plan::{Item, Plan, PolicyCheck};
+use super::{cluster_settings, in_use};
 use crate::Connection;
 use crate::push::target::FENCE;
 use crate::translate::{self, Note, Product, ServerVersion, Verdict};
@@ -85,13 +86,17 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, patte
 
 /// Returns the definitions of some kinds, and a refusal for each kind that the connection's user may not list.
 pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> bool) -> Result<(Vec<Found>, Vec<Item>)> {
-    let (mut found, mut refused) = (Vec::new(), Vec::new());
+    let (version, mut found, mut refused) = (connection.version().await?, Vec::new(), Vec::new());
     for (kind, target) in KINDS {
         if !is_asked(kind) {
             continue;
         }
         match connection.fetch(target).await {
             Ok(answer) => found.extend(named(kind, &answer).into_iter().map(|(name, body)| (kind, name, body))),
+            // Amazon's service answers 401 for an API that it lacks. ILM policies are not moved, so no right to read them is needed.
+            Err(error)
+                if (error.status() == 401 && in_use::may_lack(version, Kind::named(kind)))
+                    || (error.status() == 403 && kind == ILM_POLICY) => {}
             Err(error) if matches!(error.status(), 401 | 403) => {
                 refused.push(Item::new(kind, "*", vec![Note::refused("listing", &error)], Value::Null));
             }
@@ -103,6 +108,11 @@ pub(super) async fn list(connection: &Connection, is_asked: impl Fn(&str) -> boo
     Ok((found, refused))
 }
 
+/// Whether a definition is marked as one that the server or a shipper has installed. Pure.
+pub(super) fn is_managed(body: &Value) -> bool {
+    body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true
+}
+
 /// Returns a verdict on the definitions that are wanted by their kind and name, and on the components of those.
 pub(super) fn judge_found(
     services: &CcrServices,
@@ -112,9 +122,7 @@ pub(super) fn judge_found(
     check: PolicyCheck,
 ) -> Vec<Item> {
     let mut items = Vec::new();
-    let is_built_in = |name: &str, body: &Value| {
-        name.starts_with(FENCE) || body["_meta"]["managed"] == true || body["policy"]["_meta"]["managed"] == true
-    };
+    let is_built_in = |name: &str, body: &Value| name.starts_with(FENCE) || is_managed(body);
     let is_selected = |kind: &str, name: &str, body: &Value| is_wanted(kind, name) && !is_built_in(name, body);
     let composed = found.iter().filter(|(kind, name, body)| *kind == INDEX_TEMPLATE && is_selected(kind, name, body));
     let components = composed.filter_map(|(.., body)| body["composed_of"].as_array()).flatten();
@@ -203,6 +211,7 @@ fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known:
 
 /// Stores the definitions that the plan accepts, but for the policies. One that fails after all becomes refused.
 pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut Plan) {
+    cluster_settings::copy(services, context, plan).await;
     for item in &mut plan.items {
         if item.verdict != Verdict::Refused
             && item.kind != POLICY

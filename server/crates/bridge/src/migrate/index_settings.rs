@@ -1,12 +1,13 @@
 //! Gives the old indices the settings that the indices here get after the cut-over.
 
+use super::peculiar::was_read_only;
 use super::phases::{Work, is_lasting};
 use super::survey::{self, Survey, counterpart};
 use super::way_back::present;
 use serde_json::{Map, Value};
 use tandem_common::Result;
 use tandem_common::settings::SettingScope;
-use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_WRITE, NUMBER_OF_REPLICAS, scope_of};
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY, BLOCKS_WRITE, NUMBER_OF_REPLICAS, scope_of};
 use tandem_state::migration::{MigratedIndex, Migration};
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -53,6 +54,13 @@ pub(super) fn note_sent(state: &ClusterState, migration: &mut Migration) {
 
 /// Notes that the old index is to have a write block after a rollback if this one has one now. Pure.
 pub(super) fn note_block(index: &IndexMetadata, noted: &mut MigratedIndex) {
+    if was_read_only(noted) {
+        // The block here stands for that one.
+        if BLOCKS_WRITE.get(&index.settings) {
+            return;
+        }
+        noted.former_settings.insert(BLOCKS_READ_ONLY.key.to_owned(), Value::Null);
+    }
     let block = if BLOCKS_WRITE.get(&index.settings) { Value::from("true") } else { Value::Null };
     noted.former_settings.insert(BLOCKS_WRITE.key.to_owned(), block);
 }

@@ -1,5 +1,6 @@
 //! Lists the indices of an old cluster, and judges each.
 
+use super::peculiar;
 use super::plan::Item;
 use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
@@ -18,17 +19,23 @@ pub(super) struct Listed {
     /// Its name here.
     name: String,
     name_there: String,
-    is_open: bool,
+    pub(super) is_open: bool,
+    /// Whether it lacks a primary shard.
+    is_red: bool,
     bytes: Option<u64>,
     /// Why it would not back the same data stream here.
     pub(super) misfit: Option<String>,
 }
 
 /// Returns the selected indices of the old cluster, by their names here. Those that were closed in place of a deletion do not count.
-pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
+pub(super) async fn list_with_closed(
+    services: &CcrServices,
+    connection: &Connection,
+    patterns: &[String],
+) -> Result<BTreeMap<String, Listed>> {
     let version = connection.version().await?;
     let wildcards = if version.has_hidden_indices() { "&expand_wildcards=all" } else { "" };
-    let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,pri.store.size{wildcards}")).await?;
+    let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,health,pri.store.size{wildcards}")).await?;
     let streams = Streams::fetch(connection).await?;
     let state = services.cluster.state();
     let listed = |row: &Value| {
@@ -39,8 +46,19 @@ pub(super) async fn list(services: &CcrServices, connection: &Connection, patter
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
         let is_open = row["status"] != "close";
         let is_deleted = !is_open && state.migrations.get(connection.alias()).is_some_and(|found| found.ledger.closed.contains(&name));
-        (!is_deleted)
-            .then(|| (name.clone(), Listed { misfit: streams.misfit(there, &name), name, name_there: there.to_owned(), is_open, bytes }))
+        (!is_deleted).then(|| {
+            (
+                name.clone(),
+                Listed {
+                    misfit: streams.misfit(there, &name),
+                    name,
+                    name_there: there.to_owned(),
+                    is_open,
+                    is_red: row["health"] == "red",
+                    bytes,
+                },
+            )
+        })
     };
     Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
 }
@@ -50,10 +68,23 @@ pub(super) fn is_followed(state: &ClusterState, alias: &str, name: &str) -> bool
     state.replications.get(name).is_some_and(|entry| entry.leader_alias == alias && entry.leader_name() == name)
 }
 
+/// As [`list_with_closed`], but a closed index stays behind until it is opened. It counts only if it is followed or selected by its name.
+#[tandem_common::boxed]
+pub(super) async fn list(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<BTreeMap<String, Listed>> {
+    let (mut all, state) = (list_with_closed(services, connection, patterns).await?, services.cluster.state());
+    all.retain(|name, listed| listed.is_open || is_followed(&state, connection.alias(), name) || patterns.contains(name));
+    Ok(all)
+}
+
 /// Whether the index of this name is what a rollback has left, and nobody has opened it for writes since.
 fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> bool {
     let migration = state.migrations.get(alias).filter(|migration| migration.phase == Phase::RolledBack);
     migration.zip(state.indices.get(name)).is_some_and(|(migration, index)| migration.has(index) && BLOCKS_WRITE.get(&index.settings))
+}
+
+/// Whether the index of this name is a copy of its namesake in the old cluster, which a migration may replace.
+pub(super) fn is_ours(state: &ClusterState, alias: &str, name: &str) -> bool {
+    is_followed(state, alias, name) || is_rolled_back(state, alias, name)
 }
 
 /// Finds every reason why an index would not be the same here.
@@ -68,16 +99,20 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
     let described =
         ask(connection, &format!("/{path}?flat_settings=true"), "reading its mappings", &mut notes).await?[&listed.name_there].clone();
     let mut documents = None;
-    if listed.is_open {
+    if !listed.is_open {
+        notes.push(Note::new(Verdict::Refused, "state", "it is closed; open it, or leave it out"));
+    } else if listed.is_red {
+        let reason = "it is red, so a copy would lack documents; if it is skipped, it is followed once it has all its primary shards";
+        notes.push(Note::new(Verdict::Refused, "health", reason));
+    } else {
         documents = ask(connection, &format!("/{path}/_count"), "searching it", &mut notes).await?["count"].as_u64();
         ask(connection, &format!("/{path}/_stats/docs?level=shards"), "reading its statistics", &mut notes).await?;
         ask(connection, &format!("/_cluster/state/metadata/{path}?filter_path=cluster_uuid"), "reading the cluster state", &mut notes)
             .await?;
-    } else {
-        notes.push(Note::new(Verdict::Refused, "state", "it is closed; open it, or leave it out"));
     }
+    notes.extend(peculiar::notes(&described["settings"]));
     let state = services.cluster.state();
-    let is_ours = is_followed(&state, connection.alias(), name) || is_rolled_back(&state, connection.alias(), name);
+    let is_ours = is_ours(&state, connection.alias(), name);
     let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });
     notes.extend(named.err().map(|error| Note::refused("its name in this cluster", &error)));
     if let Some(reason) = &listed.misfit {

@@ -6,26 +6,33 @@
 //! write. The subject of a migration is its patterns: the side that does not lead gets the creations, deletions, aliases and definitions of
 //! the other (`following`, `way_back`), and creates no selected index itself (`fence`).
 
+mod cluster_settings;
 pub mod compare;
 mod counterparts;
 pub mod cutover;
+mod dashboards;
 mod definition_sync;
 mod definitions;
 mod evidence;
 mod fence;
 mod following;
+mod in_use;
 mod index_settings;
 mod inventory;
 mod kept;
 mod last_writes;
+mod left_behind;
+mod peculiar;
 mod phases;
 pub mod plan;
 pub mod rollback;
 pub mod status;
 mod survey;
+mod waves;
 mod way_back;
 
 pub(crate) use kept::keep_definitions;
+pub use left_behind::LeftBehind;
 pub use plan::{Item, Plan, PolicyCheck, Selection};
 pub(crate) use rollback::HANDLERS;
 pub use status::{IndexStatus, Status, status};
@@ -116,7 +123,10 @@ pub fn start_driver(services: &CcrServices) {
 #[tandem_common::boxed]
 pub async fn plan(services: &CcrServices, context: &Context, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
     require_administrator(services, context)?;
-    plan::make(services, alias, selection, check).await
+    let selection = selection.completed(services, alias).await?;
+    let mut plan = plan::make(services, alias, &selection, check).await?;
+    plan.left_behind = left_behind::list(services, alias, &plan.items).await?;
+    Ok(plan)
 }
 
 /// Copies the definitions and begins to follow the indices. After a rollback, the copies here give way to new ones.
@@ -132,8 +142,10 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     if let Some(before) = before.filter(|before| !matches!(before.phase, Phase::Following | Phase::RolledBack | Phase::Finished)) {
         return Err(not_now("start", alias, before.phase));
     }
+    let selection = &selection.completed(services, alias).await?;
     let mut plan = plan::make(services, alias, selection, check).await?;
     plan.require_accepted(selection)?;
+    plan.left_behind = left_behind::list(services, alias, &plan.items).await?;
     if plan.accepted_indices().next().is_none() {
         return Err(Error::illegal_argument(format!("[{alias}] has no index to move for [{}]", selection.indices.join(","))));
     }
@@ -167,7 +179,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         user: None,
         detail: None,
         failure: None,
-        ledger: Ledger { copied, closed, ..Ledger::default() },
+        ledger: Ledger { copied, closed, waves: before.map(|before| waves::finished(before)).unwrap_or_default(), ..Ledger::default() },
     };
     retry_on_conflict(context, || async {
         let state = services.cluster.state();
@@ -198,6 +210,7 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
     let selection = Selection::of(&migration);
     let mut plan = plan::make(services, alias, &selection, check).await?;
     plan.require_accepted(&selection)?;
+    plan.require_movable(&migration)?;
     definition_sync::make_room(services, context, alias, &migration).await?;
     definitions::copy(services, context, &mut plan).await;
     plan.require_accepted(&selection)?;

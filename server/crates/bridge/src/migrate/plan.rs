@@ -1,6 +1,8 @@
 //! The plan of a migration: a verdict on every index and definition, with all its reasons.
 
-use super::{definitions, inventory};
+use super::left_behind::LeftBehind;
+use super::peculiar::NO_WAY_BACK;
+use super::{cluster_settings, dashboards, definitions, inventory, waves};
 use crate::Connection;
 use crate::translate::{Note, Product, Verdict, refusals, verdict_of};
 use serde_json::Value;
@@ -37,6 +39,18 @@ impl Selection {
             skips_refused: migration.skips_refused,
             accepts_filtered_source: migration.accepts_filtered_source,
         }
+    }
+
+    /// Returns what a request for this selection moves: without what earlier waves have moved, and with the objects of Dashboards.
+    #[tandem_common::boxed]
+    pub(super) async fn completed(&self, services: &CcrServices, alias: &str) -> Result<Selection> {
+        let (connection, state, mut selection) = (Connection::get(services, alias)?.patient(), services.cluster.state(), self.clone());
+        if let Some(last) = state.migrations.get(alias) {
+            waves::exclude_moved(&state, last, &mut selection.indices);
+        }
+        let added = dashboards::patterns(services, &connection, &selection.indices).await?;
+        selection.indices.extend(added);
+        Ok(selection)
     }
 }
 
@@ -78,9 +92,11 @@ impl Item {
 pub struct Plan {
     /// The product and the release of the old cluster.
     pub server: String,
-    /// The indices, then the definitions in the order in which they are stored.
+    /// The indices, the cluster settings, and then the definitions in the order in which they are stored.
     pub items: Vec<Item>,
-    /// What is not moved, or cannot be seen from here.
+    /// What has no item, and stays in the old cluster. A cut-over does not look for it.
+    pub left_behind: Vec<LeftBehind>,
+    /// What cannot go back, is not moved, or cannot be seen from here.
     pub warnings: Vec<String>,
 }
 
@@ -93,17 +109,39 @@ impl Plan {
         let reasons: Vec<String> = self.items.iter().filter_map(Item::refusal).collect();
         if reasons.is_empty() || selection.skips_refused { Ok(()) } else { Err(Error::Validation { reasons }) }
     }
+
+    /// Fails if an index is refused that was accepted before, because that is never skipped.
+    pub(super) fn require_movable(&self, migration: &Migration) -> Result<()> {
+        let followed = self.items.iter().filter(|item| item.kind == Item::INDEX && migration.indices.contains_key(&item.name));
+        let reasons: Vec<String> = followed.filter_map(Item::refusal).collect();
+        if reasons.is_empty() { Ok(()) } else { Err(Error::Validation { reasons }) }
+    }
 }
 
+#[tandem_common::boxed]
 pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
-    let connection = &Connection::get(services, alias)?;
+    let connection = &Connection::get(services, alias)?.patient();
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
     for listed in inventory::list(services, connection, &selection.indices).await?.values() {
         items.push(inventory::judge(services, connection, selection.accepts_filtered_source, listed).await?);
     }
+    // Settings that cannot be read are named among what stays behind.
+    let (settings, state) = (cluster_settings::read(connection).await.unwrap_or_default(), services.cluster.state());
+    items.extend(cluster_settings::items(&state, settings, &selection.definitions));
     items.extend(definitions::judge(services, connection, &selection.definitions, check).await?);
-    Ok(Plan { server, items, warnings: warnings(connection).await })
+    let mut all: Vec<String> = items.iter().filter_map(without_way_back).collect();
+    if let Some(last) = state.migrations.get(alias) {
+        waves::keep_own_definitions(&state, last, &mut items);
+        all.extend(waves::warnings(last, &selection.indices));
+    }
+    all.extend(warnings(connection).await);
+    Ok(Plan { server, items, left_behind: Vec::new(), warnings: all })
+}
+
+fn without_way_back(item: &Item) -> Option<String> {
+    let note = item.notes.iter().find(|note| note.subject == NO_WAY_BACK)?;
+    Some(format!("There is no way back once [{}] has taken a write here: {}. Move it in a wave of its own.", item.name, note.reason))
 }
 
 async fn warnings(connection: &Connection) -> Vec<String> {

@@ -14,7 +14,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::admin::block;
-use tandem_common::settings::catalogue::{BLOCKS_WRITE, VERIFIED_BEFORE_CLOSE};
+use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE, VERIFIED_BEFORE_CLOSE};
 use tandem_common::{Error, Result};
 use tandem_failover::workflow::retry_on_conflict;
 use tandem_state::migration::{Migration, Phase};
@@ -191,6 +191,8 @@ async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<
 /// Returns the update that gives an old index its former settings, and a write block. Pure.
 pub(super) fn blocked(migration: &Migration, name: &str, there: &OldIndex) -> Update {
     let mut settings = migration.indices.get(name).map(|noted| noted.former_settings.clone()).unwrap_or_default();
+    // It would refuse the closing and the deletion of the index.
+    settings.shift_remove(BLOCKS_READ_ONLY.key);
     settings.extend(write_block());
     there.lacking(&settings)
 }

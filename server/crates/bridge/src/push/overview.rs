@@ -4,7 +4,7 @@ use super::{has_not_begun, progress};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, join_all};
-use tandem_following::CcrServices;
+use tandem_following::{CcrServices, roles};
 use tandem_state::IndexMetadata;
 use tandem_state::push::Push;
 
@@ -29,13 +29,13 @@ impl Overview {
     pub const STATES: [&'static str; 4] = ["waiting", "syncing", "retrying", "paused"];
 }
 
-/// Returns all pushes.
+/// Returns the pushes of the indices that the caller may see.
 #[tandem_common::boxed]
 pub async fn overview(services: &CcrServices, context: &Context) -> Vec<Overview> {
     let (state, context) = (services.cluster.state(), Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() });
     let mut asked = Vec::new();
-    for (uuid, push) in state.pushes.iter() {
-        if let Some(index) = state.index_by_uuid(uuid) {
+    for (uuid, push) in &state.pushes {
+        if let Some(index) = state.index_by_uuid(uuid).filter(|index| roles::shown(services, &context)(&index.name)) {
             asked.push(of_one(services, &context, index, push));
         }
     }

@@ -4,8 +4,8 @@ use crate::{Connection, Method, encode};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use tandem_common::settings::catalogue::{
-    AUTO_EXPAND_REPLICAS, BLOCKS_WRITE, GC_DELETES, INDEX_ALLOCATION_ENABLE, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
-    NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS,
+    AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY, BLOCKS_WRITE, GC_DELETES, INDEX_ALLOCATION_ENABLE, NUMBER_OF_REPLICAS,
+    NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS,
 };
 use tandem_common::{Error, ErrorKind, Result, log};
 use tandem_state::IndexMetadata;
@@ -92,6 +92,9 @@ impl Target {
     pub(crate) fn settings_while_pushed(&self, is_fenced: bool) -> (Map<String, Value>, Map<String, Value>) {
         let mut needed = Map::new();
         needed.insert(BLOCKS_WRITE.key.into(), Value::Null);
+        if self.settings[BLOCKS_READ_ONLY.key] == "true" {
+            needed.insert(BLOCKS_READ_ONLY.key.into(), Value::Null);
+        }
         needed.insert(GC_DELETES.key.into(), REMEMBER_DELETES.into());
         // The documents have been through it here, and no request can skip it.
         if !self.settings[FINAL_PIPELINE].is_null() {
@@ -154,7 +157,15 @@ pub(crate) async fn put_settings(connection: &Connection, name: &str, settings: 
 
 /// As [`put_settings`], for a list of encoded names.
 pub(crate) async fn put_settings_of(connection: &Connection, list: &str, settings: &Map<String, Value>) -> Result<()> {
-    let body = Value::Object(settings.clone());
+    // A read-only index takes only a request that lifts the block and does nothing else.
+    if settings.len() > 1 && settings.contains_key(BLOCKS_READ_ONLY.key) {
+        send_settings(connection, list, Value::from_iter([(BLOCKS_READ_ONLY.key, Value::Null)])).await?;
+    }
+    send_settings(connection, list, Value::Object(settings.clone())).await
+}
+
+#[tandem_common::boxed]
+async fn send_settings(connection: &Connection, list: &str, body: Value) -> Result<()> {
     let answer = connection.json(Method::PUT, &format!("/{list}/_settings"), Some(&body)).await?;
     if answer["acknowledged"] == true {
         Ok(())

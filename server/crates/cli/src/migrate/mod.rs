@@ -24,6 +24,9 @@ const PLAN_LIMIT: Duration = Duration::from_secs(600);
 /// How long a command watches a step that fails to open the old cluster. The server goes on trying.
 const STUCK_LIMIT: Duration = Duration::from_secs(10);
 
+/// How long `finish` waits to hear what stays behind. The old cluster may be gone by then.
+const LEFT_BEHIND_LIMIT: Duration = Duration::from_secs(20);
+
 /// The arguments of `tandem migrate`.
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
@@ -38,7 +41,7 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Step {
-    /// Says what would become of every index and definition; exit code 3 if something is refused
+    /// Says what would become of every index and definition, and what stays behind; exit code 3 if something is refused
     Plan(Selection),
     /// Copies the definitions, and follows the indices
     Start {
@@ -188,7 +191,11 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
             Box::pin(migration.change("_rollback", &json!({"drain_timeout": drain_timeout}), consent, pages::rollback(&migration.alias)))
                 .await
         }
-        Step::Finish(consent) => Box::pin(migration.change("_finish", &json!({}), consent, pages::finish(&migration.alias))).await,
+        Step::Finish(consent) => {
+            let mut plan = pages::finish(&migration.alias);
+            plan.warnings.extend(Box::pin(migration.left_behind()).await);
+            Box::pin(migration.change("_finish", &json!({}), consent, plan)).await
+        }
         Step::Unfence(_) => Err(Error::internal("[unfence] needs no migration")),
     }
 }
@@ -200,6 +207,16 @@ impl Migration {
 
     async fn post(&self, step: &str, body: &Value) -> Result<Value> {
         self.api.within(PLAN_LIMIT).call("POST", &format!("{}/{step}", self.path()), Some(body)).await
+    }
+
+    /// Returns a warning for each kind of thing that only the old cluster has. A plan of nothing lists them.
+    async fn left_behind(&self) -> Vec<String> {
+        let nothing = Value::from_iter(["indices", "definitions"].map(|key| (key, Value::Array(Vec::new()))));
+        let (api, path) = (self.api.within(LEFT_BEHIND_LIMIT), format!("{}/_plan", self.path()));
+        match api.call("POST", &path, Some(&nothing)).await {
+            Ok(plan) => pages::left_behind(&plan).iter().map(|line| format!("Stays behind: {line}")).collect(),
+            Err(error) => vec![format!("What stays behind is not known: {error}")],
+        }
     }
 
     /// Returns the status once every follower exists, or with `is_whole` once each has its first copy.

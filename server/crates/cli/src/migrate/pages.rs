@@ -7,6 +7,9 @@ use crate::words::{grouped, millis};
 use serde_json::Value;
 use tandem_common::units::format_bytes;
 
+/// How many names of one kind that stays behind are printed. The JSON has them all.
+const NAMES_MAX: usize = 30;
+
 fn tone(verdict: &Value) -> Tone {
     match text(verdict) {
         "refused" => Tone::Bad,
@@ -43,6 +46,12 @@ pub(super) fn plan(plan: &Value) -> Page {
             );
         }
     }
+    let left = left_behind(plan);
+    if !left.is_empty() {
+        page.gap();
+        page.toned(Tone::Heading, "Stays behind");
+        left.iter().for_each(|line| page.toned(Tone::Warning, &format!("  {line}")));
+    }
     page.gap();
     for warning in texts(&plan["warnings"]) {
         page.toned(Tone::Warning, &format!("! {warning}"));
@@ -51,6 +60,18 @@ pub(super) fn plan(plan: &Value) -> Page {
     page.line(&format!("{}: {}", text(&plan["server"]), counts.join(", ")));
     page.gap();
     page
+}
+
+/// Returns a line for each kind of thing that a plan leaves in the old cluster.
+pub(super) fn left_behind(plan: &Value) -> Vec<String> {
+    let line = |one: &Value| {
+        let (mut names, count) = (texts(&one["names"]), one["count"].as_u64().map_or_else(|| "not known".to_owned(), grouped));
+        names.truncate(NAMES_MAX);
+        let more = if number(&one["count"]) > names.len() as u64 { ", ..." } else { "" };
+        let named = if names.is_empty() { String::new() } else { format!(" ({}{more})", names.join(", ")) };
+        format!("{}: {count}{named}: {}", words(&one["kind"]), text(&one["advice"]))
+    };
+    items(&plan["left_behind"]).iter().map(line).collect()
 }
 
 /// Says in a sentence where a migration stands.

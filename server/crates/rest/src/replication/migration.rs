@@ -11,7 +11,7 @@ use http::Method;
 use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_bridge::migrate::compare::{self, Compared, Search};
-use tandem_bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, Plan, Selection, Status};
+use tandem_bridge::migrate::{self, CutoverRequest, DRAIN_TIMEOUT, IndexStatus, Item, LeftBehind, Plan, Selection, Status};
 use tandem_bridge::translate::{Note, Verdict};
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
@@ -198,15 +198,33 @@ struct MigrationPlanJson {
     without_effect: usize,
     refused: usize,
     items: Vec<PlanItemJson>,
+    left_behind: Vec<LeftBehindJson>,
     warnings: Vec<String>,
 }
 
 impl MigrationPlanJson {
-    fn of(Plan { server, items, warnings }: Plan) -> Self {
+    fn of(Plan { server, items, left_behind, warnings }: Plan) -> Self {
         let count = |verdict: Verdict| items.iter().filter(|item| item.verdict == verdict).count();
         let [same, translated, without_effect, refused] =
             [Verdict::Same, Verdict::Translated, Verdict::WithoutEffect, Verdict::Refused].map(count);
-        Self { server, same, translated, without_effect, refused, items: items.into_iter().map(PlanItemJson::of).collect(), warnings }
+        let (items, left_behind) =
+            (items.into_iter().map(PlanItemJson::of).collect(), left_behind.into_iter().map(LeftBehindJson::of).collect());
+        Self { server, same, translated, without_effect, refused, items, left_behind, warnings }
+    }
+}
+
+/// The things of one kind that stay in the old cluster. There is no `count` if that does not list them.
+#[response]
+struct LeftBehindJson {
+    kind: &'static str,
+    count: Option<u64>,
+    names: Vec<String>,
+    advice: String,
+}
+
+impl LeftBehindJson {
+    fn of(LeftBehind { kind, count, names, advice }: LeftBehind) -> Self {
+        Self { kind, count, names, advice }
     }
 }
 

@@ -1,0 +1,81 @@
+//! Old indices with settings that change how they move: what the plan says of them, and what a cut-over does for them.
+
+use super::phases::Work;
+use super::survey::{self, Survey, Update, counterpart};
+use crate::translate::{Note, Verdict};
+use serde_json::{Map, Value};
+use tandem_common::Result;
+use tandem_common::settings::catalogue::{APPEND_ONLY, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, TRANSLOG_DURABILITY};
+use tandem_state::migration::MigratedIndex;
+
+/// The subject of a note that says why the old index would not take the writes that are made here.
+pub(super) const NO_WAY_BACK: &str = "no way back";
+
+/// The settings under which an index refuses a push, each with its value, `*` for any, and the reason.
+const REFUSE_PUSH: [(&str, &str, &str); 6] = [
+    (APPEND_ONLY.definition().key, "true", "it is append-only, and refuses documents that have an id"),
+    ("index.store.type", "remote_snapshot", "it is a searchable snapshot"),
+    ("index.store.type", "snapshot", "it is a searchable snapshot"),
+    ("index.plugins.replication.follower.leader_index", "*", "it follows another cluster"),
+    ("index.xpack.ccr.following_index", "true", "it follows another cluster"),
+    ("index.ingestion_source.type", "*", "it takes its documents from a stream"),
+];
+
+/// Returns what the plan says of an index with these flat settings. Pure.
+pub(super) fn notes(settings: &Value) -> Vec<Note> {
+    let has = |key: &str, wanted: &str| settings[key].as_str().is_some_and(|value| wanted == "*" || value.eq_ignore_ascii_case(wanted));
+    let refusing = REFUSE_PUSH.iter().filter(|(key, value, _)| has(key, value));
+    let mut notes: Vec<Note> = refusing.map(|(.., reason)| Note::new(Verdict::Same, NO_WAY_BACK, *reason)).collect();
+    for (key, value, verdict, reason) in [
+        (BLOCKS_READ_ONLY.key, "true", Verdict::Translated, "it becomes a write block at the cut-over, and a rollback restores it"),
+        (
+            BLOCKS_READ_ONLY_ALLOW_DELETE.key,
+            "true",
+            Verdict::Same,
+            "the index is copied, but cannot be fenced; free disk space there first",
+        ),
+        (
+            TRANSLOG_DURABILITY.key,
+            "async",
+            Verdict::Same,
+            "writes arrive only when the old cluster has synced them, so the cut-over flushes it",
+        ),
+    ] {
+        notes.extend(has(key, value).then(|| Note::new(verdict, format!("setting [{key}]"), reason)));
+    }
+    notes
+}
+
+/// Whether the old index was read-only before the cut-over. Pure.
+pub(super) fn was_read_only(index: &MigratedIndex) -> bool {
+    index.former_settings.get(BLOCKS_READ_ONLY.key).is_some_and(|blocked| blocked == "true")
+}
+
+/// Lifts `index.blocks.read_only`, which would refuse the write block that takes its place. Its former value has been noted.
+#[tandem_common::boxed]
+pub(super) async fn lift_read_only(work: &Work<'_>, old: &Survey) -> Result<()> {
+    let (lifted, mut updates) = (Map::from_iter([(BLOCKS_READ_ONLY.key.to_owned(), Value::Null)]), Vec::<Update>::new());
+    for (name, noted) in &work.migration.indices {
+        updates.extend(counterpart(old, work.migration, name).filter(|_| was_read_only(noted)).map(|there| there.lacking(&lifted)));
+    }
+    survey::put_settings(&work.connection, updates).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_index_that_refuses_a_push_has_no_way_back() {
+        for (key, value, expected) in [
+            ("index.append_only.enabled", "true", Some(NO_WAY_BACK)),
+            ("index.append_only.enabled", "false", None),
+            ("index.store.type", "remote_snapshot", Some(NO_WAY_BACK)),
+            ("index.store.type", "niofs", None),
+            ("index.plugins.replication.follower.leader_index", "east:a", Some(NO_WAY_BACK)),
+            ("index.translog.durability", "ASYNC", Some("setting [index.translog.durability]")),
+        ] {
+            assert_eq!(notes(&Value::from_iter([(key, value)])).first().map(|note| note.subject.as_str()), expected, "{key}");
+        }
+    }
+}
