@@ -65,7 +65,8 @@ struct Listing {
 
 #[tandem_common::boxed]
 async fn list(connection: &Connection, patterns: &[String]) -> Result<Listing> {
-    let has_search_pipelines = connection.version().await?.product == Product::OpenSearch;
+    let version = connection.version().await?;
+    let has_search_pipelines = version.product == Product::OpenSearch || version.may_be_disguised();
     let mut kinds = KINDS.map(|(kind, _)| kind).to_vec();
     kinds.retain(|kind| !patterns.is_empty() && (*kind != Kind::SearchPipeline || has_search_pipelines));
     let (found, refused) = definitions::list(connection, |name| kinds.iter().any(|kind| kind.name() == name)).await?;

@@ -48,7 +48,7 @@ struct Planned {
 /// The caller is not a full administrator; the request does not name this cluster.
 #[tandem_common::boxed]
 pub async fn plan(services: &CcrServices, context: &Context, request: Request) -> Result<Share> {
-    Ok(planned(services, context, &request.as_led_now()).await?.share)
+    Ok(planned(services, context, &request.oriented()).await?.share)
 }
 
 /// Does what is left to do in this cluster, and returns it.
@@ -57,7 +57,7 @@ pub async fn plan(services: &CcrServices, context: &Context, request: Request) -
 /// As [`plan`]; there are obstacles; a step fails. The steps before it stay done.
 #[tandem_common::boxed]
 pub async fn apply(services: &CcrServices, context: &Context, request: Request) -> Result<Share> {
-    let request = request.as_led_now();
+    let request = request.oriented();
     let Planned { share, links, group } = planned(services, context, &request).await?;
     if !share.obstacles.is_empty() {
         return Err(Error::illegal_argument(share.obstacles.join(" ")));

@@ -65,7 +65,7 @@ impl Role {
 
 impl Request {
     /// Swaps leader and standby if the one follows the other, as after a takeover. Repeating a request must not move the lead.
-    pub(super) fn as_led_now(mut self) -> Self {
+    pub(super) fn oriented(mut self) -> Self {
         if self.leader.facts.group.as_ref().is_some_and(|group| group.is_followed && group.peer.uuid == self.standby.cluster_uuid) {
             std::mem::swap(&mut self.leader, &mut self.standby);
         }
@@ -187,7 +187,7 @@ mod tests {
             (None, follows("lost"), "east", Some("promote west")),
             (follows("north"), None, "east", Some("a third cluster")),
         ] {
-            let request = request(east, west).as_led_now();
+            let request = request(east, west).oriented();
             let found = request.obstacles();
             assert_eq!((request.leader.cluster_name.as_str(), found.len()), (leader, usize::from(obstacle.is_some())), "{found:?}");
             assert!(obstacle.is_none_or(|part| found[0].contains(part)), "{found:?}");
