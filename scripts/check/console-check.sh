@@ -45,22 +45,25 @@ CHROMIUM=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || com
 export CHROMIUM CONSOLE_BINARY=$tandem
 
 folder=$(mktemp -d)
-finish() {
+stop_demos() {
   for data in "$folder"/*/; do
     [[ ! -d $data ]] || "$tandem" demo --stop --data "$data" >/dev/null || true
   done
+}
+finish() {
+  stop_demos
   rm -rf "$folder"
 }
 trap finish EXIT
 
 # A killed node is detected by its closed connections. A node that is only slow on a busy machine must stay in its cluster.
-patient=(-E cluster.fault_detection.follower_check.timeout=20s -E cluster.fault_detection.leader_check.timeout=20s)
+demo_options=(-E cluster.fault_detection.follower_check.timeout=20s -E cluster.fault_detection.leader_check.timeout=20s)
 
 # lane NUMBER FILE...: runs test files one after the other, against a demo of their own.
 lane() {
   local state port=()
   [[ -z ${CONSOLE_PORT:-} ]] || port=(--port $((CONSOLE_PORT + 10 * $1)))
-  state=$("$tandem" demo --background --json --no-browser --data "$folder/$1" "${port[@]}" "${patient[@]}") || return
+  state=$("$tandem" demo --background --json --no-browser --data "$folder/$1" "${port[@]}" "${demo_options[@]}") || return
   CONSOLE_DEMO=$(node -p 'JSON.parse(process.argv[1]).control' "$state") \
     CONSOLE_URL=$(node -p 'JSON.parse(process.argv[1]).clusters[0].nodes[0].url' "$state") \
     node --test --test-concurrency=1 --test-reporter=spec "${@:2}"
@@ -69,7 +72,7 @@ lane() {
 # The tests that kill whole clusters mostly wait, so they run beside the others.
 others=()
 for file in test/*.browser.js; do
-  [[ $file == test/failover.* || $file == test/secured.* ]] || others+=("$file")
+  [[ $file == test/failover.* || $file == test/secured.* || $file == test/protected.* ]] || others+=("$file")
 done
 lane 1 test/failover.browser.js test/secured.browser.js >"$folder/log" 2>&1 &
 beside=$!
@@ -77,5 +80,10 @@ failed=
 lane 0 "${others[@]}" || failed=yes
 wait "$beside" || failed=yes
 cat "$folder/log"
+
+# The protected demo runs alone, because its leader loses the lead if it is starved for the length of a lease.
+stop_demos
+demo_options+=(--protected)
+lane 2 test/protected.browser.js || failed=yes
 [[ -z $failed ]] || die "browser tests have failed, see above"
 echo "console-check: all is well"

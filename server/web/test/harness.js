@@ -26,34 +26,37 @@ export const api = new Cluster([url]);
 let browser;
 after(async () => (await browser)?.close());
 
-/**
- * Declares a test that gets a page in a fresh profile. It fails on an uncaught error, a violation of the content security policy, a
- * request that leaves the machine, and if `MARKUP` took effect. `options` are those of Playwright's `newContext`.
- */
+/** Declares a test that gets a page in a fresh profile, as `inFreshProfile` makes it. */
 export function browserTest(name, body, options = {}) {
-  test(name, async () => {
-    browser ??= chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args: [...FLAGS, "--disable-sync"] });
-    const defaults = { viewport: { width: 1280, height: 800 }, permissions: ["clipboard-read", "clipboard-write"] };
-    const context = await (await browser).newContext({ ...defaults, reducedMotion: "reduce", ...options });
-    context.setDefaultTimeout(Number(process.env.CONSOLE_PATIENCE ?? PATIENCE_MILLIS));
-    if (process.env.CONSOLE_DIST) await context.route(/\/_console\/console-\w+\.(js|css)$/, serveDist);
-    const page = await context.newPage();
-    const problems = [];
-    page.on("pageerror", (error) => problems.push(error.stack));
-    page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && problems.push(message.text()));
-    page.on("request", (request) => /^https?:\/\/(?!127\.0\.0\.1:|localhost:)/.test(request.url()) && problems.push(request.url()));
-    try {
-      await body(page);
-      assert.equal(await page.evaluate(() => Boolean(window.injected)), false, "markup took effect");
-      assert.deepEqual(problems, []);
-    } catch (error) {
-      await screenshot(page, `failed-${name.replace(/\W+/g, "-").slice(0, 60)}`).catch(() => {});
-      console.error(...problems, await page.locator("body").innerText({ timeout: 5000 }).catch(String));
-      throw error;
-    } finally {
-      await context.close();
-    }
-  });
+  test(name, () => inFreshProfile(name, body, options));
+}
+
+/**
+ * Runs `body` with a page in a fresh profile. It fails on an uncaught error, a violation of the content security policy, a request that
+ * leaves the machine, and if `MARKUP` took effect. `options` are those of Playwright's `newContext`.
+ */
+export async function inFreshProfile(name, body, options = {}) {
+  browser ??= chromium.launch({ executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium", args: [...FLAGS, "--disable-sync"] });
+  const defaults = { viewport: { width: 1280, height: 800 }, permissions: ["clipboard-read", "clipboard-write"] };
+  const context = await (await browser).newContext({ ...defaults, reducedMotion: "reduce", ...options });
+  context.setDefaultTimeout(Number(process.env.CONSOLE_PATIENCE ?? PATIENCE_MILLIS));
+  if (process.env.CONSOLE_DIST) await context.route(/\/_console\/console-\w+\.(js|css)$/, serveDist);
+  const page = await context.newPage();
+  const problems = [];
+  page.on("pageerror", (error) => problems.push(error.stack));
+  page.on("console", (message) => /Content Security Policy|Trusted/.test(message.text()) && problems.push(message.text()));
+  page.on("request", (request) => /^https?:\/\/(?!127\.0\.0\.1:|localhost:)/.test(request.url()) && problems.push(request.url()));
+  try {
+    await body(page);
+    assert.equal(await page.evaluate(() => Boolean(window.injected)), false, "markup took effect");
+    assert.deepEqual(problems, []);
+  } catch (error) {
+    await screenshot(page, `failed-${name.replace(/\W+/g, "-").slice(0, 60)}`).catch(() => {});
+    console.error(...problems, await page.locator("body").innerText({ timeout: 5000 }).catch(String));
+    throw error;
+  } finally {
+    await context.close();
+  }
 }
 
 /** Answers with the bundle in dist/, which a binary embeds only once it is built again. */
