@@ -5,6 +5,7 @@ use crate::ingest::geoip::database;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
+use tandem_cluster_tests::process::{follow, level};
 use tandem_cluster_tests::random::Random;
 
 const GEOIP: &str = "ingest-geoip/GeoLite2-City.mmdb";
@@ -244,6 +245,38 @@ fn a_trial_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
     put(&world.east[0], "/.jobs", &json!({}));
     let answer = get(&world.west[0], &format!("{GROUP}/_readiness")).1;
     assert!(answer["ready"] == false && answer["problems"].to_string().contains("[.jobs]"), "{answer}");
+}
+
+#[test]
+fn a_document_of_an_index_reaches_a_processor_that_an_empty_one_does_not() {
+    let [east, west] = start(|_| ());
+    let route = json!({"processors": [{"pipeline": {"name": "{{kind}}", "if": "ctx.kind != null"}}]});
+    let once = json!({"processors": [{"rename": {"field": "kind", "target_field": "sort"}}]});
+    let boats = json!({"processors": [{"set": {"field": "floats", "value": true}}]});
+    put(&east, "/_ingest/pipeline/boats", &boats);
+    // The stored document of `once` fails in both clusters, which does not count.
+    for (name, pipeline) in [("route", &route), ("once", &once)] {
+        for node in [&east, &west] {
+            put(node, &format!("/_ingest/pipeline/{name}"), pipeline);
+        }
+        put(&east, &format!("/{name}"), &json!({"settings": {"default_pipeline": name}}));
+        put(&east, &format!("/{name}/_doc/1?refresh=true"), &json!({"kind": "boats"}));
+        let copy = format!("{name}-copy");
+        follow(&east, &west, name, &copy);
+        level(&west, &copy, 0);
+        assert_eq!(hits(&west, &copy, "*"), ["1"]);
+    }
+    let failures_become = |expected: Value| {
+        eventually(LIMIT, &format!("the failed trials are {expected}"), || {
+            let trials = get(&west, "/_plugins/_replication/_readiness").1["leaders"][0]["trials"].take();
+            let failed: Value =
+                trials["failed"].as_array().into_iter().flatten().map(|one| json!([one["trial"], one["subject"]])).collect();
+            trials["compared"] == true && failed == expected
+        });
+    };
+    failures_become(json!([["write", "route-copy"]]));
+    put(&west, "/_ingest/pipeline/boats", &boats);
+    failures_become(json!([]));
 }
 
 /// `TRIALS_SEED` chooses the losses, and `TRIALS_LOSSES` says how many harmful ones there are. A harmless one comes last.

@@ -224,6 +224,15 @@ impl ShardSearcher {
         self.find(id)?.map(|found| self.fetch(&found)).transpose()
     }
 
+    /// Returns the id of some live document, if there is one. Blocks if the pages are not in memory.
+    pub fn sample_id(&self) -> Result<Option<String>> {
+        let largest = (0..).zip(self.searcher.segment_readers()).max_by_key(|(_, segment)| segment.num_docs());
+        let Some((ordinal, segment)) = largest else { return Ok(None) };
+        // Nested documents have no id, and precede their root.
+        let Some(last) = (0..segment.max_doc()).rfind(|doc| !segment.is_deleted(*doc)) else { return Ok(None) };
+        Ok(self.stored(DocAddress::new(ordinal, last))?.take_text(self.schema.id()))
+    }
+
     /// Returns the address of the live document with this id.
     pub fn address_of(&self, id: &str) -> Result<Option<DocAddress>> {
         Ok(self.find(id)?.map(|found| found.address))

@@ -34,6 +34,8 @@ pub enum About {
     Cluster,
     /// The index that is its subject.
     Index,
+    /// A document of the index that is its subject.
+    Document,
     /// Definitions and configuration.
     Definitions,
 }
@@ -76,6 +78,7 @@ kinds! {
     IndexBlock: "index_block", One, Index, "indices would refuse reads or writes";
     Copies: "copies", One, Index, "indices have too few copies for a write";
     Analyzers: "analyzers", Data, Index, "the analyzers of indices cannot be built";
+    Write: "write", Data, Document, "indices would refuse a document that the leader takes";
     Pipeline: "pipeline", Serving, Definitions, "ingest pipelines fail";
     GeoipDatabase: "geoip_database", Serving, Definitions, "geoip databases cannot be loaded";
     NewIndex: "new_index", One, Cluster, "a new index would take no writes";
@@ -95,6 +98,6 @@ impl Kind {
     /// Whether it often fails in a healthy cluster, so that a failure means nothing without the leader's outcome. Many pipelines need a
     /// field that the trial's document lacks, and a legacy template may rest on another.
     pub fn needs_comparison(self) -> bool {
-        matches!(self, Kind::IndexBlock | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
+        matches!(self, Kind::IndexBlock | Kind::Write | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
     }
 }

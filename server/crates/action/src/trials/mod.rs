@@ -8,6 +8,7 @@ mod catalogue;
 mod indices;
 mod node;
 mod settings;
+mod write;
 
 pub use catalogue::{About, Kind};
 pub use indices::FileUsers;
@@ -34,7 +35,8 @@ pub struct Trial {
     pub kind: Kind,
     /// The name of the index, definition, file, connection or setting; empty if the trial is about the cluster.
     pub subject: String,
-    /// What the leader has there: the UUID of the cluster behind a connection, or the value of a setting.
+    /// What the leader has there: the UUID of the cluster behind a connection, or the value of a setting. A write that has failed has
+    /// the id of its document here.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub wanted: String,
 }
@@ -94,8 +96,9 @@ pub async fn run(services: &Services, context: &Context, trials: &[Trial]) -> Re
     let mut failures = Failures::new();
     for (trial, (count, node, reason)) in failed {
         let tried_on = state.nodes.values().filter(|node| trial.kind.nodes().has(node, here)).count();
-        let failure =
-            if count < tried_on { (Failing::Somewhere, format!("on node [{node}]: {reason}")) } else { (Failing::Everywhere, reason) };
+        // Only the node of one primary tries a write.
+        let is_partial = count < tried_on && trial.kind != Kind::Write;
+        let failure = if is_partial { (Failing::Somewhere, format!("on node [{node}]: {reason}")) } else { (Failing::Everywhere, reason) };
         failures.insert(trial, failure);
     }
     Ok(failures)

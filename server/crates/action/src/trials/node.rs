@@ -1,7 +1,7 @@
 //! Runs trials on this node: those that compute one after the other on one thread, and those that wait for something outside together.
 
 use super::indices::IndexTrials;
-use super::{Kind, NODE_LIMIT, Trial, settings};
+use super::{Kind, NODE_LIMIT, Trial, settings, write};
 use crate::{Services, notifications};
 use serde_json::Value;
 use std::path::Path;
@@ -19,6 +19,8 @@ use tandem_state::{ClusterState, DiskLevel, resolve};
 const OUTSIDE_LIMIT: Duration = Duration::from_secs(5);
 /// How many trials wait at once.
 const AT_ONCE: usize = 64;
+/// The longest reason. One may quote a value of a document, and is kept with the last readiness.
+const REASON_CHARS_MAX: usize = 1_000;
 
 /// Returns the trials that fail, with the reasons.
 #[tandem_common::boxed]
@@ -53,7 +55,7 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
     let (deadline, settings) = (clock::now() + NODE_LIMIT, settings::of_node(services));
     let mut indices = IndexTrials::new(state, services.cluster.local_node());
     let mut outcomes = Vec::with_capacity(trials.len());
-    for trial in trials {
+    for mut trial in trials {
         if clock::now() > deadline {
             return Err(too_slow());
         }
@@ -64,6 +66,7 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::IndexBlock => Some(indices.blocks(name)),
             Kind::Copies => Some(indices.copies(name)),
             Kind::Analyzers => Some(indices.analyzers(name)),
+            Kind::Write => Some(write::run(services, state, name, &mut trial.wanted)),
             Kind::Pipeline => Some(run_pipeline(&services.ingest, state, name)),
             Kind::GeoipDatabase => Some(load_database(name)),
             Kind::NewIndex => Some(indices.without_template()),
@@ -138,7 +141,8 @@ fn check_disk(services: &Services) -> Result<()> {
 fn with_cause(error: &Error) -> String {
     let root = std::iter::successors(Some(error), |error| error.cause()).last().unwrap_or(error).to_string();
     let text = error.to_string();
-    if text.contains(&root) { text } else { format!("{text}: {root}") }
+    let whole = if text.contains(&root) { text } else { format!("{text}: {root}") };
+    whole.chars().take(REASON_CHARS_MAX).collect()
 }
 
 /// Returns the receivers that a lifecycle policy names without a channel.

@@ -15,8 +15,8 @@ use tandem_state::groups::Peer;
 const GREETING_LIMIT: Duration = Duration::from_secs(5);
 /// The timeout of a call that the leader's nodes work on.
 const WORK_LIMIT: Duration = NODE_LIMIT.saturating_add(GREETING_LIMIT);
-/// How many trials one call names. With the longest names, that stays below the largest call.
-const CALL_TRIALS_MAX: usize = 2_000;
+/// How many trials one call names. With the longest names and ids, that stays below the largest call.
+const CALL_TRIALS_MAX: usize = 1_000;
 
 /// What a leader has last said. It is kept while the leader is away, so that its own failures do not turn into this cluster's.
 #[derive(Clone, Default)]
@@ -83,7 +83,7 @@ async fn ask_outcomes(services: &CcrServices, plan: &Plan, failures: &Failures, 
 }
 
 fn as_on_leader(plan: &Plan, trial: &Trial) -> Trial {
-    Trial { subject: plan.trials.get(trial).unwrap_or(&trial.subject).clone(), ..trial.clone() }
+    Trial { subject: plan.trials.get(&Trial::of(trial.kind, &trial.subject)).unwrap_or(&trial.subject).clone(), ..trial.clone() }
 }
 
 /// Returns the failures that the leader does not have to the same extent. A failure on some of its nodes does not excuse one on all. Pure.

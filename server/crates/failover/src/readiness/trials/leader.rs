@@ -6,7 +6,7 @@ use std::time::Duration;
 use tandem_action::trials::{self, About, Failing, Kind, Trial};
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
-use tandem_indices::history::guard::Follower;
+use tandem_indices::history::guard::{CHANGES, Follower};
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
 
@@ -69,6 +69,7 @@ fn permitted(follower: &Follower<'_>, state: &ClusterState, asked: &[Trial]) -> 
     let is_permitted = |trial: &&Trial| match trial.kind.about() {
         About::Cluster => true,
         About::Index => follower.lists(state, &trial.subject),
+        About::Document => follower.require(CHANGES, &trial.subject).is_ok(),
         About::Definitions => sees_definitions,
     };
     Ok(asked.iter().filter(is_permitted).cloned().collect())
