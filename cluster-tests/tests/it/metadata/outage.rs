@@ -51,6 +51,9 @@ fn a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_it_r
 
     east.restart();
     wait_for_two_leaders([&east, &west], 1);
+    for (node, index, group) in [(&east, "shop-a", Some("shop")), (&west, "shop-a", Some("shop")), (&east, "stray", None)] {
+        assert_eq!(get(node, &format!("{CCR}/{index}/_status"))["tandem"]["two_leaders"][0]["group"].as_str(), group);
+    }
     at(&east, "replication status").ends_with(3).says(&["two leaders", "the group shop"]);
     connect(&east, "west", Some(&west));
     east.must(200, "POST", &format!("{GROUP}/_rejoin?wait_for_completion=true"), Some(&json!({"leader_alias": "west"})));
@@ -78,6 +81,7 @@ fn two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_i
 
     connect(&east, "west", Some(&west));
     wait_for_two_leaders([&east, &west], 1);
+    assert_eq!(get(&west, &format!("{CCR}/promoted/_status"))["tandem"]["two_leaders"][0]["peer_index"], "promoted");
     follow_advice(&east, &findings(&east, "two_leaders")[0]["commands"][0]);
     wait_for_two_leaders([&east, &west], 0);
     west.must(404, "POST", &format!("{CCR}/promoted/_separate"), None);

@@ -47,6 +47,13 @@ pub(super) fn two_leaders(app: &App, call: &Call, group: Option<&str>) -> Option
     non_empty(all.iter().filter(|split| group.is_none() || split.group() == group).map(SplitJson::of))
 }
 
+/// Returns the `two_leaders` of the status of one index.
+pub(super) fn two_leaders_of_index(app: &App, call: &Call, name: &str) -> Option<Vec<SplitJson>> {
+    let (all, state) = (promotions::with_two_leaders(&app.services, &call.context), app.services.cluster.state());
+    let index = state.indices.get(name)?;
+    non_empty(all.iter().filter(|split| split.has(&state, index)).map(SplitJson::of))
+}
+
 /// The promotions of this cluster, newest first, and what it has in common with another cluster without following.
 #[response]
 struct PromotionsJson {

@@ -1,6 +1,6 @@
 //! `_status` of follower indices.
 
-use super::promotions::{SplitJson, two_leaders};
+use super::promotions::{SplitJson, two_leaders, two_leaders_of_index};
 use super::sections::{ConfirmedJson, DelayJson, RestLeaderJson};
 use crate::framework::routes::Route;
 use crate::framework::typed::{FailureJson, Json, Named, Nullable, non_empty, response};
@@ -30,7 +30,11 @@ async fn status(app: App, call: Call) -> Result<Json<StatusJson>> {
     }
     let verbose = call.params.bool("verbose", false)?;
     let status = api::status(&app.services, &call.context, index).await?;
-    Json::ok(&StatusJson::of(&status, verbose))
+    let mut body = StatusJson::of(&status, verbose);
+    if let Some(splits) = two_leaders_of_index(&app, &call, index) {
+        body.tandem.get_or_insert_default().two_leaders = Some(splits);
+    }
+    Json::ok(&body)
 }
 
 async fn status_of_all(app: App, call: Call) -> Result<Json<StatusesJson>> {
@@ -58,12 +62,13 @@ impl StatusesJson {
     }
 }
 
-/// The replication status of an index. One that is no follower has only `status`.
+/// The replication status of an index. One that is no follower has only `status`, unless it has two leaders.
 #[response]
 pub(super) struct StatusJson {
     status: &'static str,
     #[serde(flatten)]
     details: Option<DetailsJson>,
+    tandem: Option<OwnStatusJson>,
 }
 
 #[response]
@@ -75,12 +80,11 @@ struct DetailsJson {
     syncing_details: Option<SyncingJson>,
     bootstrap_details: Option<BootstrapJson>,
     shard_replication_details: Option<Vec<ShardStatusJson>>,
-    tandem: Option<OwnStatusJson>,
 }
 
 impl StatusJson {
     pub(super) fn bare(status: &'static str) -> Self {
-        Self { status, details: None }
+        Self { status, details: None, tandem: None }
     }
 
     pub(super) fn of(status: &ReplicationStatus, verbose: bool) -> Self {
@@ -94,15 +98,16 @@ impl StatusJson {
                 syncing_details: details.syncing.map(SyncingJson::of),
                 bootstrap_details: details.bootstrap.map(BootstrapJson::of),
                 shard_replication_details: has_shards.then(|| details.shards.iter().map(ShardStatusJson::of).collect()),
-                tandem: Some(OwnStatusJson::of(status.status, details)).filter(|own| !own.is_empty()),
             }
         });
-        Self { status: status.status.as_str(), details }
+        let tandem = status.details.as_ref().map(|details| OwnStatusJson::of(status.status, details)).filter(|own| !own.is_empty());
+        Self { status: status.status.as_str(), details, tandem }
     }
 }
 
 /// The fields that OpenSearch lacks. They have a key of their own, so that strict clients find the format that they know.
 #[response]
+#[derive(Default)]
 struct OwnStatusJson {
     #[serde(flatten)]
     contact: Option<ContactJson>,
@@ -114,6 +119,7 @@ struct OwnStatusJson {
     synchronous: Option<ConfirmedJson>,
     delay: Option<DelayJson>,
     rest_leader: Option<RestLeaderJson>,
+    two_leaders: Option<Vec<SplitJson>>,
 }
 
 #[response]
@@ -149,6 +155,7 @@ impl OwnStatusJson {
             synchronous: details.synchronous.as_ref().map(|status| ConfirmedJson::of(&status.noted, &status.confirmed)),
             delay: details.delay.as_ref().map(DelayJson::of),
             rest_leader: details.rest_leader.as_ref().map(RestLeaderJson::of),
+            two_leaders: None,
         }
     }
 
@@ -164,7 +171,8 @@ impl OwnStatusJson {
                 group: None,
                 synchronous: None,
                 delay: None,
-                rest_leader: None
+                rest_leader: None,
+                two_leaders: None
             }
         )
     }

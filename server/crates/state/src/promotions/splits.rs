@@ -137,15 +137,30 @@ impl Split {
                 && state.refuse_fenced(&index.name).is_ok()
                 && state.lead_over(&index.name).is_none_or(|seat| !without_lead.contains(&seat.record().group))
         };
-        let any_of = |group: &Group| state.indices.values().any(|index| group.covers(index) && takes_writes(index));
-        match &self.shared {
-            Shared::Index { .. } => self.indices().and_then(|(here, _)| state.live_index(&here.uuid)).is_some_and(takes_writes),
-            Shared::Group { name, .. } if self.is_promoted_here => state.groups.get(name).is_some_and(|group| any_of(group)),
-            Shared::Group { pattern, excludes, .. } => {
-                let rule = FollowRule { pattern: pattern.clone(), excludes: excludes.clone(), ..FollowRule::default() };
-                any_of(&Group { rule: Arc::new(rule), ..Group::default() })
+        match self.indices() {
+            Some((here, _)) => state.live_index(&here.uuid).is_some_and(takes_writes),
+            None => {
+                self.group_here(state).is_some_and(|group| state.indices.values().any(|index| group.covers(index) && takes_writes(index)))
             }
         }
+    }
+
+    /// Whether an index belongs to the part in this cluster.
+    pub fn has(&self, state: &ClusterState, index: &IndexMetadata) -> bool {
+        match self.indices() {
+            Some((here, _)) => here.uuid == index.uuid,
+            None => state.is_leader_index(index) && self.group_here(state).is_some_and(|group| group.covers(index)),
+        }
+    }
+
+    /// Returns a group that covers the part in this cluster, if that is no single index.
+    fn group_here(&self, state: &ClusterState) -> Option<Arc<Group>> {
+        let Shared::Group { name, pattern, excludes } = &self.shared else { return None };
+        if self.is_promoted_here {
+            return state.groups.get(name).cloned();
+        }
+        let rule = FollowRule { pattern: pattern.clone(), excludes: excludes.clone(), ..FollowRule::default() };
+        Some(Arc::new(Group { rule: Arc::new(rule), ..Group::default() }))
     }
 }
 
