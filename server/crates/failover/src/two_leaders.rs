@@ -8,7 +8,7 @@ use crate::peers::calls::{self, CompareSplits};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Reconciler, Result, feature_level, log};
+use tandem_common::{Action, Context, Reconciler, Result, Subject, feature_level, log};
 use tandem_following::CcrServices;
 use tandem_indices::history::guard::Follower;
 use tandem_state::ClusterState;
@@ -63,7 +63,8 @@ async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
         return Ok(());
     }
     let reply = calls::call(services, (alias, &peer), CompareSplits(report(services, &peer)), CALL_LIMIT).await?;
-    take(services, &peer, reply).await?;
+    let as_peer = Context::with_timeout(Subject::RemoteCluster { uuid: peer.uuid.clone(), name: peer.name.clone() }, ACTION, CALL_LIMIT);
+    take(services, &peer, permitted(services, &as_peer, &peer, reply)).await?;
     // A cluster that was rebuilt has a new UUID, and the old one will never report again.
     let is_doubtful = |split: &Split| split.peer.name == peer.name && split.peer.uuid != peer.uuid && split.standing != Standing::Open;
     let namesake = state.promotions.splits.values().find(|split| is_doubtful(split)).map(|split| split.peer.clone());
