@@ -54,7 +54,8 @@ async fn keep_comparing(services: CcrServices, alias: String) {
 #[tandem_common::boxed]
 async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
     let state = services.cluster.state();
-    let may_lead = !state.promotions.splits.is_empty() || state.indices.values().any(|index| state.is_leader_index(index));
+    let may_lead =
+        !state.promotions.splits.is_empty() || state.indices.values().any(|index| state.is_leader_index(index) && !index.is_branch());
     if !may_lead || !services.source(alias).takes_part_in_groups() {
         return Ok(());
     }

@@ -10,7 +10,7 @@ use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_following::roles;
 use tandem_state::definitions::{self, Needed, with_needs};
 use tandem_state::groups::Group;
-use tandem_state::streams::split_backing_name;
+use tandem_state::streams::{DataStream, split_backing_name};
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 /// What has a result of its own: a group, or the followers of a leader that are in none.
@@ -126,9 +126,14 @@ impl Plan {
 }
 
 /// Whether the trials of one state stand for another. Mappings, moments and the progress of policies change all the time, and do not count.
+/// Nor does the branch of a rehearsal.
 pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
     let is_same_index = |one: &IndexMetadata, other: &IndexMetadata| {
-        one.uuid == other.uuid && one.state == other.state && is_same(&one.settings, &other.settings)
+        let routing = tried.routing.get(&one.uuid).zip(now.routing.get(&one.uuid));
+        one.uuid == other.uuid
+            && one.state == other.state
+            && is_same(&one.settings, &other.settings)
+            && routing.is_none_or(|(before, after)| is_same(before, after))
     };
     let is_same_group = |one: &Group, other: &Group| one.epoch == other.epoch && one.side == other.side;
     tried.version == now.version
@@ -137,9 +142,9 @@ pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
             && [&tried.configured, &tried.persistent, &tried.transient] == [&now.configured, &now.persistent, &now.transient]
             && are_alike(&tried.groups, &now.groups, is_same_group)
             && tried.replications.keys().eq(now.replications.keys())
-            && are_alike(&tried.indices, &now.indices, is_same_index)
-            && are_alike(&tried.routing, &now.routing, PartialEq::eq)
-            && are_alike(&tried.data_streams, &now.data_streams, PartialEq::eq)
+            && real_indices(tried).map(|index| &index.name).eq(real_indices(now).map(|index| &index.name))
+            && real_indices(tried).zip(real_indices(now)).all(|(one, other)| is_same_index(one, other))
+            && real_streams(tried).eq(real_streams(now))
             && are_alike(&tried.ingest_pipelines, &now.ingest_pipelines, PartialEq::eq)
             && are_alike(&tried.snapshots.repositories, &now.snapshots.repositories, PartialEq::eq)
             && are_alike(&tried.notification_channels, &now.notification_channels, PartialEq::eq)
@@ -148,6 +153,14 @@ pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
             && is_same(&tried.scripts, &now.scripts)
             && is_same(&tried.analysis_files, &now.analysis_files)
             && trials::sign_in_files(tried) == trials::sign_in_files(now))
+}
+
+fn real_indices(state: &ClusterState) -> impl Iterator<Item = &IndexMetadata> {
+    state.indices.values().map(|index| &**index).filter(|index| !index.is_branch())
+}
+
+fn real_streams(state: &ClusterState) -> impl Iterator<Item = (&String, &Arc<DataStream>)> {
+    state.data_streams.iter().filter(move |(name, _)| state.rehearsal_over(name).is_none())
 }
 
 fn is_same<T: PartialEq>(one: &Arc<T>, other: &Arc<T>) -> bool {
