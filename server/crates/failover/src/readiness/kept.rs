@@ -1,6 +1,6 @@
 //! Keeps the last readiness of each leader and group in the cluster state.
 //!
-//! The cluster manager looks at a fixed pace, and the answers to administrators count as looks too. A look is committed only if it finds
+//! The cluster manager looks periodically, and the answers to administrators count as looks too. A look is committed only if it finds
 //! something else than the kept one, if that has grown old, or if it turns out to be the last before the leader fell silent.
 
 use super::{ACTION, ASK_LIMIT, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, last_seen, leaders_of, members, missing};
@@ -17,8 +17,10 @@ use tandem_state::last_readiness::LastReadiness;
 use tandem_state::promotions::NAMES_MAX;
 use tokio::sync::oneshot;
 
-/// The pause between two looks of the cluster manager.
-const INTERVAL: Duration = Duration::from_secs(5);
+/// The pause between two looks of the cluster manager, for each follower index: a look costs both clusters in proportion to them.
+const PAUSE_PER_FOLLOWER: Duration = Duration::from_millis(20);
+const PAUSE_MIN: Duration = Duration::from_secs(5);
+const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// The age at which an unchanged readiness is stored again, in milliseconds. It bounds the error of the time if both clusters fail at once.
 const RENEWAL_MILLIS: u64 = 60_000;
 /// The timeout of a commit.
@@ -82,7 +84,8 @@ pub(crate) fn start_keeping(services: &CcrServices) {
     services.tasks.clone().spawn("last-readiness", async move {
         let mut newest = BTreeMap::new();
         loop {
-            clock::sleep(INTERVAL).await;
+            let followers = u32::try_from(services.cluster.state().replications.len()).unwrap_or(u32::MAX);
+            clock::sleep(PAUSE_PER_FOLLOWER.saturating_mul(followers).clamp(PAUSE_MIN, PAUSE_MAX)).await;
             if services.cluster.is_manager() && services.cluster.state().feature_level >= feature_level::LAST_READINESS {
                 look(&services, &mut newest).await;
             }
