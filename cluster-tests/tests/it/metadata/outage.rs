@@ -3,6 +3,7 @@
 use super::{CCR, GROUP, becomes, get, put};
 use crate::NODE;
 use crate::cli::{at, findings, follow_advice};
+use crate::lead::regions::{Regions, write_eventually};
 use serde_json::{Value, json};
 use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::{TestNode, follow, level};
@@ -85,4 +86,31 @@ fn two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_i
     follow_advice(&east, &findings(&east, "two_leaders")[0]["commands"][0]);
     wait_for_two_leaders([&east, &west], 0);
     west.must(404, "POST", &format!("{CCR}/promoted/_separate"), None);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_secured_leader_whose_witness_only_observes_returns_as_a_second_leader() {
+    let mut regions = Regions::start_secured();
+    regions.put_group(false, json!({"mode": "observe"}));
+    let [east, west] = &mut regions.sides;
+    becomes(true, || get(west, &format!("{GROUP}/_readiness"))["ready"].clone());
+    east.kill();
+    west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    east.restart();
+    wait_for_two_leaders([&*east, &*west], 1);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_takeover_is_recorded_and_a_leader_that_was_voted_out_is_no_second_one() {
+    let mut regions = Regions::start();
+    regions.put_group(true, json!({"lease": "4s", "rejoin": false}));
+    let lost = regions.leader_with_heir();
+    regions.sides[lost].kill();
+    write_eventually(&regions.sides[1 - lost], 0);
+    assert_eq!(get(&regions.sides[1 - lost], &format!("{CCR}/_promotions"))["promotions"][0]["cause"], "takeover");
+    regions.sides[lost].restart();
+    becomes(false, || get(&regions.sides[lost], &format!("{CCR}/_promotions"))["splits"][0]["two_leaders"].clone());
+    wait_for_two_leaders(regions.sides.each_ref(), 0);
 }

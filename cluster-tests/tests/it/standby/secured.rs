@@ -3,6 +3,7 @@
 use super::*;
 use crate::lead::regions::Regions;
 use tandem_cluster_tests::client::{Client, Request};
+use tandem_cluster_tests::process::set_remote_roles;
 
 const API: &str = "/_plugins/_security/api";
 const PASSWORD: &str = "Of-1-long-passphrase!";
@@ -134,6 +135,43 @@ fn only_an_administrator_makes_a_standby_and_the_leader_cannot_lock_it_or_replic
     west.must(200, "GET", &format!("{API}/roles/follows"), None);
     promote(&west);
     put(&west, "/shop-a/_doc/2", &json!({}));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_standby_is_not_ready_without_its_roles_on_the_leader_or_the_trust_of_a_third_cluster() {
+    let ([mut east, west], archive) = (start(TestNode::secure), TestNode::start_secured(NODE, "archive", &[]));
+    let add_archive = |node: &TestNode| {
+        let invitation = archive.must(200, "POST", &format!("{API}/remote_clusters/_invite"), Some(&json!({"roles": ["all_access"]})));
+        node.must(200, "POST", "/_remote/_add", Some(&json!({"alias": "archive", "seeds": [archive.seed()], "code": invitation["code"]})));
+    };
+    let readiness_has = |ready: bool, part: &str| {
+        eventually(LIMIT, &format!("ready is {ready}, with [{part}]"), || {
+            let answer = get(&west, &format!("{GROUP}/_readiness")).1;
+            answer["ready"] == ready && answer.to_string().contains(part)
+        });
+    };
+    pair(&east, &west);
+    allow(&east, &west);
+    add_archive(&east);
+    add_archive(&west);
+    put(&archive, "/old/_doc/1?refresh=true", &json!({}));
+    put(&east, "/shop-a/_doc/1", &json!({}));
+    west.must(200, "PUT", GROUP, Some(&under(FOLLOWER_ROLE, "east")));
+    readiness_has(true, r#""compared":true"#);
+
+    archive.must(200, "DELETE", &format!("{API}/remote_clusters/west"), None);
+    readiness_has(false, r#""trial":"connection""#);
+    add_archive(&west);
+    readiness_has(true, "");
+
+    // The leader's roles are needed to follow it, and not to succeed it.
+    set_remote_roles(&east, &west, &[]);
+    readiness_has(false, "no permissions");
+    east.kill();
+    promote(&west);
+    put(&west, "/shop-a/_doc/2", &json!({}));
+    assert_eq!(west.must(200, "GET", "/archive:old/_search", None)["hits"]["total"]["value"], 1);
 }
 
 #[test]

@@ -268,7 +268,7 @@ fn a_document_of_an_index_reaches_a_processor_that_an_empty_one_does_not() {
     }
     let failures_become = |expected: Value| {
         eventually(LIMIT, &format!("the failed trials are {expected}"), || {
-            let trials = get(&west, "/_plugins/_replication/_readiness").1["leaders"][0]["trials"].take();
+            let trials = get(&west, "/_plugins/_replication/_readiness").1["leaders"][0]["trials"].clone();
             let failed: Value =
                 trials["failed"].as_array().into_iter().flatten().map(|one| json!([one["trial"], one["subject"]])).collect();
             trials["compared"] == true && failed == expected
@@ -284,10 +284,11 @@ fn a_document_of_an_index_reaches_a_processor_that_an_empty_one_does_not() {
 #[ignore = "long: scripts/check.sh runs a share"]
 fn the_application_works_after_a_takeover_whenever_readiness_said_ready() {
     let number = |name: &str, default: u64| std::env::var(name).map_or(default, |text| text.parse().unwrap());
-    let seed = number("TRIALS_SEED", 1);
+    let round = std::env::var("TANDEM_ROUNDS").unwrap_or_default();
+    let seed = number("TRIALS_SEED", round.parse().unwrap_or(1));
     let (mut random, mut losses) = (Random::scrambled(seed), LOSSES.map(|(loss, _)| loss).to_vec());
     random.shuffle(&mut losses);
-    losses.truncate(number("TRIALS_LOSSES", 2) as usize);
+    losses.truncate(number("TRIALS_LOSSES", if round == "full" { u64::MAX } else { 2 }) as usize);
     losses.push(*random.pick(&HARMLESS));
     for (position, loss) in losses.iter().copied().enumerate() {
         let mut world = World::start();
