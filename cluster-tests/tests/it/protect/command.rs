@@ -77,13 +77,14 @@ fn the_dry_run_of_a_group_names_all_that_is_missing() {
     let Clusters { east, west, witness, .. } = &Clusters::start(|_| ());
     let create =
         "replication group create all --from east --pattern * --standby --synchronous --forward-writes --witness w --dry-run --json";
-    let missing = || -> Vec<Value> { at(west, create).ends_with(3).json()["missing"].as_array().unwrap().clone() };
+    let missing = || -> Vec<Value> { at(west, create).ends_with(0).json()["missing"].as_array().unwrap().clone() };
     // Two connections, and the three consents for the way back.
     assert_eq!(missing().len(), 5, "{:?}", missing());
     at(west, &format!("remote add east {}", east.seed())).ends_with(0);
     at(west, &format!("remote add w {}", witness.seed())).ends_with(0);
     // Three consents on each side, and the leader's two connections.
     assert_eq!(missing().len(), 8, "{:?}", missing());
-    at(west, "replication group create all --from east --pattern * --dry-run").ends_with(0);
+    let plain = at(west, "replication group create all --from east --pattern * --dry-run --json").ends_with(0).json();
+    assert_eq!(plain["missing"], json!([]));
     west.must(404, "GET", "/_plugins/_replication/_group/all", None);
 }

@@ -3,7 +3,7 @@
 use super::{API, FOLLOWER_ROLE, LEADER_ROLE};
 use crate::answer::{entries, items, text, texts};
 use crate::api::{Api, segment};
-use crate::output::{Output, Page, Tone, trouble_if};
+use crate::output::{Output, Page, Tone};
 use crate::plan::{Consent, Plan};
 use crate::words::{listed, parse_name, parse_setting, parse_time, quoted};
 use serde_json::{Value, json};
@@ -117,8 +117,8 @@ pub(super) struct Definition {
 impl Define {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         match self {
-            Define::Create(definition) => return definition.put(api, false, output).await,
-            Define::Edit(definition) => return definition.put(api, true, output).await,
+            Define::Create(definition) => definition.put(api, false, output).await?,
+            Define::Edit(definition) => definition.put(api, true, output).await?,
             Define::Show { name } => {
                 let response = api.get(&name.as_deref().map_or_else(|| format!("{API}/_group"), path)).await?;
                 let mut page = Page::default();
@@ -160,14 +160,14 @@ fn add_definition(page: &mut Page, definition: &Value) {
 }
 
 impl Definition {
-    async fn put(&self, api: &Api, edits: bool, output: Output) -> Result<ExitCode> {
+    async fn put(&self, api: &Api, edits: bool, output: Output) -> Result<()> {
         let name = &self.name;
         let before = match api.get(&path(name)).await {
             Err(error) if error.status() == 404 && !edits => Value::Null,
             found => found?,
         };
         if let Some(limit) = self.alone_after.as_deref().filter(|_| edits && before["role"] == "leader" && self.edits_only_alone_after()) {
-            return self.set_alone_after(api, limit, output).await.map(|()| ExitCode::SUCCESS);
+            return self.set_alone_after(api, limit, output).await;
         }
         // Putting a group that is led here would reverse its direction.
         if before["role"] == "leader" {
@@ -184,14 +184,15 @@ impl Definition {
         add_definition(&mut plan.subject, &definition);
         plan.steps.push(format!("{} the group {name}.", if edits { "Change" } else { "Follow" }));
         plan.warnings = warnings(api, &before, &definition).await?;
-        let missing = if self.consent.dry_run { missing(api, name, &definition).await? } else { Vec::new() };
-        plan.name_missing(&missing);
+        if self.consent.dry_run {
+            plan.name_missing(&missing(api, name, &definition).await);
+        }
         if (self.consent.dry_run || !plan.warnings.is_empty()) && !self.consent.is_given(&plan, output)? {
-            return Ok(trouble_if(!missing.is_empty()));
+            return Ok(());
         }
         let response = api.call("PUT", &path(name), Some(&definition)).await?;
         output.print_line(&response, &format!("group {name} follows {}", text(&definition["leader_alias"])));
-        Ok(ExitCode::SUCCESS)
+        Ok(())
     }
 
     fn edits_only_alone_after(&self) -> bool {
@@ -269,11 +270,12 @@ fn overlay(body: &mut Value, given: &Value) {
     entries(given).filter(|(_, value)| !value.is_null()).for_each(|(key, value)| body[key] = value.clone());
 }
 
-/// Returns what the clusters lack for a definition. A node before 0.11 does not say.
-async fn missing(api: &Api, name: &str, definition: &Value) -> Result<Vec<String>> {
+/// Returns what the clusters lack for a definition, or why it would be refused. A node before 0.11 does not say.
+async fn missing(api: &Api, name: &str, definition: &Value) -> Vec<String> {
     match api.call("POST", &format!("{}/_plan", path(name)), Some(definition)).await {
-        Err(error) if error.is(ErrorKind::UnknownRoute) => Ok(Vec::new()),
-        response => Ok(texts(&response?["missing"]).into_iter().map(str::to_owned).collect()),
+        Err(error) if error.is(ErrorKind::UnknownRoute) => Vec::new(),
+        Err(error) => vec![error.to_string()],
+        Ok(response) => texts(&response["missing"]).into_iter().map(str::to_owned).collect(),
     }
 }
 
