@@ -4,12 +4,13 @@
 //! leader waits for one and then gets 503, and one that must not be repeated gets none of the three.
 
 use super::calls::{self, Call, Reply};
-use super::{Kind, Purpose, Request, Response, Role, catch_up};
+use super::{Kind, Purpose, Request, Response, Role, catch_up, serve};
 use std::time::Duration;
 use tandem_action::write::forward::CLIENT_PATIENCE;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::ALLOWED_REQUEST_FORWARDERS;
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -68,10 +69,13 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
         let Some(group) = state.relaying_group().filter(|group| purpose.is_within(&state, group)) else { return Ok(None) };
         let obstacle = match Role::of(services, context, &state, group) {
             Role::Leads => return Ok(None),
-            // In the end the handler refuses with the state of the lead.
+            // In the end the handler refuses with the state of the lead. But it would let a former leader delete its own copy, and tell
+            // the client that an index is gone which the leader still has.
             Role::Between => {
                 was_between = true;
-                None
+                (purpose.kind == Kind::Deletion && serve::consents_to(&state, &group.peer)).then(|| {
+                    format!("this cluster neither leads nor follows; to delete its own copy, empty its [{ALLOWED_REQUEST_FORWARDERS}]")
+                })
             }
             // An operator may have meant the stale copy of a former leader.
             Role::Follows if was_between && purpose.kind == Kind::Deletion => {

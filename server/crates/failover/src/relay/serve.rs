@@ -79,10 +79,15 @@ fn shared_group<'a>(state: &'a ClusterState, context: &Context, meant: &str) -> 
     })
 }
 
+/// Whether this cluster allows `peer` to forward requests.
+pub(super) fn consents_to(state: &ClusterState, Peer { name, uuid }: &Peer) -> bool {
+    ALLOWED_REQUEST_FORWARDERS.get(state).iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid))
+}
+
 /// Without the consent to a standby, the users of the two clusters are no longer the same.
 fn require_consent(state: &ClusterState, peer: &Peer) -> Result<()> {
     let (Peer { name, uuid }, here) = (peer, &state.cluster_name);
-    if ALLOWED_REQUEST_FORWARDERS.get(state).iter().any(|allowed| pattern::matches(allowed, name) || pattern::matches(allowed, uuid)) {
+    if consents_to(state, peer) {
         return state.check_standby_consent(peer);
     }
     Err(Error::Forbidden {
