@@ -130,6 +130,21 @@ fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
+    let (east, west) = open_pair();
+    allow_requests(&east, &west);
+    follow_group(&west, &json!({"standby": true, "synchronous": true, "forward_requests": true, "alone_after": "1s"}));
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    eventually(LIMIT, "the leader goes on alone", || {
+        east.client().json("PUT", "/shop-orders/_doc/1?refresh=true", Some(&json!({}))).is_ok_and(|(status, _)| status < 300)
+    });
+    east.must(201, "PUT", "/shop-orders/_doc/2?refresh=true", Some(&json!({})));
+    west.must(200, "GET", "/shop-orders/_doc/2", None);
+    west.must(404, "GET", "/shop-orders/_doc/2?preference=_local", None);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn without_a_leader_a_client_gets_a_status_that_it_repeats_and_the_promoted_standby_answers_itself() {
     let (mut east, west) = open_pair();
     allow_requests(&east, &west);

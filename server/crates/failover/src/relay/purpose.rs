@@ -15,7 +15,7 @@ pub enum Kind {
     Deletion,
     /// Runs in both clusters.
     Refresh,
-    /// Runs in the leader only while the called cluster has no usable copy.
+    /// Runs in the leader only while the called cluster has no usable copy, or may lack acknowledged writes.
     Read,
     /// Uses or frees a scroll or a point in time of the other cluster, whichever leads.
     Context,

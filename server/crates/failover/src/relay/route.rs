@@ -5,6 +5,7 @@
 
 use super::calls::{self, Call, Reply};
 use super::{Kind, Purpose, Request, Response, Role, catch_up, serve};
+use crate::synchronous::is_in_step;
 use std::time::Duration;
 use tandem_action::write::forward::CLIENT_PATIENCE;
 use tandem_cluster::transport::RemoteCluster;
@@ -54,9 +55,11 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
     }
 }
 
-/// Whether every shard that a read names has a copy here that can be searched. Pure.
+/// Whether a standby can answer a read as its leader would. An index that it lacks may only be late. Pure.
 fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose) -> bool {
-    purpose.resolve(state, group).0.iter().all(|index| catch_up::has_all_copies(state, index))
+    let (members, _) = purpose.resolve(state, group);
+    let is_current = |index: &str| !group.options.synchronous || (!group.is_paused() && is_in_step(state, index));
+    !members.is_empty() && members.iter().all(|index| catch_up::has_all_copies(state, index) && is_current(&index.name))
 }
 
 /// Runs a change in the cluster that leads, and waits while none does.

@@ -101,6 +101,15 @@ fn known_state(state: &ClusterState, index: &str, noted: NotedPart) -> PartState
     if noted.is_given_up || is_stale { PartState::Joining } else { noted.state }
 }
 
+/// Whether a follower runs, has caught up since its cluster started, and was last told that it has every acknowledged write. Pure.
+pub(crate) fn is_in_step(state: &ClusterState, index: &str) -> bool {
+    noted(state, index).is_some_and(|(entry, noted)| {
+        entry.is_running()
+            && entry.contact.own == state.incarnations.current().id
+            && known_state(state, index, noted) == PartState::Complete
+    })
+}
+
 /// Returns `tandem.synchronous` of a follower index.
 #[tandem_common::boxed]
 pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: &str) -> Option<SynchronousStatus> {
