@@ -126,6 +126,11 @@ fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
     for scroll in &scrolls {
         east.must(404, "POST", "/_search/scroll", Some(&next_page(scroll)));
     }
+
+    let delete = "/shop-orders/_delete_by_query?q=n:1&refresh=true&wait_for_completion=false";
+    let task = west.must(200, "POST", delete, None)["task"].take();
+    let ended = east.must(200, "GET", &format!("/_tasks/{}?wait_for_completion=true", task.as_str().unwrap()), None);
+    assert_eq!(ended["response"]["deleted"], 1, "{ended}");
 }
 
 #[test]
@@ -140,6 +145,8 @@ fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
     });
     east.must(201, "PUT", "/shop-orders/_doc/2?refresh=true", Some(&json!({})));
     west.must(200, "GET", "/shop-orders/_doc/2", None);
+    let got = west.must(200, "POST", "/_mget", Some(&json!({"docs": [{"_index": "shop-orders", "_id": "2"}]})));
+    assert_eq!(got["docs"][0]["found"], true, "{got}");
     west.must(404, "GET", "/shop-orders/_doc/2?preference=_local", None);
 }
 

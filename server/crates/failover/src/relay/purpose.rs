@@ -17,7 +17,7 @@ pub enum Kind {
     Refresh,
     /// Runs in the leader only while the called cluster has no usable copy, or may lack acknowledged writes.
     Read,
-    /// Uses or frees a scroll or a point in time of the other cluster, whichever leads.
+    /// Is about a scroll, a point in time or a task of the other cluster, whichever leads.
     Context,
 }
 
@@ -26,7 +26,7 @@ pub enum Kind {
 pub struct Purpose {
     /// What it does.
     pub kind: Kind,
-    /// The indices that it names; `None` for a definition or a reader context.
+    /// The indices that it names; `None` for a definition, a reader context or a task.
     pub indices: Option<IndexNames>,
 }
 

@@ -15,7 +15,7 @@ use tandem_common::{Error, Result};
 use tandem_failover::relay::{self, Kind, Purpose};
 
 const SEARCH: &str = "indices:data/read/search";
-const MULTI_SEARCH: &str = "indices:data/read/msearch";
+pub(super) const MULTI_SEARCH: &str = "indices:data/read/msearch";
 const NEXT_PAGE: &str = "indices:data/read/scroll";
 const CLEAR_SCROLLS: &str = "indices:data/read/scroll/clear";
 const DELETE_PITS: &str = "indices:data/read/point_in_time/delete";

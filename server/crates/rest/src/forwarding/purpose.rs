@@ -1,6 +1,7 @@
 //! Which requests are forwarded, and which indices they name.
 
-use super::{Origin, contexts};
+use super::Origin;
+use super::contexts::{self, MULTI_SEARCH};
 use crate::framework::call::{OPEN_AND_CLOSED, index_parts};
 use crate::framework::respond::Response;
 use crate::{App, Call};
@@ -8,12 +9,18 @@ use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
+use tandem_action::monitor::tasks::TaskId;
 use tandem_action::read::contexts::is_foreign;
 use tandem_common::settings::split_list;
 use tandem_failover::relay::{Kind, Purpose};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 const ALIASES: &str = "indices:admin/aliases";
+const MULTI_GET: &str = "indices:data/read/mget";
+const MULTI_SEARCH_TEMPLATE: &str = "indices:data/read/msearch/template";
+
+/// The actions on one task, which runs in the cluster that has started it.
+const ON_A_TASK: [&str; 3] = ["cluster:monitor/task/get", "cluster:admin/tasks/cancel", "cluster:admin/reindex/rethrottle"];
 
 /// The actions that change a definition, which a standby takes from its leader.
 const DEFINITIONS: [&str; 14] = [
@@ -34,7 +41,7 @@ const DEFINITIONS: [&str; 14] = [
 ];
 
 /// The actions on indices.
-const ON_INDICES: [(&str, Kind); 19] = [
+const ON_INDICES: [(&str, Kind); 23] = [
     ("indices:admin/create", Kind::Change),
     ("indices:admin/data_stream/create", Kind::Change),
     ("indices:admin/mapping/put", Kind::Change),
@@ -52,7 +59,11 @@ const ON_INDICES: [(&str, Kind); 19] = [
     ("indices:admin/refresh", Kind::Refresh),
     ("indices:admin/exists", Kind::Read),
     ("indices:data/read/get", Kind::Read),
+    (MULTI_GET, Kind::Read),
     ("indices:data/read/search", Kind::Read),
+    ("indices:data/read/search/template", Kind::Read),
+    (MULTI_SEARCH, Kind::Read),
+    (MULTI_SEARCH_TEMPLATE, Kind::Read),
     ("indices:data/read/point_in_time/create", Kind::Read),
 ];
 
@@ -62,7 +73,7 @@ fn kind_on_indices(action: &str) -> Option<Kind> {
 
 /// Whether requests with this action are ever forwarded. A cluster runs no others for its peer.
 pub(super) fn is_forwarded(action: &str) -> bool {
-    DEFINITIONS.contains(&action) || kind_on_indices(action).is_some() || contexts::ACTIONS.contains(&action)
+    DEFINITIONS.contains(&action) || kind_on_indices(action).is_some() || contexts::ACTIONS.contains(&action) || ON_A_TASK.contains(&action)
 }
 
 /// Returns what a request is about; `None` if it runs here in any case.
@@ -71,6 +82,11 @@ pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
     if !ids.is_empty() {
         let state = app.services.cluster.state();
         return ids.iter().all(|id| is_foreign(&state, id)).then_some(Purpose { kind: Kind::Context, indices: None });
+    }
+    if ON_A_TASK.contains(&action) {
+        let task = TaskId::parse(call.value("task_id")).ok()?;
+        let is_own = app.services.cluster.state().nodes.contains_key(&task.node);
+        return (!is_own).then_some(Purpose { kind: Kind::Context, indices: None });
     }
     if DEFINITIONS.contains(&action) {
         return Some(Purpose { kind: Kind::Change, indices: None });
@@ -90,22 +106,50 @@ fn named_indices(call: &Call) -> Vec<String> {
     let action = call.context.action.0;
     let mut names = index_parts(call.value(if action.starts_with("indices:admin/data_stream/") { "name" } else { "index" }));
     names.extend(call.params.list("index"));
-    if action == ALIASES {
-        names.extend(indices_of_aliases(&call.json().ok().flatten().unwrap_or_default()));
-        // An exclusion holds only for its own action.
-        names.retain(|name| !name.starts_with('-'));
+    match action {
+        ALIASES => names.extend(indices_of_aliases(&call.json().ok().flatten().unwrap_or_default())),
+        MULTI_GET => names.extend(indices_of_gets(&call.body)),
+        MULTI_SEARCH | MULTI_SEARCH_TEMPLATE => {
+            let default = if names.is_empty() { "*" } else { "" };
+            names.extend(indices_of_searches(&call.body, default));
+        }
+        _ => return names,
     }
+    // An exclusion holds only for its own item.
+    names.retain(|name| !name.starts_with('-'));
+    names.sort_unstable();
+    names.dedup();
     names
+}
+
+/// Returns the indices that the body of `_mget` names.
+fn indices_of_gets(body: &[u8]) -> Vec<String> {
+    let body: Value = serde_json::from_slice(body).unwrap_or_default();
+    each(&body["docs"]).iter().filter_map(|doc| doc["_index"].as_str()).map(str::to_owned).collect()
+}
+
+/// Returns the indices that the header lines of `_msearch` name, and those of `default` for a header that names none.
+fn indices_of_searches(body: &[u8], default: &str) -> Vec<String> {
+    let lines = body.strip_prefix(b"\n").unwrap_or(body).trim_ascii_end().split(|byte| *byte == b'\n');
+    let of_header = |line: &[u8]| {
+        let names: Vec<String> = indices_in(&serde_json::from_slice(line).unwrap_or_default()).collect();
+        if names.is_empty() { split_list(default) } else { names }
+    };
+    lines.step_by(2).flat_map(of_header).collect()
 }
 
 /// Returns the indices that the body of a request about aliases names, itself or in its actions.
 fn indices_of_aliases(body: &Value) -> Vec<String> {
-    fn each(value: &Value) -> &[Value] {
-        value.as_array().map_or(slice::from_ref(value), Vec::as_slice)
-    }
     let actions = each(&body["actions"]).iter().filter_map(Value::as_object).flat_map(|action| action.values());
-    let named = actions.chain([body]).flat_map(|holder| [&holder["index"], &holder["indices"]]);
-    named.flat_map(each).filter_map(Value::as_str).flat_map(split_list).collect()
+    actions.chain([body]).flat_map(indices_in).collect()
+}
+
+fn indices_in(holder: &Value) -> impl Iterator<Item = String> {
+    [&holder["index"], &holder["indices"]].into_iter().flat_map(each).filter_map(Value::as_str).flat_map(split_list)
+}
+
+fn each(value: &Value) -> &[Value] {
+    value.as_array().map_or(slice::from_ref(value), Vec::as_slice)
 }
 
 /// A write with the parameter `refresh`. It has the indices of its path.
@@ -144,8 +188,19 @@ mod tests {
     #[test]
     fn every_forwarded_action_has_a_route() {
         let known: BTreeSet<&str> = crate::routes().iter().map(|route| route.action.0).collect();
-        for action in DEFINITIONS.into_iter().chain(ON_INDICES.map(|(action, _)| action)).chain(contexts::ACTIONS) {
+        for action in DEFINITIONS.into_iter().chain(ON_INDICES.map(|(action, _)| action)).chain(contexts::ACTIONS).chain(ON_A_TASK) {
             assert!(known.contains(action), "{action}");
+        }
+    }
+
+    #[test]
+    fn the_indices_of_every_search_count() {
+        for (body, expected) in [
+            ("{\"index\":\"a,b\"}\n{\"index\":\"no\"}\n{\"indices\":[\"c\"]}\n{}\n", "a b c"),
+            ("\n{\"index\":\"a\"}\n{}\n\n{}\n", "a *"),
+            ("7\n{}\n", "*"),
+        ] {
+            assert_eq!(indices_of_searches(body.as_bytes(), "*").join(" "), expected, "{body}");
         }
     }
 
