@@ -54,6 +54,8 @@ pub struct Context {
     pub warnings: Warnings,
     /// The follower clusters that the request waits for, in addition to those that its indices require.
     pub followers: FollowerWaits,
+    /// Whether no client would repeat the call if it failed, as for a batch of a reindex.
+    pub is_unattended: bool,
 }
 
 /// The parameters `wait_for_followers` and `consistency=replicated`. They apply to every write and read that a request causes.
@@ -112,6 +114,7 @@ impl Context {
             opaque_id: None,
             warnings: Warnings::default(),
             followers: FollowerWaits::default(),
+            is_unattended: false,
         }
     }
 

@@ -197,7 +197,8 @@ impl<'a> Worker<'a> {
         let mut permit = services.enter(Action::BULK);
         permit.grow(items.iter().map(documents::source_bytes).sum::<usize>() as u64)?;
         // The request's `timeout` limits the wait for shards, not the writing.
-        let context = Context { action: Action::BULK, deadline: clock::now() + context.timeout.max(DEFAULT_TIMEOUT), ..context.clone() };
+        let deadline = clock::now() + context.timeout.max(DEFAULT_TIMEOUT);
+        let context = Context { action: Action::BULK, deadline, is_unattended: true, ..context.clone() };
         let bulk = BulkRequest { items, refresh: RefreshPolicy::None, wait_for_active_shards: request.wait_for_active_shards.clone() };
         Ok(bulk::execute(services, &context, bulk).await?.items)
     }

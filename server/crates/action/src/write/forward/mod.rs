@@ -43,7 +43,7 @@ pub const CLIENT_PATIENCE: Duration = Duration::from_secs(8);
 
 /// Returns how long a write to `name` waits for a leader, if its group has `forward_requests`. A `timeout` of its own comes first.
 fn client_patience(state: &ClusterState, context: &Context, name: &str) -> Option<Duration> {
-    let patience = if context.timeout == DEFAULT_TIMEOUT { CLIENT_PATIENCE } else { RETRIES_MAX };
+    let patience = if context.timeout == DEFAULT_TIMEOUT && !context.is_unattended { CLIENT_PATIENCE } else { RETRIES_MAX };
     state.relaying_group().is_some_and(|group| group.covers_name(name)).then_some(patience)
 }
 
