@@ -131,6 +131,9 @@ fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
     let task = west.must(200, "POST", delete, None)["task"].take();
     let ended = east.must(200, "GET", &format!("/_tasks/{}?wait_for_completion=true", task.as_str().unwrap()), None);
     assert_eq!(ended["response"]["deleted"], 1, "{ended}");
+    for node in [&east, &west] {
+        assert_eq!(node.must(200, "GET", "/shop-orders/_count", None)["count"], written - 1, "{}", node.name());
+    }
 }
 
 #[test]

@@ -199,7 +199,11 @@ impl<'a> Worker<'a> {
         // The request's `timeout` limits the wait for shards, not the writing.
         let deadline = clock::now() + context.timeout.max(DEFAULT_TIMEOUT);
         let context = Context { action: Action::BULK, deadline, is_unattended: true, ..context.clone() };
-        let bulk = BulkRequest { items, refresh: RefreshPolicy::None, wait_for_active_shards: request.wait_for_active_shards.clone() };
+        // The refresh at the end reaches only this cluster. That of a forwarded write reaches the leader too, and waits for the way back.
+        let is_forwarded =
+            services.cluster.state().relaying_group().is_some_and(|group| group.is_followed() && group.options.apply_delay.is_zero());
+        let refresh = if request.refresh && is_forwarded { RefreshPolicy::Immediate } else { RefreshPolicy::None };
+        let bulk = BulkRequest { items, refresh, wait_for_active_shards: request.wait_for_active_shards.clone() };
         Ok(bulk::execute(services, &context, bulk).await?.items)
     }
 
