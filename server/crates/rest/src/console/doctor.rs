@@ -4,11 +4,9 @@
 //! findings hold nothing that the caller could not ask for.
 
 use crate::framework::params::Params;
-use crate::framework::respond::{self, Outcome, View};
-use crate::framework::routes::router;
+use crate::framework::respond::{self, View};
 use crate::framework::typed::{Json, Named, response};
-use crate::{App, Call, security};
-use axum::Router;
+use crate::{App, Call, Dispatcher};
 use axum::body::Body;
 use futures::future::BoxFuture;
 use http::header::CONTENT_TYPE;
@@ -17,8 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cli::{Finding, Severity, diagnose};
 use tandem_common::env::clock;
+use tandem_common::security::User;
 use tandem_common::{Error, Result, Subject};
-use tower::ServiceExt as _;
 
 /// The default of `max_lag`.
 const LAG_MAX: Duration = Duration::from_secs(60);
@@ -54,10 +52,11 @@ impl DoctorFindingJson {
 
 pub(super) async fn findings(app: App, call: Call) -> Result<Json<DoctorJson>> {
     let lag_max = call.params.time("max_lag")?.unwrap_or(LAG_MAX);
-    let (router, subject, deadline) = (served_routes(&app), call.context.subject.clone(), call.context.deadline);
+    let user = if let Subject::User(user) = &call.context.subject { Some(Arc::clone(user)) } else { None };
+    let (dispatcher, deadline) = (Dispatcher::new(app), call.context.deadline);
     let transport = move |method: String, target: String, body: Vec<u8>| -> BoxFuture<'static, Result<(u16, Vec<u8>)>> {
         let limit = deadline.saturating_duration_since(clock::now()).min(ANSWER_WAIT_MAX);
-        let answered = ask(router.clone(), subject.clone(), method, target, body);
+        let answered = ask(dispatcher.clone(), user.clone(), method, target, body);
         Box::pin(async move {
             let answer = clock::timeout(limit, answered).await;
             answer.unwrap_or_else(|| Err(Error::Timeout { reason: "the node has not answered in time".to_owned() }))
@@ -76,16 +75,9 @@ pub(super) async fn findings(app: App, call: Call) -> Result<Json<DoctorJson>> {
     })
 }
 
-/// The routes that a client of this node finds.
-fn served_routes(app: &App) -> Router {
-    let mut routes = crate::routes();
-    routes.retain(|route| app.services.authenticator.is_enabled() || !route.action.0.starts_with(security::ACTIONS));
-    router(app, routes)
-}
-
-/// Serves a request of `subject`, who has signed in already. Returns the status and the body.
+/// Serves a request of `user`, who has signed in already. Returns the status and the body.
 #[tandem_common::boxed]
-async fn ask(router: Router, subject: Subject, method: String, target: String, body: Vec<u8>) -> Result<(u16, Vec<u8>)> {
+async fn ask(dispatcher: Dispatcher, user: Option<Arc<User>>, method: String, target: String, body: Vec<u8>) -> Result<(u16, Vec<u8>)> {
     let params = Params::parse(target.split_once('?').map_or("", |(_, query)| query))?;
     let mut view = View::default();
     view.read(&params)?;
@@ -94,11 +86,10 @@ async fn ask(router: Router, subject: Subject, method: String, target: String, b
         .uri(target.as_str())
         .header(CONTENT_TYPE, "application/json")
         .extension(params)
-        .extension(subject)
-        .body(Body::from(body))
+        .body(())
         .map_err(|error| Error::illegal_argument(error.to_string()))?;
-    let served = router.oneshot(request).await.map(|mut response| response.extensions_mut().remove::<Outcome>());
-    let Ok(Some(Outcome(outcome))) = served else { return Err(Error::internal("the router answered by itself")) };
+    let (head, ()) = request.into_parts();
+    let outcome = dispatcher.route(head, Body::from(body), None, user, None).await;
     let response = respond::response(outcome, &view).await;
     let status = response.status().as_u16();
     let Ok(collected) = response.into_body().collect().await;

@@ -160,8 +160,8 @@ impl Dispatcher {
         outcome.unwrap_or_else(|_| Err(Error::internal("the request failed unexpectedly")))
     }
 
-    /// Passes a request to its handler. `routed` is its URI for the router, if that is another.
-    async fn route(
+    /// Passes a request to its handler. `routed` is its URI for the router, if that is another. `head` has its [`Params`].
+    pub(crate) async fn route(
         &self,
         mut head: Parts,
         body: axum::body::Body,
