@@ -91,8 +91,9 @@ pub(crate) async fn sign_in(services: &Services, door: &Door<'_>) -> Result<Opti
     if door.path == "/_health/ready" && services.cluster.state().security.is_none() {
         return Err(refusal(&services.cluster, Rejection::NotInitialized));
     }
-    // Without credentials there is no attempt, which would be audited at each health check.
-    if door.is_open() || (door.asks_for_leader() && door.certificate().is_none()) {
+    // Without credentials there is no attempt, which would be audited at each health check. A parameter may be a token.
+    let is_bare = || door.certificate().is_none() && door.params.iter().all(|(name, _)| name == "index");
+    if door.is_open() || (door.asks_for_leader() && is_bare()) {
         return Ok(None);
     }
     let signed_in = services.authenticator.sign_in(&services.cluster, &services.tasks, door).await;
