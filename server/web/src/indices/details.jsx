@@ -96,6 +96,11 @@ export function DeleteDialog({ cluster, row, onDeleted, onClose }) {
         This deletes <strong>{index}</strong>, with {plural(row["docs.count"], "document")} and its aliases. It cannot be undone here, and
         replication may pass the deletion on to the followers.
       </Note>
+      {["Follower", "Unknown"].includes(row.protection.word) && (
+        <Note tone="warn">
+          A standby that forwards requests, as after <code>tandem protect</code>, deletes the index <strong>in its leader too</strong>.
+        </Note>
+      )}
       <Field label="Name of the index" hint="Type it to confirm">
         <input autofocus autocomplete="off" spellcheck={false} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
       </Field>
