@@ -12,6 +12,7 @@ mod planted;
 mod push;
 mod untidy;
 mod walk;
+mod way_back;
 
 use crate::NODE;
 use old::Old;

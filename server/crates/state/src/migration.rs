@@ -122,6 +122,10 @@ pub struct Ledger {
     pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
     /// The selected indices that the cut-over has left to the old cluster.
     pub left_behind: Option<BTreeSet<String>>,
+    /// The indices here whose counterparts are being created, by name.
+    pub creating: BTreeMap<String, IndexUuid>,
+    /// The closed indices here that the rollback has opened, each with whether it had a write block.
+    pub reopened: BTreeMap<String, bool>,
     /// The old indices that were closed because they were deleted here.
     pub closed: BTreeSet<String>,
     /// The settings and definitions that the old cluster has refused, each with the reason.

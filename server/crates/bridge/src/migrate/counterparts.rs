@@ -1,14 +1,16 @@
 //! Gives every selected index here an index in the old cluster, and a push to it.
 
+use super::creating;
 use super::fence::write_block;
 use super::index_settings::{self, is_dynamic};
 use super::phases::{Work, failed, is_lasting};
 use super::survey::{OldIndex, Survey, counterpart};
-use crate::push::target::{self, Target};
+use crate::push::target::{self, FENCE, Target};
 use crate::push::{self, PushRequest};
 use crate::{Method, backing, encode};
-use serde_json::Map;
+use serde_json::{Map, Value};
 use tandem_common::Result;
+use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_following::changes::Start;
 use tandem_state::migration::MigratedIndex;
 use tandem_state::streams::split_backing_name;
@@ -43,6 +45,10 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
                 Some(there) => require_unused(work, there).await?,
                 None => create(work, index).await?,
             }
+            // A push goes by the name, which another index may have by now.
+            if services.cluster.state().index_by_uuid(&index.uuid).is_none() {
+                return Ok(true);
+            }
             put(work, name).await?;
             true
         }
@@ -63,12 +69,21 @@ async fn require_unused(work: &Work<'_>, there: &OldIndex) -> Result<()> {
     }
 }
 
-/// Creates the old index with as many of the settings as its cluster takes. It is blocked until the fence of its push takes over.
+/// Creates the old index.
 #[tandem_common::boxed]
 async fn create(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
     if let Some(stream) = work.services.cluster.state().data_stream_of(&index.name).map(|(stream, _)| stream.clone()) {
         return create_backing_index(work, &stream, &index.name).await;
     }
+    creating::hold_templates_off(work, &index.name).await?;
+    let created = create_with_settings(work, index).await;
+    creating::let_templates_rule(work).await?;
+    created
+}
+
+/// Creates an index with as many of the settings as its cluster takes. It is blocked until the fence of its push takes over.
+#[tandem_common::boxed]
+async fn create_with_settings(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
     let all = index_settings::shared(index);
     // The dynamic ones can follow one by one.
     let fixed: Map<_, _> = all.clone().into_iter().filter(|(key, _)| !is_dynamic(key)).collect();
@@ -121,11 +136,20 @@ fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
     let is_known = migration.has(index);
     let earlier = migration.indices.get(name).filter(|_| is_known || counterpart(old, migration, name).is_some());
     let mut former_settings = push.former_settings.clone();
+    if former_settings.values().any(|value| value == FENCE) {
+        let own = index_settings::shared(index);
+        former_settings.iter_mut().for_each(|(key, value)| *value = own.get(key).cloned().unwrap_or_default());
+    }
     former_settings.extend(earlier.map(|noted| noted.former_settings.clone()).unwrap_or_default());
     let mut noted = MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() };
     if !is_known {
         index_settings::note_block(index, &mut noted);
+        // The block under which a rollback has opened it is not its own.
+        if migration.ledger.reopened.get(name) == Some(&false) {
+            noted.former_settings.insert(BLOCKS_WRITE.key.to_owned(), Value::Null);
+        }
     }
+    migration.ledger.creating.remove(name);
     migration.indices.insert(name.clone(), noted);
     migration.ledger.old_uuids.insert(name.clone(), push.target_uuid.clone());
     migration.ledger.settings.insert(name.clone(), Map::new());

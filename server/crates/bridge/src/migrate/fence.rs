@@ -51,7 +51,8 @@ fn strays<'a>(state: &ClusterState, old: &'a Survey, migration: &Migration) -> V
         if migration.indices.contains_key(name) {
             return counterpart(old, migration, name).is_none();
         }
-        !ledger.closed.contains(name) && ledger.left_behind.as_ref().map_or(!migration.skips_refused, |names| !names.contains(name))
+        let is_own = ledger.closed.contains(name) || ledger.creating.contains_key(name);
+        !is_own && ledger.left_behind.as_ref().map_or(!migration.skips_refused, |names| !names.contains(name))
     };
     let is_pushed = |there: &OldIndex| state.pushes.values().any(|push| push.target_uuid == there.target.uuid);
     old.iter().filter(|(name, there)| is_stray(name) && !is_pushed(there)).map(|(_, there)| there).collect()
@@ -168,6 +169,7 @@ pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
         updates.extend(former.map(|former| there.lacking(former)));
     }
     survey::put_settings(connection, updates).await?;
+    super::creating::let_templates_rule(work).await?;
     let Some(record) = record else { return Ok(()) };
     if let Some(names) = &record.names {
         let settings = connection.fetch(SETTINGS).await?;

@@ -39,7 +39,7 @@ pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
 pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lacking> {
     let gone = gone_copies(work, old).await?;
     work.migration.indices.retain(|name, _| old.contains_key(name));
-    work.migration.ledger.closed.retain(|name| old.contains_key(name));
+    work.migration.ledger.closed.retain(|name| old.contains_key(name) || super::set_aside::is_clone(name));
     if work.services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
         // A copy could not be restored yet, and each follower takes its own aliases.
         let mut problems = start_missing(work, old).await?;

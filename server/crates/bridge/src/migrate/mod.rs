@@ -6,9 +6,11 @@
 //! write. The subject of a migration is its patterns: the side that does not lead gets the creations, deletions, aliases and definitions of
 //! the other (`following`, `way_back`), and creates no selected index itself (`fence`).
 
+mod closed;
 mod cluster_settings;
 pub mod compare;
 mod counterparts;
+mod creating;
 pub mod cutover;
 mod dashboards;
 mod definition_sync;
@@ -26,6 +28,7 @@ mod peculiar;
 mod phases;
 pub mod plan;
 pub mod rollback;
+mod set_aside;
 pub mod status;
 mod survey;
 mod waves;
@@ -223,7 +226,8 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
             return Ok(());
         }
         let (policies, user, entered) = (policies.clone(), user.clone(), entering(&migration, Phase::CatchingUp));
-        let next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entered };
+        let mut next = Migration { drain_timeout, pushes, keeps_versions, policies, user, failure: None, ..entered };
+        next.ledger.copied.extend(definition_sync::names_of(&plan.items));
         store(services, context, alias, Some(migration.revision), Some(next)).await
     })
     .await

@@ -130,7 +130,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Phase::StartingPush => cutover::start_push(&mut work, waited).await,
         Phase::Moved => way_back::keep_open(&mut work).await,
         Phase::DrainingPush => rollback::drain(&mut work, waited).await,
-        Phase::Reopening => rollback::reopen(&work).await,
+        Phase::Reopening => rollback::reopen(&mut work).await,
         Phase::Restoring => rollback::restore(&mut work).await,
         Phase::Finishing => rollback::finish(&mut work).await,
         Phase::RolledBack | Phase::Finished => Ok(Attempt::Settled),

@@ -8,7 +8,7 @@ use super::fence::{self, write_block};
 use super::phases::{Attempt, Work, failed};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, following};
+use super::{Plan, Selection, closed, following};
 use crate::{Connection, push};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -89,9 +89,12 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     if fence::is_lifted(work).await? {
         return way_back::give_way(work).await;
     }
+    if !closed::open_here(work).await? {
+        return Ok(Attempt::Waiting(String::new()));
+    }
     let known = present_names(&work.services.cluster.state(), work.migration);
     let (old, _) = check(work).await?;
-    if present_names(&work.services.cluster.state(), work.migration) != known {
+    if present_names(&work.services.cluster.state(), work.migration) != known || !work.migration.ledger.creating.is_empty() {
         // Whether a new index has a block of its own is committed before it gets that of the rollback.
         fence::raise(work, &old).await?;
         return Ok(Attempt::Waiting(String::new()));
@@ -163,7 +166,14 @@ async fn refuse_stalled(work: &Work<'_>, old: &Survey) -> Result<()> {
 
 /// Lifts the blocks of a rollback that was given up. An old cluster that does not answer now is fenced again when it does.
 #[tandem_common::boxed]
-pub(super) async fn reopen(work: &Work<'_>) -> Result<Attempt> {
+pub(super) async fn reopen(work: &mut Work<'_>) -> Result<Attempt> {
+    unblock(work).await?;
+    closed::close_here(work).await?;
+    Ok(Attempt::Done(Phase::Moved))
+}
+
+#[tandem_common::boxed]
+async fn unblock(work: &Work<'_>) -> Result<()> {
     let fenced = async {
         let old = survey::take(work).await?;
         way_back::fence_again(work, &old).await
@@ -172,11 +182,12 @@ pub(super) async fn reopen(work: &Work<'_>) -> Result<Attempt> {
     let state = work.services.cluster.state();
     let mut names = present_names(&state, work.migration);
     names.retain(|name| is_blocked(&state.indices[name]) && !was_blocked(&work.migration.indices[name]));
+    names.retain(|name| !work.migration.ledger.reopened.contains_key(name));
     if !names.is_empty() {
         let (indices, body) = (IndexNames { names, ..IndexNames::default() }, Value::from_iter([(BLOCKS_WRITE.key, Value::Null)]));
         put_settings::execute(work.services, &work.context, indices, body, false).await?;
     }
-    Ok(Attempt::Done(Phase::Moved))
+    Ok(())
 }
 
 /// Opens the old cluster, and ends the pushes. They stay until then, so that a person can call the rollback off.
@@ -195,11 +206,13 @@ pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
 #[tandem_common::boxed]
 async fn open(work: &mut Work<'_>) -> Result<()> {
     if work.migration.ledger.is_ready_to_open {
-        // Nothing is asked first: each request of this phase may leave both clusters closed.
+        closed::close_counterparts(work).await?;
+        // Nothing else is asked first: each request of this phase may leave both clusters closed.
         let state = work.services.cluster.state();
         let mut updates: Vec<Update> = Vec::new();
-        for noted in work.migration.indices.values() {
-            let found = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid));
+        for (name, noted) in &work.migration.indices {
+            let is_open = !work.migration.ledger.reopened.contains_key(name);
+            let found = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid)).filter(|_| is_open);
             updates.extend(found.map(|found| (found.target.clone(), noted.former_settings.clone())));
         }
         match survey::put_settings(&work.connection, updates).await {
@@ -263,7 +276,8 @@ pub(super) async fn drop_copies(
         }
         let reason = match old.get(name) {
             None => Some(RetiredReason::NotOnLeader),
-            Some(_) if plan.accepted_indices().all(|accepted| accepted != name) => continue,
+            // One that is closed there is followed when it is opened, and needs the name then.
+            Some(there) if !there.is_closed() && plan.accepted_indices().all(|accepted| accepted != name) => continue,
             Some(there) if migration.ledger.old_uuids.get(name) == Some(&there.target.uuid) => None,
             Some(_) => Some(RetiredReason::OtherHistory),
         };

@@ -10,8 +10,8 @@ use tandem_common::env::clock;
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_security::access;
-use tandem_state::ReplicationState;
 use tandem_state::migration::{Migration, Phase};
+use tandem_state::{IndexState, ReplicationState};
 
 /// How long the shards have to answer.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
@@ -32,7 +32,7 @@ pub struct Status {
 pub struct IndexStatus {
     /// Its name.
     pub index: String,
-    /// `waiting`, `copying`, `following`, `pushing`, `paused`, `unconnected`, or `deleted` for one that only the old cluster still has.
+    /// `waiting`, `copying`, `following`, `pushing`, `paused`, `closed`, `unconnected`, or `deleted` for one that only the old cluster has.
     pub state: &'static str,
     /// Why it is paused, why its last attempt failed, or that its old writers are not stopped.
     pub reason: Option<String>,
@@ -102,6 +102,8 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
             }
             Err(error) => status.reason = Some(error.to_string()),
         }
+    } else if index.state != IndexState::Open {
+        status.state = "closed";
     } else if state.pushes.contains_key(&index.uuid) {
         match push::status(services, context, &name).await {
             Ok((found, shards)) => {

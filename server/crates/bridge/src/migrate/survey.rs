@@ -7,6 +7,7 @@ use crate::{Connection, backing, encode};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::Result;
+use tandem_common::settings::catalogue::VERIFIED_BEFORE_CLOSE;
 use tandem_following::CcrServices;
 use tandem_state::migration::{Migration, selects_index};
 use tandem_state::{AliasMetadata, index_names};
@@ -27,6 +28,11 @@ pub(super) struct OldIndex {
 }
 
 impl OldIndex {
+    /// Pure.
+    pub(super) fn is_closed(&self) -> bool {
+        self.target.settings[VERIFIED_BEFORE_CLOSE.key] == "true"
+    }
+
     /// Returns the update that gives it those of these settings that it lacks. Pure.
     pub(super) fn lacking(&self, settings: &Map<String, Value>) -> Update {
         let differing = settings.iter().filter(|(key, value)| self.target.settings[key.as_str()] != **value);

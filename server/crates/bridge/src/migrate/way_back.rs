@@ -1,20 +1,19 @@
 //! Keeps the old cluster as this one is, so that a rollback has only to open it.
 //!
-//! The old cluster has no undo, so no index is deleted there. One that is deleted here loses its aliases, and is closed.
+//! The old cluster has no undo, so it keeps the documents of an index that is deleted here. That loses its aliases, and is closed.
 
 use super::cutover::for_each;
 use super::fence::{self, write_block};
 use super::phases::{Attempt, Work, is_lasting};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{counterparts, definition_sync, index_settings};
-use crate::follower::lists;
+use super::{closed, counterparts, creating, definition_sync, index_settings, set_aside};
 use crate::push::{self, target::FENCE};
 use crate::{Connection, Method};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::admin::block;
-use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE, VERIFIED_BEFORE_CLOSE};
+use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
 use tandem_common::{Error, Result};
 use tandem_failover::workflow::retry_on_conflict;
 use tandem_state::migration::{Migration, Phase};
@@ -35,7 +34,7 @@ pub(super) fn present(state: &ClusterState, migration: &Migration) -> Vec<Arc<In
 }
 
 /// Returns those, and the selected indices that were created here since. Pure.
-fn selected(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
+pub(super) fn selected(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
     let is_new = |index: &IndexMetadata| {
         index.creation_date >= migration.started_millis
             && !index.is_branch()
@@ -74,8 +73,14 @@ pub(super) async fn keep_open(work: &mut Work<'_>) -> Result<Attempt> {
 #[tandem_common::boxed]
 pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirrored> {
     definition_sync::send(work).await?;
-    let (mut obstacles, mut has_changed, mut failure) = (Vec::new(), false, None);
-    for index in selected(&work.services.cluster.state(), work.migration) {
+    let indices = selected(&work.services.cluster.state(), work.migration);
+    creating::settle(work, old);
+    let (mut obstacles, mut has_changed, mut failure) = (set_aside::free_names(work, old).await?, false, None);
+    let announced = creating::announce(work, old, &indices);
+    for index in indices {
+        if announced.contains(&index.name) || closed::waits(work, &index) {
+            continue;
+        }
         match counterparts::keep_pushed(work, old, &index).await {
             Ok(has_put) => has_changed |= has_put,
             Err(error) if is_lasting(&error) => obstacles.push(format!("[{}] cannot go back: {error}", index.name)),
@@ -90,7 +95,7 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
     }
     failure.map_or(Ok(()), Err)?;
     index_settings::send(work, old).await?;
-    Ok(Mirrored { obstacles, has_aliases: send_aliases(work, old).await? })
+    Ok(Mirrored { obstacles, has_aliases: announced.is_empty() && send_aliases(work, old).await? })
 }
 
 /// Moves the aliases in one request, and then closes the indices that were deleted here. Returns `false` if that has to wait.
@@ -143,7 +148,7 @@ fn alias_actions(state: &ClusterState, wanted: &BTreeMap<String, AliasMetadata>,
 }
 
 #[tandem_common::boxed]
-async fn require_acknowledged(connection: &Connection, path: &str, body: Option<&Value>) -> Result<()> {
+pub(super) async fn require_acknowledged(connection: &Connection, path: &str, body: Option<&Value>) -> Result<()> {
     if connection.json(Method::POST, path, body).await?["acknowledged"] == true {
         return Ok(());
     }
@@ -154,7 +159,7 @@ async fn require_acknowledged(connection: &Connection, path: &str, body: Option<
 #[tandem_common::boxed]
 async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<()> {
     let (migration, mut updates, mut open, mut closed) = (&mut *work.migration, Vec::new(), BTreeSet::new(), Vec::new());
-    migration.ledger.closed.retain(|name| old.contains_key(name));
+    migration.ledger.closed.retain(|name| old.contains_key(name) || set_aside::is_clone(name));
     for name in deleted {
         migration.ledger.settings.remove(name);
         let Some(there) = counterpart(old, migration, name) else {
@@ -163,7 +168,7 @@ async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<
             migration.ledger.closed.remove(name);
             continue;
         };
-        if migration.ledger.closed.contains(name) || there.target.settings[VERIFIED_BEFORE_CLOSE.key] == "true" {
+        if migration.ledger.closed.contains(name) || there.is_closed() {
             closed.push(name.clone());
             continue;
         }
@@ -175,16 +180,8 @@ async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<
         }
     }
     survey::put_settings(&work.connection, updates).await?;
-    for list in lists(&open) {
-        match require_acknowledged(&work.connection, &format!("/{list}/_close"), None).await {
-            // Amazon's service may not allow it. That must not close the way back.
-            Err(error) if is_lasting(&error) => {
-                migration.ledger.refused.insert("closing the indices that were deleted here".to_owned(), error.to_string());
-            }
-            done => done?,
-        }
-    }
-    migration.ledger.closed.extend(closed);
+    closed::close_there(work, &open, "closing the indices that were deleted here").await?;
+    work.migration.ledger.closed.extend(closed);
     Ok(())
 }
 
@@ -197,7 +194,7 @@ pub(super) fn blocked(migration: &Migration, name: &str, there: &OldIndex) -> Up
     there.lacking(&settings)
 }
 
-/// After a rollback that was given up: fences the old indices that it has blocked or opened.
+/// After a rollback that was given up: fences the old indices that it has blocked, closed or opened.
 #[tandem_common::boxed]
 pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
     let (state, mut updates, mut blocked) = (work.services.cluster.state(), Vec::new(), Vec::<String>::new());
@@ -207,9 +204,10 @@ pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
         if there.target.is_blocked() || is_open {
             updates.push(there.lacking(&found.settings));
         }
-        blocked.extend(there.target.is_blocked().then(|| index.name.clone()));
+        blocked.extend((there.target.is_blocked() || there.is_closed()).then(|| index.name.clone()));
     }
     survey::put_settings(&work.connection, updates).await?;
+    closed::open_counterparts(work, old, &blocked).await?;
     // The block may have paused the push, or be about to.
     for name in &blocked {
         retry_on_conflict(&work.context, || push::release(work.services, &work.context, name)).await?;

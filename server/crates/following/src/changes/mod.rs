@@ -151,7 +151,11 @@ where
 {
     let attempt = || async {
         let state = services.cluster.state();
-        state.index_by_uuid(&index.uuid).ok_or_else(|| Error::IndexNotFound { index: index.name.clone() })?;
+        let now = state.index_by_uuid(&index.uuid).ok_or_else(|| Error::IndexNotFound { index: index.name.clone() })?;
+        // Its primary would be awaited until the deadline.
+        if !state.needs_open_stores(now, number) {
+            return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
+        }
         let inactive = || Error::UnavailableShards { reason: format!("[{}][{number}] primary shard is not active", index.name) };
         let node = state.primary_node(&index.uuid, number).ok_or_else(inactive)?;
         ask(services, context, node, request.clone(), context.remaining()).await

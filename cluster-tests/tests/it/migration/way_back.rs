@@ -1,0 +1,86 @@
+//! A rollback takes back indices that were closed, or whose names were taken again, after the cut-over.
+
+use super::walk::migrate;
+use super::{LIMIT, MIGRATION, create, moved, sources, status_of, write};
+use serde_json::{Value, json};
+use std::sync::mpsc;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+fn two_indices(old: &TestNode) {
+    for name in ["a", "b"] {
+        create(old, name, 1, 0);
+        write(old, name, 0..10, "first");
+    }
+}
+
+fn is_closed(node: &TestNode, index: &str) -> bool {
+    node.client().json("GET", &format!("/{index}/_count"), None).unwrap().1["error"]["type"] == "index_closed_exception"
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_closed_index_goes_back_closed_and_with_its_last_writes() {
+    let (old, node) = moved("", two_indices);
+    old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
+    let closed = ["a", "new"].map(|name| {
+        write(&node, name, 5..20, "second");
+        let documents = sources(&node, name);
+        node.must(200, "POST", &format!("/{name}/_close"), None);
+        (name, documents)
+    });
+    migrate(&node, 1, &["rollback", "--yes", "--drain-timeout", "2s"]);
+    assert!(is_closed(&node, "a") && is_closed(&node, "new"), "a rollback that is given up has left an index open");
+    old.intercept(|_| None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    for (name, documents) in closed {
+        assert!(is_closed(&old.node, name), "{name}");
+        old.node.must(200, "POST", &format!("/{name}/_open"), None);
+        assert_eq!(sources(&old.node, name), documents);
+        old.node.must(201, "POST", &format!("/{name}/_doc"), Some(&json!({})));
+    }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_name_that_is_taken_again_goes_back_and_the_deleted_index_is_kept() {
+    let (old, node) = moved("", two_indices);
+    let deleted = sources(&node, "a");
+    node.must(200, "DELETE", "/a", None);
+    eventually(LIMIT, "the old index is closed", || is_closed(&old.node, "a"));
+    old.intercept(|_| Some((503, Value::Null)));
+    write(&node, "a", 20..30, "second");
+    let swap = json!({"actions": [{"remove_index": {"index": "b"}}, {"add": {"index": "a", "alias": "b"}}]});
+    node.must(200, "POST", "/_aliases", Some(&swap));
+    // It comes too late for the index, here and there.
+    let template = json!({"index_patterns": ["a"], "template": {"mappings": {"properties": {"late": {"type": "ip"}}}}});
+    node.must(200, "PUT", "/_index_template/late", Some(&template));
+    old.intercept(|_| None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+
+    assert_eq!(sources(&old.node, "b"), sources(&node, "a"));
+    assert_eq!(old.node.must(200, "GET", "/a/_mapping", None), node.must(200, "GET", "/a/_mapping", None));
+    assert_eq!(status_of(&old.node, "GET", "/_index_template/late"), 200);
+    let status = node.must(200, "GET", MIGRATION, None);
+    let mut names = status["indices"].as_array().unwrap().iter().filter_map(|index| index["index"].as_str());
+    let clone = names.find(|name| name.starts_with(".tandem-deleted-a-")).expect("the status lists the clone");
+    old.node.must(200, "POST", &format!("/{clone}/_open"), None);
+    assert_eq!(sources(&old.node, clone), deleted);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
+    let (old, node) = moved("", two_indices);
+    let (noted, was_created) = mpsc::channel();
+    old.intercept(move |request| {
+        let is_refused = request.target.starts_with("/brief/_stats");
+        let _ = is_refused.then(|| noted.send(()));
+        is_refused.then_some((503, Value::Null))
+    });
+    create(&node, "brief", 1, 0);
+    was_created.recv_timeout(LIMIT).unwrap();
+    node.must(200, "DELETE", "/brief", None);
+    old.intercept(|_| None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert!(is_closed(&old.node, "brief"));
+}

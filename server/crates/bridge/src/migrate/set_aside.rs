@@ -1,0 +1,99 @@
+//! Frees the name of an old index that was deleted here, when another index or an alias has taken it.
+//!
+//! The old cluster cannot rename an index, and has no undo. So the index is cloned, and gives way only when the clone has its documents.
+
+use super::closed;
+use super::phases::{Work, is_lasting};
+use super::survey::{self, OldIndex, Survey};
+use super::way_back::{blocked, require_acknowledged, selected};
+use crate::{Connection, Method, encode};
+use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use tandem_common::settings::catalogue::INDEX_HIDDEN;
+use tandem_common::{Error, Result};
+use tandem_state::ClusterState;
+use tandem_state::migration::Migration;
+
+/// The beginning of the name of a clone. The name and the UUID of the deleted index follow.
+const PREFIX: &str = ".tandem-deleted-";
+/// The most characters of that name. With four bytes each, the whole stays within the 255 that an index may have.
+const NAME_CHARS_MAX: usize = 50;
+
+/// Whether an old index is such a clone. Pure.
+pub(super) fn is_clone(name: &str) -> bool {
+    name.starts_with(PREFIX)
+}
+
+/// Whether an old index is the counterpart of one that was deleted here. Pure.
+fn is_deleted(state: &ClusterState, migration: &Migration, name: &str, there: &OldIndex) -> bool {
+    let is_known = match migration.ledger.old_uuids.get(name) {
+        Some(uuid) => *uuid == there.target.uuid,
+        None => migration.ledger.closed.contains(name) && (there.is_closed() || there.target.is_blocked()),
+    };
+    is_known
+        && there.target.stream.is_none()
+        && !state.indices.get(name).is_some_and(|index| migration.has(index))
+        && state.pushes.values().all(|push| push.target_uuid != there.target.uuid)
+}
+
+/// Sets aside the deleted indices whose names are in use here again, and takes them out of `old`. Returns why some stay.
+#[tandem_common::boxed]
+pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<Vec<String>> {
+    let (state, mut in_use, mut obstacles) = (work.services.cluster.state(), BTreeSet::<String>::new(), Vec::new());
+    for index in selected(&state, work.migration) {
+        in_use.extend(index.aliases.keys().chain([&index.name]).cloned());
+    }
+    for name in in_use {
+        let Some(there) = old.get(&name).filter(|there| is_deleted(&state, work.migration, &name, there)) else { continue };
+        match move_to_clone(work, &name, there).await {
+            Ok(()) => _ = old.remove(&name),
+            Err(error) if is_lasting(&error) => {
+                obstacles.push(format!("the deleted index [{name}] keeps its name in the old cluster; delete it there: {error}"));
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(obstacles)
+}
+
+#[tandem_common::boxed]
+async fn move_to_clone(work: &mut Work<'_>, name: &str, there: &OldIndex) -> Result<()> {
+    let (connection, path) = (work.connection.clone(), encode(&there.name));
+    let clone = format!("{PREFIX}{}-{}", name.chars().take(NAME_CHARS_MAX).collect::<String>(), there.target.uuid.to_lowercase());
+    survey::put_settings(&connection, vec![blocked(work.migration, name, there)]).await?;
+    if there.is_closed() {
+        require_acknowledged(&connection, &format!("/{path}/_open"), None).await?;
+    }
+    make_clone(&connection, &path, &encode(&clone)).await?;
+    connection.json(Method::DELETE, &format!("/{path}"), None).await?;
+    work.migration.indices.remove(name);
+    work.migration.ledger.old_uuids.remove(name);
+    work.migration.ledger.closed.remove(name);
+    work.migration.ledger.closed.insert(clone.clone());
+    closed::close_there(work, &BTreeSet::from([clone]), "closing the indices that were deleted here").await
+}
+
+/// Clones a blocked index, unless an earlier attempt has, and fails until the clone has as many documents. The names are encoded.
+#[tandem_common::boxed]
+async fn make_clone(connection: &Connection, source: &str, clone: &str) -> Result<()> {
+    let hidden = connection.version().await?.has_hidden_indices().then(|| (INDEX_HIDDEN.key.to_owned(), Value::Bool(true)));
+    let body = Value::from_iter([("settings", Value::Object(Map::from_iter(hidden)))]);
+    if let Err(error) = connection.json(Method::PUT, &format!("/{source}/_clone/{clone}"), Some(&body)).await
+        && (!is_lasting(&error) || connection.fetch(&format!("/{clone}/_settings")).await.is_err())
+    {
+        return Err(error);
+    }
+    connection.json(Method::POST, &format!("/{source},{clone}/_refresh"), None).await?;
+    let count = count_of(connection, source).await?;
+    if count.is_none() || count_of(connection, clone).await? != count {
+        return Err(Error::Timeout { reason: format!("the clone of [{source}] in [{}] is not complete", connection.alias()) });
+    }
+    Ok(())
+}
+
+/// Returns `None` unless every shard has answered.
+#[tandem_common::boxed]
+async fn count_of(connection: &Connection, path: &str) -> Result<Option<u64>> {
+    let counted = connection.fetch(&format!("/{path}/_count")).await?;
+    Ok(counted["count"].as_u64().filter(|_| counted["_shards"]["successful"] == counted["_shards"]["total"]))
+}
