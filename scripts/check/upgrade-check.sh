@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Tests the current release against the previous one: a rolling upgrade, a mixed cluster, replication in both directions, and a group with
-# automatic failover whose clusters are upgraded in every order. An older release must be refused, and go on once it is upgraded.
+# Tests the current release against the previous one: a rolling upgrade, a mixed cluster, replication in both directions, a migration in
+# each phase, and a group with automatic failover whose clusters are upgraded in every order. An older release must be refused, and go on
+# once it is upgraded.
 #
 #   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then those of formats 9 and 5
 #   scripts/check/upgrade-check.sh --if-kept        the previous release, and only if it needs no build

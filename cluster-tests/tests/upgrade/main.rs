@@ -2,6 +2,7 @@
 
 mod field_names;
 mod groups;
+mod migration;
 mod too_old;
 
 use serde_json::json;
@@ -12,6 +13,8 @@ use tandem_cluster_tests::rolling::restart_under_load;
 use tandem_common::env::fs;
 
 const CURRENT: &str = env!("CARGO_BIN_EXE_node");
+/// The name by which the code that is shared with other tests knows it.
+const NODE: &str = CURRENT;
 const LIMIT: Duration = Duration::from_secs(30);
 
 fn previous() -> String {
