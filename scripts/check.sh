@@ -66,6 +66,7 @@ if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   step browser scripts/check/console-check.sh --browser "$binary"
   step "runbook of groups" scripts/demo/failover-demo.sh --binary "$binary" --groups
   step "clients through a failover" scripts/check/clients-failover.sh "$binary"
+  step "model of migrations" scripts/check/migration-model.sh
   step OpenAPI scripts/check/openapi-check.sh "$binary"
   step packages scripts/check/package-check.sh
 fi

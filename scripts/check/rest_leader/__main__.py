@@ -13,7 +13,6 @@ import sys
 import tempfile
 
 from lib import Failure
-from lib.client import call
 from lib.processes import Node
 
 from . import following
@@ -21,6 +20,7 @@ from .documents import Writer, fill, wait_for
 from .following import INDEX, Pair
 from .link import Link
 from .migration import migrate_and_return
+from .tidy import tidied
 
 PARTS = ("copy", "idle", "lag", "faults", "migration")
 
@@ -59,16 +59,16 @@ def main() -> int:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     links = [Link(url) for url in options.urls]
     settings = [f"cluster.remote.old.url={','.join(link.url for link in links)}", "reindex.remote.allowlist=127.0.0.1:*"]
-    with tempfile.TemporaryDirectory(prefix="tandem-check-") as folder, Node(options.tandem, folder, "follower", settings) as node:
+    with (
+        tidied(options.urls[0]),
+        tempfile.TemporaryDirectory(prefix="tandem-check-") as folder,
+        Node(options.tandem, folder, "follower", settings) as node,
+    ):
         try:
             check(Pair(options.urls, links, node), options)
         except Failure as failure:
             print(f"rest_leader: {failure}\n{node.last_output()}", file=sys.stderr)
             return 1
-        finally:
-            # Elasticsearch 8 deletes no indices by a pattern.
-            for name in call(options.urls[0], "GET", f"/{INDEX}*/_settings"):
-                call(options.urls[0], "DELETE", f"/{name}")
     return 0
 
 

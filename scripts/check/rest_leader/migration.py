@@ -73,22 +73,23 @@ class Application:
             self.longest = 0
 
 
-def migrate_and_return(leader: str, tandem: Node, replicas: int) -> None:
-    def migrate(*words: str) -> None:
-        ended = subprocess.run([tandem.command[0], "migrate", *words, "--url", tandem.url], capture_output=True, text=True, check=False)
-        if ended.returncode:
-            raise Failure(f"migrate {words[0]}: {ended.stdout}{ended.stderr}")
+def migrate(tandem: Node, *words: str) -> None:
+    ended = subprocess.run([tandem.command[0], "migrate", *words, "--url", tandem.url], capture_output=True, text=True, check=False)
+    if ended.returncode:
+        raise Failure(f"migrate {words[0]}: {ended.stdout}{ended.stderr}")
 
+
+def migrate_and_return(leader: str, tandem: Node, replicas: int) -> None:
     fill(leader, INDEX, DOCUMENTS, replicas)
     call(leader, "PUT", f"/{INDEX}-empty")
     application = Application([leader, tandem.url])
     with running(application.write):
-        migrate("start", f"{INDEX}*", "--wait")
-        migrate("cutover", "--yes")
+        migrate(tandem, "start", f"{INDEX}*", "--wait")
+        migrate(tandem, "cutover", "--yes")
         application.require_whole("over", tandem.url)
-        migrate("rollback", "--yes")
+        migrate(tandem, "rollback", "--yes")
         application.require_whole("back", leader)
-        migrate("start", f"{INDEX}*", "--wait")
-        migrate("cutover", "--yes")
+        migrate(tandem, "start", f"{INDEX}*", "--wait")
+        migrate(tandem, "cutover", "--yes")
         application.require_whole("over again", tandem.url)
-    migrate("finish", "--yes")
+    migrate(tandem, "finish", "--yes")

@@ -1,0 +1,1 @@
+"""A migration under seeded writes, administration and faults, compared with a cluster that never moves."""
