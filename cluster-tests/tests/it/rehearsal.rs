@@ -92,6 +92,11 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     eventually(LIMIT, "the real index has the name", || has(&west, "drill-orders-000001", "namesake"));
     assert_eq!(ids(&west, "drill-*"), ["namesake"]);
     assert_eq!(newest_report(&west)["ended_by"], "collision");
+    // The test application goes on, with a name that has become real and with one that nothing has.
+    for target in ["/drill-orders-000001/_doc/late", "/drill-orders-000001/_doc/late?pipeline=redirect", "/drill-day-2/_doc/late"] {
+        west.must(400, "PUT", target, Some(&json!({})));
+    }
+    assert_eq!(ids(&east, "*"), ["logged", "namesake", "real"]);
 }
 
 #[test]

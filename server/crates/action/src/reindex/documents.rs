@@ -50,8 +50,11 @@ pub(super) fn writes(
 }
 
 /// Keeps a script from sending documents into or out of the branch of a rehearsal.
-pub(super) fn confine(state: &ClusterState, operation: &Operation, writes: &mut [Option<DocumentWrite>]) -> Result<()> {
-    let Operation::Reindex(to) = operation else { return Ok(()) };
+pub(super) fn confine(state: &ClusterState, request: &ByScrollRequest, writes: &mut [Option<DocumentWrite>]) -> Result<()> {
+    let Operation::Reindex(to) = &request.operation else {
+        // These writes name the indices behind an alias, which need not have its prefix.
+        return request.search.indices.names.iter().try_for_each(|name| state.refuse_former_branch(name));
+    };
     let Some(destination) = &to.index else { return Ok(()) };
     for write in writes.iter_mut().flatten().filter(|write| write.index != *destination) {
         write.index = state.confine_write(destination, std::mem::take(&mut write.index))?;

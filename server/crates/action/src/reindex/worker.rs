@@ -146,7 +146,7 @@ impl<'a> Worker<'a> {
         let (shared, stored, cancelled) = (Arc::clone(request), Arc::clone(&services.cluster.state().scripts), self.cancelled.clone());
         let scripted = blocking::run_in(Lane::Requests, move || Ok((documents::writes(&shared, &stored, &found, &cancelled)?, found)));
         let (mut writes, found) = budget.count(Box::pin(scripted)).await?;
-        documents::confine(&services.cluster.state(), &request.operation, &mut writes)?;
+        documents::confine(&services.cluster.state(), request, &mut writes)?;
         if request.remote.is_none() {
             let read = found.iter().map(|found| found.index.as_str()).collect();
             let stores = writes.iter().flatten().filter(|write| documents::source_bytes(write) > 0);

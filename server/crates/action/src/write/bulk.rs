@@ -272,6 +272,7 @@ fn route_item(
         let detail = format!("[require_alias] request flag is [true] and [{}] is not an alias", write.index);
         return Err(Error::IndexNotFoundBecause { index: write.index, detail });
     }
+    state.refuse_former_branch(&write.index)?;
     streams::check_write(state, &write)?;
     let index = index_names::write_index(state, &write.index).map_err(|error| match error {
         Error::IndexNotFound { index } => Error::IndexNotFoundForWrite { index },

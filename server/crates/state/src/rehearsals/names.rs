@@ -4,8 +4,10 @@
 //! otherwise create a real index, here or on the leader.
 
 use super::Rehearsal;
+use crate::groups::Group;
 use crate::streams::{BACKING_PREFIX, backing_index_name, split_backing_name};
 use crate::{ClusterState, Layers, index_names};
+use std::sync::Arc;
 use tandem_common::{Error, Result};
 
 /// Whether a name, or a wildcard, begins with a prefix. A backing index counts by its data stream.
@@ -48,6 +50,38 @@ impl ClusterState {
         terms.map(|terms| terms.prefix.as_str()).find(reserves)
     }
 
+    /// Returns the prefix that a name or a wildcard has, of any rehearsal, report or schedule. Nothing under it is forwarded to a leader.
+    pub fn rehearsed_prefix(&self, name: &str) -> Option<&str> {
+        let scheduled = self.rehearsals.schedules.values().map(|schedule| &schedule.terms);
+        let terms = self.rehearsals.all.iter().map(|one| &one.terms).chain(scheduled);
+        terms.map(|terms| terms.prefix.as_str()).find(|prefix| is_under(prefix, name))
+    }
+
+    /// Refuses a write to a name under the prefix of a former branch, if it leads to a group that this cluster follows. The leader may
+    /// have taken a name of the branch, and nothing tells its application from the test application.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception`.
+    pub fn refuse_former_branch(&self, name: &str) -> Result<()> {
+        let Some(prefix) = self.rehearsed_prefix(name).filter(|_| !self.is_rehearsal_name(name) || index_names::exists(self, name)) else {
+            return Ok(());
+        };
+        let forwards = |group: &Arc<Group>| group.is_followed() && group.options.forward_writes;
+        let is_forwarded = if index_names::exists(self, name) {
+            let mut indices = index_names::write_index(self, name).into_iter().chain(self.alias(name));
+            indices.any(|index| self.group_of_follower(&index.name).is_some_and(forwards))
+        } else {
+            self.groups.values().any(|group| forwards(group) && group.covers_name(name))
+        };
+        if !is_forwarded {
+            return Ok(());
+        }
+        Err(Error::illegal_argument(format!(
+            "[{name}] has the prefix [{prefix}] of a rehearsal, so a write to it is not forwarded. Send it to the leader, or stop the \
+             test application and delete the reports and the schedule of that prefix; GET /_plugins/_replication/_rehearsals lists them"
+        )))
+    }
+
     /// Refuses a new name under a reserved prefix, unless a rehearsal runs there.
     ///
     /// # Errors
@@ -83,6 +117,7 @@ impl ClusterState {
     /// `illegal_argument_exception` if a real write would go to a branch and be lost with it, or if the branch of `from` is gone.
     pub fn confine_write(&self, from: &str, to: String) -> Result<String> {
         self.refuse_reserved(from)?;
+        self.refuse_former_branch(from)?;
         match self.rehearsal_over(from).map(|rehearsal| &rehearsal.terms.prefix) {
             Some(prefix) if is_under(prefix, &to) => Ok(to),
             Some(prefix) => Ok(prefixed(prefix, &to)),

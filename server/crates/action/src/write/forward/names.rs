@@ -20,6 +20,11 @@ pub(in crate::write) async fn prepare(services: &Services, context: &Context, ba
         if state.indices.contains_key(&write.index) || batch.settled.contains_key(&position) {
             continue;
         }
+        // The name is checked before an alias gives way to its index.
+        if let Err(error) = state.refuse_former_branch(&write.index) {
+            batch.settled.insert(position, Err(error));
+            continue;
+        }
         // A pipeline may choose another index. Then the index is created after the pipelines, as for any write.
         let creates = write.pipeline.is_none() && !write.require_alias && !matches!(write.action, DocumentAction::Delete);
         if creates && !created.contains_key(&write.index) && !index_names::exists(&state, &write.index) {
@@ -101,6 +106,7 @@ async fn create_once(services: &Services, context: &Context, name: &str) -> Resu
 /// The leader refuses or cannot be reached; the follower index does not appear in time.
 #[tandem_common::boxed]
 pub(super) async fn create_on_leader(services: &Services, context: &Context, group: &Group, name: &str, path: &[String]) -> Result<()> {
+    services.cluster.state().refuse_former_branch(name)?;
     let unavailable =
         |why: &str| Error::NothingWritten { reason: format!("[{name}] is not followed by replication group [{}] {why}", group.name) };
     if group.is_paused() {
