@@ -36,7 +36,8 @@ fn assert_no_branch(node: &TestNode) {
 fn standby_of_everything() -> [TestNode; 2] {
     let [east, west] = clusters(["east", "west"]);
     for (node, other) in [(&east, "west"), (&west, "east")] {
-        let consents = json!({"plugins.replication": {"standby.allowed_clusters": [other], "leader.allowed_forwarders": [other]}});
+        let leader = json!({"allowed_forwarders": [other], "allowed_request_forwarders": [other]});
+        let consents = json!({"plugins.replication": {"standby.allowed_clusters": [other], "leader": leader}});
         node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": consents})));
     }
     let daily = json!({"aliases": {"days": {}}, "mappings": {"properties": {"n": {"type": "keyword"}}}});
@@ -52,6 +53,7 @@ fn standby_of_everything() -> [TestNode; 2] {
     east.must(201, "PUT", "/logs/_create/logged", Some(&json!({"@timestamp": 1})));
     let mut group = definition(&east, &west);
     (group["pattern"], group["standby"], group["forward_writes"]) = (json!("*"), json!(true), json!(true));
+    group["forward_requests"] = json!(true);
     west.must(200, "PUT", GROUP, Some(&group));
     syncing(&west, 2);
     [east, west]
@@ -74,6 +76,10 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     let redirected = west.must(201, "PUT", "/drill-day-1/_doc/d?pipeline=redirect", Some(&json!({})));
     assert_eq!(redirected["_index"], "drill-orders-000002");
     west.must(400, "PUT", "/drill-day-1/_alias/days", None);
+    for (target, body) in [("/orders-000001/_alias/drill-mine", json!({})), ("/_index_template/t", json!({"index_patterns": "drill-t*"}))] {
+        let (status, answer) = west.client().json("PUT", target, Some(&body)).unwrap();
+        assert!((400..500).contains(&status), "{target}: {answer}");
+    }
     assert_eq!(ids(&west, "drill-*"), ["a", "b", "c", "d", "logged", "real"]);
     for node in [&east, &west] {
         assert_eq!(ids(node, "*"), ["logged", "real"]);
@@ -96,6 +102,8 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     for target in ["/drill-orders-000001/_doc/late", "/drill-orders-000001/_doc/late?pipeline=redirect", "/drill-day-2/_doc/late"] {
         west.must(400, "PUT", target, Some(&json!({})));
     }
+    // Whatever west makes of this, the leader keeps its index.
+    west.client().json("DELETE", "/drill-orders-000001", None).unwrap();
     assert_eq!(ids(&east, "*"), ["logged", "namesake", "real"]);
 }
 

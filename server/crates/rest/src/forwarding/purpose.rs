@@ -13,6 +13,7 @@ use tandem_action::monitor::tasks::TaskId;
 use tandem_action::read::contexts::is_foreign;
 use tandem_common::settings::split_list;
 use tandem_failover::relay::{Kind, Purpose};
+use tandem_state::ClusterState;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 const ALIASES: &str = "indices:admin/aliases";
@@ -21,6 +22,8 @@ const MULTI_SEARCH_TEMPLATE: &str = "indices:data/read/msearch/template";
 
 /// The actions on one task, which runs in the cluster that has started it.
 const ON_A_TASK: [&str; 3] = ["cluster:monitor/task/get", "cluster:admin/tasks/cancel", "cluster:admin/reindex/rethrottle"];
+/// Where a request about aliases names its indices.
+const INDEX_KEYS: [&str; 2] = ["index", "indices"];
 
 /// The actions that change a definition, which a standby takes from its leader.
 const DEFINITIONS: [&str; 14] = [
@@ -88,6 +91,9 @@ pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
         let is_own = app.services.cluster.state().nodes.contains_key(&task.node);
         return (!is_own).then_some(Purpose { kind: Kind::Context, indices: None });
     }
+    if is_of_rehearsal(&app.services.cluster.state(), call) {
+        return None;
+    }
     if DEFINITIONS.contains(&action) {
         return Some(Purpose { kind: Kind::Change, indices: None });
     }
@@ -96,6 +102,21 @@ pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
     let is_local = origin.uri.path().starts_with("/_cat/") || call.params.get("preference").is_some_and(|given| given.starts_with('_'));
     let expand_hidden = call.params.list("expand_wildcards").iter().any(|which| which == "hidden" || which == "all");
     (!is_local).then(|| Purpose { kind, indices: Some(expression(named_indices(call), expand_hidden)) })
+}
+
+/// Whether a request names an index, an alias or a definition under the prefix of a rehearsal. It is then that of a test application.
+fn is_of_rehearsal(state: &ClusterState, call: &Call) -> bool {
+    if state.rehearsals.is_empty() {
+        return false;
+    }
+    let (action, mut names) = (call.context.action.0, named_indices(call));
+    if DEFINITIONS.contains(&action) || kind_on_indices(action) == Some(Kind::Change) {
+        names.extend(["name", "id", "new_index"].into_iter().flat_map(|key| split_list(call.value(key))));
+        let body = call.json().ok().flatten().unwrap_or_default();
+        names.extend(names_in(&body, &["alias", "aliases", "index_patterns"]));
+        names.extend(body["aliases"].as_object().into_iter().flat_map(|aliases| aliases.keys().cloned()));
+    }
+    names.iter().any(|name| state.rehearsed_prefix(name).is_some())
 }
 
 fn expression(names: Vec<String>, expand_hidden: bool) -> IndexNames {
@@ -107,7 +128,7 @@ fn named_indices(call: &Call) -> Vec<String> {
     let mut names = index_parts(call.value(if action.starts_with("indices:admin/data_stream/") { "name" } else { "index" }));
     names.extend(call.params.list("index"));
     match action {
-        ALIASES => names.extend(indices_of_aliases(&call.json().ok().flatten().unwrap_or_default())),
+        ALIASES => names.extend(names_in(&call.json().ok().flatten().unwrap_or_default(), &INDEX_KEYS)),
         MULTI_GET => names.extend(indices_of_gets(&call.body)),
         MULTI_SEARCH | MULTI_SEARCH_TEMPLATE => {
             let default = if names.is_empty() { "*" } else { "" };
@@ -132,20 +153,20 @@ fn indices_of_gets(body: &[u8]) -> Vec<String> {
 fn indices_of_searches(body: &[u8], default: &str) -> Vec<String> {
     let lines = body.strip_prefix(b"\n").unwrap_or(body).trim_ascii_end().split(|byte| *byte == b'\n');
     let of_header = |line: &[u8]| {
-        let names: Vec<String> = indices_in(&serde_json::from_slice(line).unwrap_or_default()).collect();
+        let names: Vec<String> = names_of(&serde_json::from_slice(line).unwrap_or_default(), &["index", "indices"]).collect();
         if names.is_empty() { split_list(default) } else { names }
     };
     lines.step_by(2).flat_map(of_header).collect()
 }
 
-/// Returns the indices that the body of a request about aliases names, itself or in its actions.
-fn indices_of_aliases(body: &Value) -> Vec<String> {
+/// Returns the names that a body has under these keys, itself or in its actions on aliases.
+fn names_in(body: &Value, keys: &[&str]) -> Vec<String> {
     let actions = each(&body["actions"]).iter().filter_map(Value::as_object).flat_map(|action| action.values());
-    actions.chain([body]).flat_map(indices_in).collect()
+    actions.chain([body]).flat_map(|holder| names_of(holder, keys)).collect()
 }
 
-fn indices_in(holder: &Value) -> impl Iterator<Item = String> {
-    [&holder["index"], &holder["indices"]].into_iter().flat_map(each).filter_map(Value::as_str).flat_map(split_list)
+fn names_of(holder: &Value, keys: &[&str]) -> impl Iterator<Item = String> {
+    keys.iter().map(|key| &holder[*key]).flat_map(each).filter_map(Value::as_str).flat_map(split_list)
 }
 
 fn each(value: &Value) -> &[Value] {
@@ -212,7 +233,7 @@ mod tests {
             (json!({"index": "a", "alias": "x"}), "a"),
             (json!({"actions": [7, {"add": []}]}), ""),
         ] {
-            assert_eq!(indices_of_aliases(&body).join(" "), expected, "{body}");
+            assert_eq!(names_in(&body, &INDEX_KEYS).join(" "), expected, "{body}");
         }
     }
 }
