@@ -2,6 +2,7 @@
 
 use crate::groups::{clusters, create, definition, has, syncing, write};
 use crate::lead::regions::{self, GROUP, LIMIT, Regions};
+use crate::lost_writes::{LOST, save};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -80,6 +81,8 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
         let (status, answer) = west.client().json("PUT", target, Some(&body)).unwrap();
         assert!((400..500).contains(&status), "{target}: {answer}");
     }
+    save(&west, "gone", &[("lost".to_owned(), 1, Some(json!({})))]);
+    west.must(400, "POST", &format!("{LOST}/gone/_replay"), Some(&json!({"target": "drill-orders"})));
     assert_eq!(ids(&west, "drill-*"), ["a", "b", "c", "d", "logged", "real"]);
     for node in [&east, &west] {
         assert_eq!(ids(node, "*"), ["logged", "real"]);

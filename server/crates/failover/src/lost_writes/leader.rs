@@ -32,7 +32,7 @@ const SHOWN_BYTES_MAX: usize = 16 << 20;
 #[tandem_common::boxed]
 pub(super) async fn submit(services: &CcrServices, context: &Context, batch: Batch) -> Result<Vec<Outcome>> {
     let state = services.cluster.state();
-    let Some(index) = state.indices.get(&batch.index) else {
+    let Some(index) = state.indices.get(&batch.index).filter(|index| !index.is_branch()) else {
         return Ok(vec![Outcome::from(Verdict::Conflict(Conflict::IndexMissing)); batch.writes.len()]);
     };
     if let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) {

@@ -209,7 +209,12 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
     let mut target = index.clone();
     if let Some(name) = &request.target {
         access::require_index(&services.access, context, &[INDEX], name)?;
-        target.clone_from(&index_names::write_index(&state, name)?.name);
+        let found = index_names::write_index(&state, name)?;
+        if found.is_branch() {
+            let reason = format!("[{name}] is in the branch of a rehearsal, with which the writes would be lost again");
+            return Err(Error::illegal_argument(reason));
+        }
+        target.clone_from(&found.name);
     }
     // A replay settles the writes of their own index, and shows the documents of the target.
     for name in [&index, &target] {
