@@ -242,10 +242,14 @@ pub fn refusal(access: &AccessControl, context: &Context, actions: &[&str], writ
 /// Returns the document and field restrictions of the user's roles on an index, or `None` if there are none.
 ///
 /// # Errors
-/// A rule names an attribute that the user lacks.
+/// As [`Grants::restrictions`]; another cluster asks about a branch.
 pub fn restrictions(access: &AccessControl, context: &Context, index: &IndexMetadata) -> Result<Option<Arc<Restrictions>>> {
     let Some(caller) = Caller::of(access, context) else { return Ok(None) };
-    Ok(caller.grants.restrictions(index)?.map(Arc::new))
+    // Another cluster checks its user by names alone, and does not know the source of a branch.
+    if index.is_branch() && matches!(context.subject, Subject::RemoteCluster { .. }) {
+        return Err(caller.refusal(&[context.action.0], std::slice::from_ref(&index.name)));
+    }
+    Ok(caller.grants.restrictions(&caller.state, index)?.map(Arc::new))
 }
 
 /// Returns the user's roles: its own and the mapped ones.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use tandem_common::security::{DlsQuery, Restrictions};
 use tandem_common::{Error, Result, log};
 use tandem_state::index_names::write_index;
+use tandem_state::rehearsals::unprefixed;
 use tandem_state::security::IndexPermission;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::streams::split_backing_name;
@@ -173,8 +174,10 @@ impl Grants {
     /// Whether an entry of the wanted kind applies to a name. An alias or data stream needs an entry for its own name, or for each of its
     /// indices.
     fn holds(&self, state: &ClusterState, name: &str, wanted: &dyn Fn(&Grant) -> bool) -> bool {
-        let is_held =
-            |index: &IndexMetadata| !self.is_closed(&index.name) && self.entries.iter().any(|entry| entry.reaches(index) && wanted(entry));
+        let is_closed = |index: &IndexMetadata| {
+            self.is_closed(&index.name) || index.branch_prefix().is_some_and(|prefix| self.is_closed(&unprefixed(prefix, &index.name)))
+        };
+        let is_held = |index: &IndexMetadata| !is_closed(index) && self.entries.iter().any(|entry| entry.reaches(index) && wanted(entry));
         if let Some(index) = state.indices.get(name) {
             return is_held(index);
         }
@@ -215,16 +218,18 @@ impl Grants {
     /// Whether a document or field rule applies to an index, which need not exist.
     pub fn restricts(&self, state: &ClusterState, name: &str) -> bool {
         match state.indices.get(name) {
-            Some(index) => !matches!(self.restrictions(index), Ok(None)),
+            Some(index) => !matches!(self.restrictions(state, index), Ok(None)),
             None => self.may_restrict(name) && !self.tenants.as_ref().is_some_and(|tenants| tenants.is_selected(name)),
         }
     }
 
     /// Merges the document and field rules of all roles that match an index, regardless of their actions. `None` if there are none.
     ///
+    /// A branch is under the rules of its source, which no role on its own names widens or lifts.
+    ///
     /// # Errors
-    /// A rule names an attribute that the user lacks.
-    pub fn restrictions(&self, index: &IndexMetadata) -> Result<Option<Restrictions>> {
+    /// A rule names an attribute that the user lacks. A branch and its source have different rules, which cannot be intersected.
+    pub fn restrictions(&self, state: &ClusterState, index: &IndexMetadata) -> Result<Option<Restrictions>> {
         if !self.entries.iter().any(Grant::restricts) || self.tenants.as_ref().is_some_and(|tenants| tenants.is_selected(&index.name)) {
             return Ok(None);
         }
@@ -232,7 +237,26 @@ impl Grants {
         if let Some(name) = self.entries.iter().filter(|entry| entry.restricts()).find_map(|entry| entry.lacking.as_ref()) {
             return Err(self.unevaluated(&format!("unknown attribute [{name}]")));
         }
-        let reaching: Vec<&Grant> = self.entries.iter().filter(|entry| entry.reaches(index)).collect();
+        let own = self.merge(&|entry| entry.reaches(index))?;
+        let Some(prefix) = index.branch_prefix() else { return Ok(own) };
+        let source = unprefixed(prefix, &index.name);
+        let reaches_source = |entry: &Grant| {
+            entry.names(&source)
+                || index.aliases.keys().any(|alias| entry.indices.matches(&unprefixed(prefix, alias)))
+                || state.indices.get(&source).is_some_and(|real| entry.reaches(real))
+        };
+        let Some(inherited) = self.merge(&reaches_source)? else { return Ok(own) };
+        let has_own_rule = self.entries.iter().any(|entry| entry.restricts() && entry.reaches(index) && !reaches_source(entry));
+        if has_own_rule && own.is_some_and(|own| own != inherited) {
+            let reason = format!("the branch [{}] has other document or field rules than its source for {}", index.name, self.holder);
+            return Err(Error::named("security_exception", 403, reason));
+        }
+        Ok(Some(inherited))
+    }
+
+    /// Merges the rules of the entries that apply.
+    fn merge(&self, applies: &dyn Fn(&Grant) -> bool) -> Result<Option<Restrictions>> {
+        let reaching: Vec<&Grant> = self.entries.iter().filter(|entry| applies(entry)).collect();
         let is_lifted = |lacks: &dyn Fn(&Grant) -> bool| self.options.empty_overrides_all && reaching.iter().any(|entry| lacks(entry));
         let merged = |list: fn(&IndexPermission) -> &Vec<String>| -> Vec<String> {
             if is_lifted(&|entry| list(&entry.source).is_empty()) {

@@ -142,7 +142,7 @@ fn the_rules_of_all_roles_are_merged_and_an_unrestricted_role_does_not_lift_them
     });
     let state = state_with(&json!({"roles": roles, "salt": "s"}), &[("a1", &["view"]), ("b1", &[])]);
     let of = |lifts: &str, roles: &[&str], index: &str| {
-        grants(&state, &[("dfm_empty_overrides_all", lifts)], &json!({"roles": roles})).restrictions(&state.indices[index])
+        grants(&state, &[("dfm_empty_overrides_all", lifts)], &json!({"roles": roles})).restrictions(&state, &state.indices[index])
     };
     let merged = of("false", &["own", "open", "readall"], "a1").unwrap().unwrap();
     let dls = json!([{"term": {"open": true}}, {"term": {"by": "u"}}]);
@@ -153,7 +153,35 @@ fn the_rules_of_all_roles_are_merged_and_an_unrestricted_role_does_not_lift_them
     let settings = [("dls.write_blocked", "true"), ("masked_fields.algorithm.default", "SHA-256")];
     let strict = grants(&state, &settings, &json!({"roles": ["open", "all_access"]}));
     assert_eq!(["a1", "view", "b1"].map(|name| strict.allows(&state, "indices:data/write/index", name)), [false, false, true]);
-    assert_eq!(strict.restrictions(&state.indices["a1"]).unwrap().unwrap().masked_fields, ["z::SHA-256"]);
+    assert_eq!(strict.restrictions(&state, &state.indices["a1"]).unwrap().unwrap().masked_fields, ["z::SHA-256"]);
+}
+
+#[test]
+fn a_branch_is_under_the_rules_of_its_source() {
+    let roles = json!({
+        "tester": reader(&["drill-*"], json!({})),
+        "by-name": reader(&["a1"], json!({"fls": ["x"]})),
+        "by-alias": reader(&["view"], json!({"fls": ["x"]})),
+        "same": reader(&["drill-*"], json!({"fls": ["x"]})),
+        "wider": reader(&["drill-*"], json!({"fls": ["y"]})),
+    });
+    let mut state = state_with(&json!({"roles": roles}), &[("a1", &["view"]), ("drill-a1", &[])]);
+    let branch = Arc::make_mut(state.indices.get_mut("drill-a1").unwrap());
+    Arc::make_mut(&mut branch.settings).set(tandem_common::settings::catalogue::BRANCH_PREFIX.key, "drill-");
+    for (roles, lifts, expected) in [
+        (["tester", "tester"], "false", Ok("")),
+        (["tester", "by-name"], "true", Ok("x")),
+        (["tester", "by-alias"], "false", Ok("x")),
+        (["tester", "wider"], "false", Ok("y")),
+        (["by-name", "same"], "false", Ok("x")),
+        (["by-name", "wider"], "false", Err(403)),
+    ] {
+        let user = grants(&state, &[("dfm_empty_overrides_all", lifts)], &json!({"roles": roles}));
+        let found = user.restrictions(&state, &state.indices["drill-a1"]).map(|rules| rules.unwrap_or_default().fls.join(" "));
+        assert_eq!(found.map_err(|error| error.status()), expected.map(str::to_owned), "{roles:?}");
+    }
+    let settings = [("system_indices.enabled", "true"), ("system_indices.indices", "a1")];
+    assert!(!grants(&state, &settings, &json!({"roles": ["tester"]})).allows(&state, SEARCH, "drill-a1"));
 }
 
 #[test]

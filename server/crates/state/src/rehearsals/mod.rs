@@ -4,7 +4,7 @@
 mod names;
 mod report;
 
-pub use names::{is_under, prefixed};
+pub use names::{is_under, prefixed, unprefixed};
 pub use report::{Activity, Assessment, Contents, Observed};
 
 use crate::{ClusterState, IndexMetadata};

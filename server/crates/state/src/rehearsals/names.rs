@@ -23,6 +23,14 @@ pub fn prefixed(prefix: &str, name: &str) -> String {
     }
 }
 
+/// The inverse of [`prefixed`]. A name without the prefix stays as it is.
+pub fn unprefixed(prefix: &str, name: &str) -> String {
+    match name.strip_prefix(BACKING_PREFIX).and_then(|rest| rest.strip_prefix(prefix)) {
+        Some(rest) => format!("{BACKING_PREFIX}{rest}"),
+        None => name.strip_prefix(prefix).unwrap_or(name).to_owned(),
+    }
+}
+
 impl ClusterState {
     /// Returns the running rehearsal whose prefix a name or a wildcard has.
     pub fn rehearsal_over(&self, name: &str) -> Option<&Rehearsal> {
