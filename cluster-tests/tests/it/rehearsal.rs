@@ -92,6 +92,7 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     let report = west.must(200, "DELETE", REHEARSAL, None);
     assert_eq!((&report["ended_by"], &report["tried"]["total"]["writes"]), (&json!("request"), &json!(4)), "{report}");
     assert_eq!(report["would_have_lost"]["leader_reachable"], true, "{report}");
+    assert!(report["would_have_lost"]["trials"]["count"].as_u64() > Some(0), "{report}");
     west.must(400, "PUT", "/drill-orders/_doc/late", Some(&json!({})));
     assert_no_branch(&east);
     assert_no_branch(&west);

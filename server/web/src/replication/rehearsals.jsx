@@ -89,6 +89,7 @@ function report(site, { group, user, started_at, opened_in_millis = 0, expires_a
     );
   }
   if (would_have_lost) lines.push(loss(would_have_lost), ...would_have_lost.problems.map((problem) => `Not ready: ${problem.reason}`));
+  if (would_have_lost?.trials) lines.push(`The readiness rests on ${plural(would_have_lost.trials.count, "trial")}.`);
   if (expires_at) lines.push(`Ends on ${local(expires_at)}.`);
   if (reason) lines.push(ended_at ? `Ended on ${local(ended_at)}: ${reason}.` : `Waiting: ${reason}.`);
   return lines;

@@ -107,7 +107,13 @@ export type Rehearsal = {
   expires_at?: string;
   ended_at?: string;
   branch?: { moment_at: string; indices: number; left_out: Record<string, string> };
-  would_have_lost?: { acknowledged_writes: boolean; leader_reachable: boolean; lag_operations: number; problems: { reason: string }[] };
+  would_have_lost?: {
+    acknowledged_writes: boolean;
+    leader_reachable: boolean;
+    lag_operations: number;
+    problems: { reason: string }[];
+    trials?: { count: number };
+  };
   tried: { total: { writes: number; gets: number; shard_searches: number } };
 };
 

@@ -185,5 +185,8 @@ fn add_losses(page: &mut Page, lost: &Value) {
         Some(false) => page.line("A takeover would have lost no acknowledged write of the indices that follow."),
         None => {}
     }
+    if let Some(count) = lost["trials"]["count"].as_u64() {
+        page.line(&format!("The readiness rests on {} at {}.", counted(count, "trial"), text(&lost["trials"]["tried_at"])));
+    }
     items(&lost["problems"]).iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", text(&problem["reason"]))));
 }

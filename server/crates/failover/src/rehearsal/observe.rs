@@ -1,13 +1,14 @@
 //! Gathers the report of an open branch: what the loss of the leader would cost, and which requests the branch has had.
 
 use super::ACTION;
+use crate::readiness::trials::Trials;
 use crate::readiness::{self, LAG_MAX};
 use std::time::Duration;
 use tandem_action::monitor::stats::{self, IndexStats};
 use tandem_common::Context;
 use tandem_common::env::clock;
 use tandem_following::CcrServices;
-use tandem_state::rehearsals::{Activity, Assessment, Observed, Phase, Rehearsal};
+use tandem_state::rehearsals::{Activity, Assessment, Observed, Phase, Rehearsal, TrialResult};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 /// How long the readiness may take. Without it, the report says that it is not known.
@@ -47,11 +48,19 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
         synchronous: group.synchronous.clone(),
         takes_over: group.takeover.would_happen,
         problems: Vec::new(),
+        trials: findings.trials.as_ref().map(trial_result),
     };
     // What the leader has outside the group would be lost as well.
     let others = leader.findings.problems.iter().filter(|problem| !findings.problems.contains(problem));
     findings.problems.iter().chain(others).for_each(|problem| assessment.add(problem.kind, &problem.reason));
     Some(assessment)
+}
+
+fn trial_result(trials: &Trials) -> TrialResult {
+    let mut result =
+        TrialResult { at_millis: trials.tried_at_millis, count: trials.count, is_compared: trials.is_compared, failed: Vec::new() };
+    trials.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &failed.reason));
+    result
 }
 
 fn activity(index: &IndexStats) -> (String, Activity) {

@@ -11,7 +11,7 @@ use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
 use tandem_failover::rehearsal::{self, RehearsalRequest};
 use tandem_security::access;
-use tandem_state::rehearsals::{Activity, Assessment, Contents, Ending, Phase, Rehearsal, Schedule};
+use tandem_state::rehearsals::{Activity, Assessment, Contents, Ending, Phase, Rehearsal, Schedule, TrialResult};
 
 const REHEARSAL: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
 const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
@@ -157,6 +157,26 @@ struct WouldHaveLostJson {
     automatic_takeover: bool,
     ready: bool,
     problems: Vec<RehearsalProblemJson>,
+    /// Absent if the trials had no result.
+    trials: Option<RehearsalTrialsJson>,
+}
+
+/// The trials of the readiness.
+#[response]
+struct RehearsalTrialsJson {
+    tried_at: String,
+    count: usize,
+    /// Whether the leader has run all that it had to.
+    compared: bool,
+    /// Those that failed here and not on the leader.
+    failed: Vec<RehearsalFailedTrialJson>,
+}
+
+#[response]
+struct RehearsalFailedTrialJson {
+    trial: String,
+    subject: String,
+    reason: String,
 }
 
 #[response]
@@ -226,9 +246,18 @@ impl BranchJson {
 impl WouldHaveLostJson {
     /// The problems were found with the node's own permissions, so they may name anything in either cluster.
     fn of(assessment: &Assessment, sees_all: bool) -> Self {
-        let problem = |(kind, reason): &(String, String)| RehearsalProblemJson {
-            kind: kind.clone(),
-            reason: if sees_all { reason.clone() } else { "only a user with all permissions sees the reason".to_owned() },
+        let shown = |reason: &str| if sees_all { reason } else { "only a user with all permissions sees the reason" }.to_owned();
+        let problem = |(kind, reason): &(String, String)| RehearsalProblemJson { kind: kind.clone(), reason: shown(reason) };
+        let failed = |(trial, subject, reason): &(String, String, String)| RehearsalFailedTrialJson {
+            trial: trial.clone(),
+            subject: if sees_all { subject.clone() } else { String::new() },
+            reason: shown(reason),
+        };
+        let trials = |result: &TrialResult| RehearsalTrialsJson {
+            tried_at: iso_time(result.at_millis),
+            count: result.count,
+            compared: result.is_compared,
+            failed: result.failed.iter().map(failed).collect(),
         };
         Self {
             at: iso_time(assessment.at_millis),
@@ -241,6 +270,7 @@ impl WouldHaveLostJson {
             automatic_takeover: assessment.takes_over,
             ready: assessment.problems.is_empty(),
             problems: assessment.problems.iter().map(problem).collect(),
+            trials: assessment.trials.as_ref().map(trials),
         }
     }
 }

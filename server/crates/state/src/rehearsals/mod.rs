@@ -5,7 +5,7 @@ mod names;
 mod report;
 
 pub use names::{is_under, prefixed, unprefixed};
-pub use report::{Activity, Assessment, Contents, Observed};
+pub use report::{Activity, Assessment, Contents, Observed, TrialResult};
 
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};

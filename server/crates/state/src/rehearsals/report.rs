@@ -52,6 +52,22 @@ pub struct Assessment {
     pub takes_over: bool,
     /// The kind and the reason of each problem.
     pub problems: Vec<(String, String)>,
+    /// The result of the trials, if they had one.
+    #[serde(default)]
+    pub trials: Option<TrialResult>,
+}
+
+/// The trials of a group's readiness.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TrialResult {
+    /// When they began, in epoch milliseconds.
+    pub at_millis: i64,
+    /// How many there were.
+    pub count: usize,
+    /// Whether the leader has run all that it had to.
+    pub is_compared: bool,
+    /// The kind, the subject and the reason of the first that failed here and not on the leader.
+    pub failed: Vec<(String, String, String)>,
 }
 
 /// Counts of requests to shards.
@@ -86,6 +102,15 @@ impl Assessment {
     pub fn add(&mut self, kind: &str, reason: &str) {
         if self.problems.len() < NAMED_MAX {
             self.problems.push((kind.to_owned(), shortened(reason)));
+        }
+    }
+}
+
+impl TrialResult {
+    /// Records a failed trial.
+    pub fn add(&mut self, kind: &str, subject: &str, reason: &str) {
+        if self.failed.len() < NAMED_MAX {
+            self.failed.push((kind.to_owned(), shortened(subject), shortened(reason)));
         }
     }
 }
