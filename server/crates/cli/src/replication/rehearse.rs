@@ -121,7 +121,15 @@ impl Rehearse {
 }
 
 fn has_trouble(one: &Value) -> bool {
-    one["status"] == "failed" || one["would_have_lost"]["ready"] == false || number(&one["branch"]["left_out_count"]) > 0
+    one["status"] == "failed"
+        || is_unassessed(one)
+        || one["would_have_lost"]["ready"] == false
+        || number(&one["branch"]["left_out_count"]) > 0
+}
+
+/// Whether a rehearsal has ended before its readiness was known.
+fn is_unassessed(one: &Value) -> bool {
+    one["status"] == "ended" && one["would_have_lost"].is_null()
 }
 
 fn overview(all: &Value) -> Page {
@@ -157,6 +165,9 @@ fn report(one: &Value) -> Page {
         page.line(&format!("Ended at {at}: {}.", field("reason")));
     }
     entries(&one["branch"]["left_out"]).for_each(|(index, why)| page.toned(Tone::Warning, &format!("Left out: [{index}] {}", text(why))));
+    if is_unassessed(one) {
+        page.toned(Tone::Warning, "What a takeover would have lost is not known.");
+    }
     add_losses(&mut page, &one["would_have_lost"]);
     let row = |(index, counts): (&str, &Value)| {
         let counts = ["writes", "refused_writes", "gets", "shard_searches"].map(|key| grouped(number(&counts[key])));
