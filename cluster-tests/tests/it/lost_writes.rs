@@ -181,6 +181,12 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     assert!(named("team")["conflict"] == false && !listing.to_string().contains("secret"), "{listing}");
     assert_eq!((&named("p")["lost"]["description"], &named("p")["current"]["description"]), (&json!("of east"), &json!("of west")));
     assert_eq!(findings(&east, "lost_definitions").len(), 1);
-    at(&east, "replication deleted restore p --overwrite").ends_with(0);
+    describe(&west, "newer");
+    let (seen, restore) = (named("p"), |id: &Value| format!("/_plugins/_replication/_deleted/{}/_restore", id.as_str().unwrap()));
+    east.must(409, "POST", &restore(&seen["id"]), Some(&json!({"overwrite": true, "if_digest": seen["current_digest"]})));
+    let current = || list(&east)["definitions"].as_array().unwrap().iter().find(|one| one["name"] == "p").unwrap().clone();
+    eventually(LIMIT, "east has the newer version", || current()["current"]["description"] == "newer");
+    let command = format!("replication deleted restore p --overwrite --if-digest {}", current()["current_digest"].as_str().unwrap());
+    at(&east, &command).ends_with(0);
     assert_eq!(west.must(200, "GET", "/_ingest/pipeline/p", None)["p"]["description"], "of east");
 }

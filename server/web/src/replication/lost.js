@@ -11,7 +11,10 @@ import { PATIENT } from "./requests.js";
  * @typedef {{index: string, pending: number, replayed: number, discarded: number, unreadable_lines: number, rolled_back: boolean,
  *   saved_at: string}} LostIndex
  */
-/** @typedef {{id: string, type: string, name: string, conflict: boolean, differs: string[], lost?: unknown, current?: unknown}} LostDefinition */
+/**
+ * @typedef {{id: string, type: string, name: string, conflict: boolean, current_digest?: string, differs: string[],
+ *   lost?: unknown, current?: unknown}} LostDefinition
+ */
 /** @typedef {{indices: LostIndex[], definitions: LostDefinition[], failures: NodeFailure[]}} LostListing */
 /** @typedef {{_seq_no: number, _source?: object}} Version */
 /** @typedef {{_id: string, status: string, conflict?: string, error?: {reason: string}, lost: Version | null, current?: Version}} LostWrite */

@@ -240,7 +240,7 @@ function PurgeDialog({ site, lost, onChanged, onClose }) {
 function DefinitionDialog({ site, lost, onChanged, onClose }) {
   const route = API + path`/_deleted/${lost.id}`;
   const restore = async () => {
-    await site.cluster.post(`${route}/_restore`, { overwrite: lost.conflict }, PATIENT);
+    await site.cluster.post(`${route}/_restore`, { overwrite: lost.conflict, if_digest: lost.current_digest }, PATIENT);
     toast(`Restored ${lost.name}`);
     onChanged();
   };

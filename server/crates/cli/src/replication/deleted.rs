@@ -31,6 +31,9 @@ pub(super) enum Deleted {
         /// Replaces a definition that has the name now
         #[arg(long)]
         overwrite: bool,
+        /// Replaces only the version with this digest, which `replication lost definitions` shows
+        #[arg(long, value_name = "DIGEST", requires = "overwrite")]
+        if_digest: Option<String>,
     },
     /// Deletes one for good
     Purge {
@@ -50,9 +53,10 @@ impl Deleted {
         match self {
             Deleted::List if all.is_empty() => output.print_line(&response, "Nothing that was deleted can be restored."),
             Deleted::List => output.print(&response, &table(all)),
-            Deleted::Restore { id, name, without_aliases, overwrite } => {
+            Deleted::Restore { id, name, without_aliases, overwrite, if_digest } => {
                 let mut body = json!({"overwrite": overwrite});
                 name.iter().for_each(|name| body["index"] = name.as_str().into());
+                if_digest.iter().for_each(|digest| body["if_digest"] = digest.as_str().into());
                 if *without_aliases {
                     body["include_aliases"] = false.into();
                 }

@@ -1,5 +1,6 @@
 //! Restores a deleted definition, and says who may.
 
+use super::RestoreRequest;
 use crate::peers::calls::{RestoreOnLeader, call};
 use serde_json::Value;
 use std::time::Duration;
@@ -64,10 +65,10 @@ pub(super) async fn restore(
     context: &Context,
     state: &ClusterState,
     definition: &Change,
-    overwrite: bool,
+    request: RestoreRequest,
 ) -> Result<()> {
     require(services, context, definition, Need::Create)?;
-    let command = RestoreDefinition { definition: definition.clone(), overwrite };
+    let command = RestoreDefinition { definition: definition.clone(), overwrite: request.overwrite, if_digest: request.if_digest };
     let (is_privileged, what) = (has_admin_level(services, state, &command)?, format!("{} [{}]", definition.kind, definition.name));
     if let Ok(caller) = Caller::of(services, context) {
         // A policy runs with the permissions of the user who stored it.
@@ -117,7 +118,7 @@ pub(crate) async fn restore_for_standby(services: &CcrServices, context: &Contex
     let known = std::iter::once(&present).chain(deleted).find(|one| one.is_like(asked)).cloned();
     let is_known = known.is_some();
     let definition = known.unwrap_or_else(|| asked.with_node_filters(&present.node_filters()));
-    let command = RestoreDefinition { definition, overwrite: command.overwrite };
+    let command = RestoreDefinition { definition, overwrite: command.overwrite, if_digest: command.if_digest.clone() };
     if has_admin_level(services, &state, &command)? {
         let reason =
             format!("{kind} [{name}] has the admin level; restore it on the leader [{}], or after a promotion", state.cluster_name);

@@ -32,6 +32,8 @@ pub struct LostDefinition {
     pub record: Arc<DeletedDefinition>,
     /// Whether another definition has its name now.
     pub is_conflict: bool,
+    /// The digest of that one, by which a restore replaces only what a person has seen.
+    pub current_digest: Option<String>,
     /// The names of the top-level fields in which the two differ.
     pub differs: Vec<String>,
     /// Its contents, if the user may see them.
@@ -57,7 +59,14 @@ pub fn lost_definitions(services: &CcrServices, context: &Context) -> Vec<LostDe
         let (lost, current) = (contents(&record.definition), contents(&other));
         let differs = lost.as_ref().zip(current.as_ref()).map(|(lost, current)| differing_fields(lost, current)).unwrap_or_default();
         let (lost, current) = if may_read(services, context, &other) { (lost, current) } else { (None, None) };
-        found.push(LostDefinition { record: Arc::clone(record), is_conflict: other.text.is_some(), differs, lost, current });
+        found.push(LostDefinition {
+            record: Arc::clone(record),
+            is_conflict: other.text.is_some(),
+            current_digest: other.digest(),
+            differs,
+            lost,
+            current,
+        });
     }
     found
 }

@@ -41,6 +41,8 @@ pub struct RestoreRequest {
     pub include_aliases: Option<bool>,
     /// Whether a definition replaces another of its name.
     pub overwrite: bool,
+    /// The digest that the other must still have.
+    pub if_digest: Option<String>,
 }
 
 enum Found<'a> {
@@ -73,7 +75,7 @@ fn find<'a>(state: &'a ClusterState, id: &str) -> Result<Found<'a>> {
 pub async fn restore(services: &CcrServices, context: &Context, id: &str, request: RestoreRequest) -> Result<(String, String)> {
     let state = services.cluster.read_index(context).await?;
     match find(&state, id)? {
-        Found::Index(_, _) if request.overwrite => {
+        Found::Index(_, _) if request.overwrite || request.if_digest.is_some() => {
             Err(Error::illegal_argument("an index replaces no other; restore it under another name"))
         }
         Found::Index(uuid, deleted) => {
@@ -89,7 +91,7 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
             Err(Error::illegal_argument("[index] and [include_aliases] do not apply to a definition"))
         }
         Found::Definition(DeletedDefinition { definition, .. }) => {
-            definitions::restore(services, context, &state, definition, request.overwrite).await?;
+            definitions::restore(services, context, &state, definition, request).await?;
             Ok((definition.kind.clone(), definition.name.clone()))
         }
     }

@@ -46,13 +46,18 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
 }
 
 async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
-    let wrong = || Error::illegal_argument("the body may only have the name [index], and the booleans [include_aliases] and [overwrite]");
+    let wrong = || {
+        Error::illegal_argument(
+            "the body may only have the texts [index] and [if_digest], and the booleans [include_aliases] and [overwrite]",
+        )
+    };
     let mut request = RestoreRequest::default();
     for (key, value) in call.json()?.unwrap_or_else(|| Map::new().into()).as_object().ok_or_else(wrong)? {
         match (key.as_str(), value) {
             ("index", Value::String(name)) => request.index = Some(name.clone()),
             ("include_aliases", Value::Bool(flag)) => request.include_aliases = Some(*flag),
             ("overwrite", Value::Bool(flag)) => request.overwrite = *flag,
+            ("if_digest", Value::String(digest)) => request.if_digest = Some(digest.clone()),
             _ => return Err(wrong()),
         }
     }

@@ -29,7 +29,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, Settings};
 use tandem_tls::sha256;
 
 /// Definitions by name. Each is JSON text, except that a file is its contents.
@@ -190,6 +190,11 @@ impl Change {
         // The parser's message may quote a secret.
         let unreadable = |_| Error::Corrupt { reason: format!("the leader's {} [{}] cannot be read", self.kind, self.name) };
         self.text.as_ref().map(|text| serde_json::from_slice(text.as_bytes()).map_err(unreadable)).transpose()
+    }
+
+    /// Returns a digest that is the same for definitions that are [alike](Self::is_like); `None` for a deletion.
+    pub fn digest(&self) -> Option<String> {
+        self.rewritten(&Settings::new()).text.map(|text| sha256(text.as_bytes()))
     }
 
     /// Parses the definition, if it is a template.

@@ -49,7 +49,7 @@ pub(super) fn definitions(api: &Api, all: &[Value]) -> Page {
         for (label, key) in [("lost:   ", "lost"), ("current:", "current")].into_iter().filter(|(_, key)| !one[*key].is_null()) {
             page.line(&format!("  {label} {}", shortened(&one[key])));
         }
-        let overwrite = if is_conflict { " --overwrite" } else { "" };
+        let overwrite = if is_conflict { format!(" --overwrite --if-digest {}", text(&one["current_digest"])) } else { String::new() };
         page.line(&format!("  restore: {}", api.command(&format!("replication deleted restore {id}{overwrite}"))));
         page.line(&format!("  purge:   {}", api.command(&format!("replication deleted purge {id}"))));
     }

@@ -43,6 +43,8 @@ struct LostDefinitionJson {
     name: String,
     saved_at: String,
     conflict: bool,
+    /// For `if_digest` of a restore.
+    current_digest: Option<String>,
     differs: Vec<String>,
     lost: Option<Value>,
     current: Option<Value>,
@@ -138,6 +140,7 @@ impl LostListJson {
             name: one.record.definition.name.clone(),
             saved_at: iso_time(one.record.at_millis),
             conflict: one.is_conflict,
+            current_digest: one.current_digest,
             differs: one.differs,
             lost: one.lost,
             current: one.current,

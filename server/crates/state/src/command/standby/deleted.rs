@@ -18,6 +18,9 @@ pub struct RestoreDefinition {
     pub definition: Change,
     /// Whether it may replace another of its name.
     pub overwrite: bool,
+    /// The [digest](Change::digest) that the other must still have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub if_digest: Option<String>,
 }
 
 impl RestoreDefinition {
@@ -32,6 +35,13 @@ impl RestoreDefinition {
         if !self.overwrite && Definitions::of_cluster(state).get(kind, name).is_some_and(|present| present != text) {
             let reason = format!("{kind_name} [{name}] exists; set [overwrite] to replace it");
             return Err(Error::AlreadyExists { reason });
+        }
+        if let Some(seen) = &self.if_digest {
+            let present = Definitions::of_cluster(state).change(kind_name, name);
+            if present.digest().as_ref() != Some(seen) && !present.is_like(&self.definition) {
+                let reason = format!("{kind_name} [{name}] has changed since it had the digest [{seen}]; look at it again");
+                return Err(Error::named("version_conflict_engine_exception", 409, reason));
+            }
         }
         let mut changed = state.clone();
         match kind {
