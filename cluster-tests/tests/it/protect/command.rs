@@ -2,6 +2,7 @@
 
 use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready};
 use crate::cli::at;
+use crate::lost_writes::LOST;
 use serde_json::{Value, json};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -33,13 +34,18 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
     }
     assert_eq!(clusters.protect("--json").ends_with(0).json()["steps"], json!([]));
 
+    let describe =
+        |app: &Client, text: &str| app.must(200, "PUT", "/_ingest/pipeline/p", Some(&json!({"description": text, "processors": []})));
+    describe(&apps[0], "of east");
     clusters.east.kill();
     wait_until_leading(&west);
+    describe(&apps[1], "of west");
     apps[1].must(200, "GET", "/orders/_doc/0", None);
     apps[1].must(201, "PUT", "/orders/_doc/2", Some(&json!({})));
     clusters.east.restart();
     let east = clusters.east.client();
     wait_until_ready(&east);
+    assert_eq!(east.must(200, "GET", LOST, None)["definitions"], json!([]), "only the new leader has changed the pipeline");
     let again = clusters.protect("--json").ends_with(0).json();
     assert_eq!((&again["leader"], &again["steps"]), (&json!("west"), &json!([])));
 

@@ -64,6 +64,11 @@ impl PutGroup {
         // Only lead commands switch failover on and off.
         group.options.failover = before.as_ref().and_then(|before| before.options.failover.clone());
         group.options.alone_after = state.merged_alone_after(&self.group);
+        let kept = Arc::clone(&state.deleted_definitions);
+        let loses_no_definition = before.as_ref().is_some_and(|led| {
+            let has_all = led.awaited_metadata().is_some_and(|part| part.confirmed >= part.changed);
+            has_all && led.options.standby && led.peer.uuid == self.group.peer.uuid
+        });
         let followed = before.filter(|before| before.is_followed());
         let has_new_settings =
             followed.as_ref().map_or(!group.rule.settings.is_empty(), |before| before.rule.settings != group.rule.settings);
@@ -97,6 +102,9 @@ impl PutGroup {
         if let Some(metadata) = &self.metadata {
             metadata.take(state, facts)?;
             write_aliases::resume(state);
+            if loses_no_definition {
+                crate::command::standby::note_superseded(state, &kept);
+            }
         }
         release_former_members(state);
         Ok(())

@@ -6,7 +6,7 @@ use crate::ClusterState;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::{Command, Facts, PutTemplate};
 use crate::definitions::{Change, Definitions, Kind, Mismatch};
-use crate::deleted::DeletedDefinition;
+use crate::deleted::{DeletedDefinition, DeletedDefinitions};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, Result, feature_level};
@@ -110,6 +110,14 @@ pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Fa
     });
     let kept = kept.collect();
     Arc::make_mut(&mut state.deleted_definitions).extend(kept);
+}
+
+/// Lets the definitions that were kept since `before` expire like deleted ones, because the new leader has had them and changed them.
+pub(in crate::command) fn note_superseded(state: &mut ClusterState, before: &DeletedDefinitions) {
+    let earlier: std::collections::BTreeSet<&String> = before.0.iter().map(|one| &one.id).collect();
+    for one in Arc::make_mut(&mut state.deleted_definitions).0.iter_mut().filter(|one| !earlier.contains(&one.id)) {
+        Arc::make_mut(one).is_lost = false;
+    }
 }
 
 /// Whether this cluster follows a group whose writes have moved.
