@@ -2,7 +2,7 @@
 
 use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready};
 use crate::cli::at;
-use crate::lost_writes::LOST;
+use crate::lost_writes::{LOST, save};
 use serde_json::{Value, json};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -46,6 +46,11 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
     let east = clusters.east.client();
     wait_until_ready(&east);
     assert_eq!(east.must(200, "GET", LOST, None)["definitions"], json!([]), "only the new leader has changed the pipeline");
+    // The consents and roles that the command has given let a lost write through, with its new field.
+    save(&clusters.east, "orders", &[("lost".to_owned(), 1, Some(json!({"by": "east"})))]);
+    let replayed = apps[0].must(200, "POST", &format!("{LOST}/orders/_replay"), None);
+    assert_eq!(replayed["written"], 1, "{replayed}");
+    assert_eq!(apps[1].must(200, "GET", "/orders/_doc/lost", None)["_source"]["by"], "east");
     let again = clusters.protect("--json").ends_with(0).json();
     assert_eq!((&again["leader"], &again["steps"]), (&json!("west"), &json!([])));
 
