@@ -118,6 +118,12 @@ fn files_of_earlier_releases_are_replayed_into_data_streams_and_other_indices() 
     assert_eq!(replay(&node, "gone/_replay", &json!({"target": "logs"})), [1, 0, 0, 0, 0]);
     node.must(200, "GET", "/.ds-logs-000002/_doc/c", None);
 
+    node.must(201, "PUT", "/retried/_doc/d", Some(&json!({})));
+    node.must(200, "DELETE", "/retried/_doc/d", None);
+    save(&node, "retried", &[event("d", 1)]);
+    assert_eq!(node.must(200, "GET", &format!("{LOST}/retried"), None)["writes"][0]["conflict"], "deleted");
+    node.must(200, "POST", &format!("{LOST}/retried/_discard"), None);
+
     // This is what a replay leaves that is interrupted between its write and its mark.
     std::fs::remove_file(node.data().join("dropped/.ds-logs-000001/shard-0-1700000000000-0000abcd.marks")).unwrap();
     assert_eq!(replay(&node, "_replay", &json!({})), [0, 2, 0, 0, 0]);

@@ -2,7 +2,7 @@
 
 use super::INDEX;
 use super::files::CompareWrites;
-use super::verdict::{is_to_be_written, judge};
+use super::verdict::{first_after_fork, is_to_be_written, judge};
 use crate::peers::calls::{CALL_LIMIT, ReplayLost, call};
 use crate::peers::replay::{Batch, Conflict, Current, LostWrite, Mode, Outcome, Verdict};
 use crate::peers::{describe, retry_once};
@@ -17,6 +17,7 @@ use tandem_following::{CcrServices, roles};
 use tandem_indices::ShardKey;
 use tandem_indices::history::guard::{CHANGES, Follower};
 use tandem_security::access;
+use tandem_shard::{IndexShard, Lineage, LoggedKind};
 use tandem_state::groups::Peer;
 use tandem_state::{IndexMetadata, IndexState, ReplicationEntry, resolve};
 
@@ -24,6 +25,9 @@ use tandem_state::{IndexMetadata, IndexState, ReplicationEntry, resolve};
 const HOPS_MAX: u32 = 3;
 /// The most bytes of the leader's documents that the outcomes of a batch show, besides the first.
 const SHOWN_BYTES_MAX: usize = 16 << 20;
+/// How many reads of a shard's history look for deletions, and the size of each.
+const HISTORY_READS_MAX: usize = 32;
+const HISTORY_READ_BYTES: usize = 4 << 20;
 
 /// Returns the outcome of each write, in their order.
 ///
@@ -177,7 +181,38 @@ pub(super) async fn compare_here(services: &CcrServices, context: &Context, key:
         limit_source(&mut outcome, &mut shown_bytes);
         outcomes.push(outcome);
     }
+    find_deletions(&shard, &lineage, writes, &mut outcomes).await?;
     Ok(outcomes)
+}
+
+/// Makes a conflict of each lost creation whose id the leader has deleted since the fork, as far as its history still shows that.
+#[tandem_common::boxed]
+async fn find_deletions(shard: &IndexShard, lineage: &Lineage, writes: &[LostWrite], outcomes: &mut [Outcome]) -> Result<()> {
+    let mut creations: Vec<(&str, SeqNo, &mut Outcome)> = Vec::new();
+    for (write, outcome) in writes.iter().zip(outcomes) {
+        if outcome.verdict == Verdict::Ready && outcome.current.is_none() {
+            creations.push((write.id.as_str(), SeqNo(first_after_fork(write, lineage)), outcome));
+        }
+    }
+    let Some(mut from) = creations.iter().map(|(_, first, _)| *first).min() else { return Ok(()) };
+    for _ in 0..HISTORY_READS_MAX {
+        let history = shard.history();
+        from = from.max(history.lowest_retained);
+        if from > history.global_checkpoint {
+            break;
+        }
+        let mut deletions: BTreeMap<String, SeqNo> = BTreeMap::new();
+        for operation in shard.operations(from, HISTORY_READ_BYTES).await? {
+            from = operation.seq_no.next();
+            deletions.extend((operation.kind == LoggedKind::Delete).then_some((operation.id, operation.seq_no)));
+        }
+        for (id, first, outcome) in &mut creations {
+            if deletions.get(*id).is_some_and(|seq_no| *seq_no >= *first) {
+                outcome.verdict = Verdict::Conflict(Conflict::Deleted);
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Keeps the leader's source only for a conflict, and only while there is room.

@@ -23,6 +23,11 @@ pub(super) fn judge(write: &LostWrite, current: Option<&Current>, lineage: &Line
     }
 }
 
+/// Returns the lowest sequence number that an operation since the fork of a write may have.
+pub(super) fn first_after_fork(write: &LostWrite, lineage: &Lineage) -> i64 {
+    fork_range(&write.fork, lineage).map_or(0, |(earliest, _)| earliest.saturating_add(1))
+}
+
 /// Whether a replay writes after this outcome.
 pub(super) fn is_to_be_written(outcome: &Outcome, overwrite: Overwrite) -> bool {
     match (&outcome.verdict, overwrite) {
