@@ -22,6 +22,32 @@ scenarios:
           docs.4.error.reason: field [data] is null, cannot parse.
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 
+  - name: mail and XML give their text, and a file that cannot be read is indexed with the reason
+    steps:
+      - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, remove_binary: true}}]}, status: 200}
+      - do: POST /_ingest/pipeline/ingest-files/_simulate
+        body:
+          docs:
+            - {_source: {data: 'RnJvbTogQW5uIDxhbm5AZXhhbXBsZS5vcmc+DQpTdWJqZWN0OiBGZXJyeQ0KQ29udGVudC1UeXBlOiB0ZXh0L3BsYWluOyBjaGFyc2V0PXV0Zi04DQpDb250ZW50LVRyYW5zZmVyLUVuY29kaW5nOiBiYXNlNjQNCg0KVkhKdmJYUER1Q0JwY3lCc1lYUmwNCg=='}}
+            - {_source: {data: 'PGJvb2s+PHRpdGxlPlRpZGVzPC90aXRsZT48Ynk+QW5uICZhbXA7IEJvPC9ieT48L2Jvb2s+'}}
+        status: 200
+        match:
+          docs.0.doc._source.attachment.content: "Ferry\nAnn <ann@example.org>\nTromsø is late"
+          docs.0.doc._source.attachment.content_type: message/rfc822
+          docs.1.doc._source.attachment.content: Tides Ann & Bo
+        absent: [docs.0.doc._source.attachment.tandem]
+      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files&refresh=true', body: {data: 'JVBERi0xLjQgdG9ybg=='}, status: 201}
+      - {do: 'GET /ingest-files/_count?q=_exists_:attachment.tandem.unread', status: 200, match: {count: 1}}
+      - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
+
+  - name: a strict mapping takes a file that cannot be read without the reason
+    steps:
+      - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, remove_binary: true, properties: [content_type]}}]}, status: 200}
+      - {do: PUT /ingest-files, body: {mappings: {dynamic: strict, properties: {attachment: {properties: {content_type: {type: keyword}}}}}}, status: 200}
+      - {do: 'PUT /ingest-files/_doc/1?pipeline=ingest-files', body: {data: 'JVBERi0xLjQgdG9ybg=='}, status: 201}
+      - {do: GET /ingest-files/_doc/1, status: 200, match: {_source: {attachment: {content_type: application/pdf}}}}
+      - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
+
   - name: an unknown property is refused
     steps:
       - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, properties: [pages]}}]}, status: 400, match: {error.property_name: properties}}

@@ -9,9 +9,12 @@ use tandem_common::env::clock;
 use tandem_common::json::{self, Node};
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
+use tandem_mapping::ParseMode;
 use tandem_script::Value;
-use tandem_state::ClusterState;
+use tandem_state::{ClusterState, index_names};
 
+/// The key of what Tandem adds to the results of OpenSearch's processors.
+const NOTES: &str = "tandem";
 /// The keys of the metadata.
 pub(crate) const METADATA: [&str; 7] = ["_index", "_id", "_routing", "_version", "_version_type", "_if_seq_no", "_if_primary_term"];
 
@@ -43,6 +46,8 @@ pub struct Document {
     pub(crate) scripts: Arc<StoredScripts>,
     /// What its processors have allocated.
     allowance: Allowance,
+    /// The maps in it that have [`NOTES`].
+    annotated: Vec<Value>,
 }
 
 impl Document {
@@ -78,7 +83,7 @@ impl Document {
             fields.set_entry(key, value)?;
         }
         ingest.set_entry("timestamp", Value::date_millis(clock::wall_millis()))?;
-        Ok(Document { fields, ingest, scripts: Arc::clone(&state.scripts), allowance: Allowance::UNUSED })
+        Ok(Document { fields, ingest, scripts: Arc::clone(&state.scripts), allowance: Allowance::UNUSED, annotated: Vec::new() })
     }
 
     /// Returns `_index`.
@@ -124,6 +129,33 @@ impl Document {
     /// The document is too large, or a script has stored an object that JSON cannot represent.
     pub fn source(&self, original: Option<&Node<'_>>) -> Result<Bytes> {
         self.fields.to_source(original).map(Bytes::from)
+    }
+
+    /// Like [`Document::source`], without Tandem's notes if the mapping of `index` refuses the document with them.
+    ///
+    /// # Errors
+    /// As for [`Document::source`].
+    pub fn source_for(&self, state: &ClusterState, index: &str, original: &Node<'_>) -> Result<Bytes> {
+        let source = self.source(Some(original))?;
+        let is_refused = || {
+            index_names::write_index(state, index)
+                .is_ok_and(|index| index.mapping.parse_document("id", &source, ParseMode::Strict).is_err())
+        };
+        if self.annotated.is_empty() || !is_refused() {
+            return Ok(source);
+        }
+        for map in &self.annotated {
+            map.remove_entry(NOTES);
+        }
+        self.source(Some(original))
+    }
+
+    /// Adds a note to a map that is or becomes a part of the document.
+    pub(crate) fn annotate(&mut self, map: &Value, key: &str, text: &str) -> Result<()> {
+        let notes = Value::new_map();
+        notes.set_entry(key, text.into())?;
+        self.annotated.push(map.clone());
+        map.set_entry(NOTES, notes)
     }
 
     /// Counts memory that a processor has allocated.

@@ -283,7 +283,7 @@ impl Worker<'_> {
             version_type,
         };
         (write.id, write.routing, write.versioning) = (changed.id, changed.routing, versioning.checked()?);
-        document.source(Some(&original)).map(Some)
+        document.source_for(self.state, &write.index, &original).map(Some)
     }
 
     /// Returns the body of an update with another document under `key`.
@@ -309,7 +309,7 @@ impl Worker<'_> {
             }
         }
         document.take_metadata()?;
-        document.source(Some(original)).map(Some)
+        document.source_for(self.state, &metadata.index, original).map(Some)
     }
 }
 

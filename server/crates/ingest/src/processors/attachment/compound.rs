@@ -1,20 +1,29 @@
 //! The binary formats of Word, Excel and PowerPoint, which are streams in a compound file. Offsets and record types are those of
 //! Microsoft's \[MS-DOC\], \[MS-XLS\], \[MS-PPT\] and \[MS-OLEPS\].
 
-use super::extracted::{Extracted, Metered, Unpacked, code_page, encrypted, unreadable};
+use super::extracted::{Extracted, Metered, code_page, encrypted, unreadable};
+use super::outlook;
 use cfb::CompoundFile;
 use encoding_rs::{Encoding, UTF_16LE, WINDOWS_1252};
 use std::io::{Cursor, Read as _};
 use tandem_common::{Result, budget};
 
+pub(super) type File<'a> = CompoundFile<Metered<'a, Cursor<&'a [u8]>>>;
+
+/// Returns `None` if the file has no such stream.
+pub(super) fn read_stream(file: &mut File<'_>, path: &str) -> Result<Option<Vec<u8>>> {
+    let (Ok(mut stream), mut bytes) = (file.open_stream(path), Vec::new()) else { return Ok(None) };
+    stream.read_to_end(&mut bytes).map_err(unreadable)?;
+    Ok(Some(bytes))
+}
+
 pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
-    let unpacked = Unpacked::default();
+    let unpacked = out.unpacked.clone();
     let mut file = CompoundFile::open(Metered(Cursor::new(bytes), &unpacked)).map_err(unreadable)?;
-    let mut stream = |name: &str| -> Result<Option<Vec<u8>>> {
-        let (Ok(mut stream), mut bytes) = (file.open_stream(name), Vec::new()) else { return Ok(None) };
-        stream.read_to_end(&mut bytes).map_err(unreadable)?;
-        Ok(Some(bytes))
-    };
+    if outlook::is_message(&file) {
+        return outlook::read(&mut file, out);
+    }
+    let mut stream = |name: &str| read_stream(&mut file, name);
     let damaged = || unreadable("the file is damaged");
     let content_type = if stream("EncryptionInfo")?.is_some() || stream("EncryptedSummary")?.is_some() {
         return Err(encrypted());
@@ -44,7 +53,7 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
 }
 
 /// Reads a little-endian number of up to four bytes.
-fn number<const BYTES: usize>(bytes: &[u8], at: usize) -> Option<usize> {
+pub(super) fn number<const BYTES: usize>(bytes: &[u8], at: usize) -> Option<usize> {
     Some(bytes.get(at..)?.first_chunk::<BYTES>()?.iter().rev().fold(0, |number, byte| (number << 8) | usize::from(*byte)))
 }
 
@@ -52,7 +61,7 @@ fn slice(bytes: &[u8], at: usize, length: usize) -> Option<&[u8]> {
     bytes.get(at..)?.get(..length)
 }
 
-fn decoded(bytes: &[u8], encoding: &'static Encoding) -> String {
+pub(super) fn decoded(bytes: &[u8], encoding: &'static Encoding) -> String {
     encoding.decode_without_bom_handling(bytes).0.into_owned()
 }
 
@@ -89,7 +98,7 @@ fn pieces(document: &[u8], table: &[u8]) -> Option<Vec<Piece>> {
 
 fn word(document: &[u8], pieces: &[Piece], out: &mut Extracted) -> Result<()> {
     // For each open field, whether it is in its instruction, which is not shown.
-    let (mut fields, unpacked) = (Vec::new(), Unpacked::default());
+    let (mut fields, unpacked) = (Vec::new(), out.unpacked.clone());
     for piece in pieces {
         unpacked.add(piece.length.min(document.len()))?;
         for letter in decoded(slice(document, piece.at, piece.length).unwrap_or_default(), piece.encoding).chars() {
@@ -239,7 +248,6 @@ fn power_point(presentation: &[u8], out: &mut Extracted) -> Option<()> {
 }
 
 fn properties(summary: &[u8], out: &mut Extracted) -> Option<()> {
-    const SECONDS_FROM_1601_TO_1970: i64 = 11_644_473_600;
     let section = summary.get(number::<4>(summary, 44)?..)?;
     let entries = section.get(8..)?.chunks_exact(8).take(number::<4>(section, 4)?);
     let value = |id: usize| section.get(number::<4>(entries.clone().find(|entry| number::<4>(entry, 0) == Some(id))?, 4)?..);
@@ -250,7 +258,13 @@ fn properties(summary: &[u8], out: &mut Extracted) -> Option<()> {
         Some(decoded(slice(value, 8, width * number::<4>(value, 4)?)?, encoding))
     };
     [out.title, out.author, out.keywords] = [2, 4, 5].map(|id| text(id).unwrap_or_default());
-    let ticks = Some(i64::from_le_bytes(*value(12)?.get(4..)?.first_chunk()?)).filter(|ticks| *ticks > 0)?;
-    out.date = jiff::Timestamp::from_second(ticks / 10_000_000 - SECONDS_FROM_1601_TO_1970).ok()?.to_string();
+    out.date = file_time(value(12)?.get(4..)?)?;
     Some(())
+}
+
+/// Prints a `FILETIME`.
+pub(super) fn file_time(bytes: &[u8]) -> Option<String> {
+    const SECONDS_FROM_1601_TO_1970: i64 = 11_644_473_600;
+    let ticks = Some(i64::from_le_bytes(*bytes.first_chunk()?)).filter(|ticks| *ticks > 0)?;
+    Some(jiff::Timestamp::from_second(ticks / 10_000_000 - SECONDS_FROM_1601_TO_1970).ok()?.to_string())
 }

@@ -1,13 +1,21 @@
 //! What is taken from a file, and the limits on taking it.
 
-use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, MACINTOSH, SHIFT_JIS, UTF_8, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{BIG5, EUC_JP, EUC_KR, Encoding, GBK, ISO_2022_JP, KOI8_R, MACINTOSH, SHIFT_JIS, UTF_8, UTF_16LE, WINDOWS_1252};
 use std::cell::Cell;
 use std::fmt::Display;
 use std::io::{self, Read, Seek, SeekFrom};
+use std::rc::Rc;
 use tandem_common::{Error, Result, budget};
 
 /// The total size of the parts of one file that are unpacked and read.
 const UNPACKED_BYTES_MAX: usize = 128 << 20;
+
+/// The depth of files within files, and of the parts of a message.
+const NESTING_MAX: usize = 32;
+/// What each part or file within a file counts as unpacked, so that their number has a bound.
+const PART_BYTES: usize = 4 << 10;
+const NOTES_MAX: usize = 10;
+const NOTE_CHARS_MAX: usize = 300;
 
 /// The text and the properties of a file. A property that the file lacks is empty.
 #[derive(Default)]
@@ -21,6 +29,11 @@ pub(super) struct Extracted {
     pub(super) author: String,
     pub(super) keywords: String,
     pub(super) date: String,
+    /// What could not be read, and why.
+    pub(super) unread: Vec<String>,
+    /// It is shared with the files within this one.
+    pub(super) unpacked: Unpacked,
+    depth: usize,
 }
 
 impl Extracted {
@@ -53,6 +66,51 @@ impl Extracted {
         }
     }
 
+    /// Adds a line, unless `text` is blank.
+    pub(super) fn push_line(&mut self, text: &str) {
+        self.push(text.trim_matches(|letter: char| letter.is_whitespace() || letter == '\0'));
+        self.separate('\n');
+    }
+
+    /// Says that something could not be read.
+    pub(super) fn note(&mut self, reason: &str) {
+        let reason: String = reason.chars().take(NOTE_CHARS_MAX).collect();
+        if self.unread.len() < NOTES_MAX && !self.unread.contains(&reason) {
+            self.unread.push(reason);
+        }
+    }
+
+    /// Notes the error of a reader, unless it is one for a lack of memory.
+    pub(super) fn note_failure(&mut self, outcome: Result<()>) -> Result<()> {
+        match outcome {
+            Err(error) if error.status() != 429 => {
+                self.note(&error.to_string());
+                Ok(())
+            }
+            other => other,
+        }
+    }
+
+    /// Adds the text of a part or of a file within this one, but not its properties. `name` may be empty.
+    pub(super) fn embed(&mut self, name: &str, read: impl FnOnce(&mut Extracted) -> Result<()>) -> Result<()> {
+        if self.depth == NESTING_MAX {
+            return Err(unreadable(format!("parts are nested more than [{NESTING_MAX}] levels deep")));
+        }
+        self.unpacked.add(PART_BYTES)?;
+        self.push_line(name);
+        if self.is_full() {
+            return Ok(());
+        }
+        let mut inner = Extracted { unpacked: self.unpacked.clone(), depth: self.depth + 1, ..Extracted::new(self.chars_max - self.chars) };
+        let outcome = read(&mut inner);
+        inner.note_failure(outcome)?;
+        self.push_line(&inner.content);
+        for reason in inner.unread {
+            self.note(&if name.is_empty() { reason } else { format!("[{name}]: {reason}") });
+        }
+        Ok(())
+    }
+
     /// Ends a word or a line, unless it has just ended.
     pub(super) fn separate(&mut self, separator: char) {
         let has_ended = |last: char| last == '\n' || (separator != '\n' && last.is_whitespace());
@@ -63,8 +121,8 @@ impl Extracted {
 }
 
 /// Counts the bytes that have been unpacked from a file.
-#[derive(Default)]
-pub(super) struct Unpacked(Cell<usize>);
+#[derive(Clone, Default)]
+pub(super) struct Unpacked(Rc<Cell<usize>>);
 
 impl Unpacked {
     pub(super) fn left(&self) -> usize {
@@ -105,7 +163,7 @@ pub(super) fn unreadable(reason: impl Display) -> Error {
 
 /// Returns the error for a file that needs a password.
 pub(super) fn encrypted() -> Error {
-    Error::named("encrypted_document_exception", 400, "Unable to process: document is encrypted")
+    unreadable("the file is encrypted")
 }
 
 /// Returns the encoding of a Windows code page.
@@ -117,6 +175,10 @@ pub(super) fn code_page(number: u32) -> &'static Encoding {
         950 => BIG5,
         1200 => UTF_16LE,
         10_000 => MACINTOSH,
+        20_866 => KOI8_R,
+        28_592..=28_606 => Encoding::for_label(format!("iso-8859-{}", number - 28_590).as_bytes()).unwrap_or(WINDOWS_1252),
+        50_220..=50_222 => ISO_2022_JP,
+        51_932 => EUC_JP,
         65_001 => UTF_8,
         _ => Encoding::for_label(format!("windows-{number}").as_bytes()).unwrap_or(WINDOWS_1252),
     }

@@ -48,7 +48,7 @@ fn separate(name: &[u8], out: &mut Extracted) {
     }
 }
 
-fn push_collapsed(text: &str, out: &mut Extracted) {
+pub(super) fn push_collapsed(text: &str, out: &mut Extracted) {
     for letter in text.chars() {
         if letter.is_ascii_whitespace() { out.separate(' ') } else { out.push_char(letter) }
     }

@@ -1,17 +1,24 @@
 //! `attachment`: the text and the properties of a file in a base64 field.
 //!
-//! Libraries read the containers: ZIP, compound files, PDF objects, XML and HTML. The walks through their contents are ours, because they
-//! must stop at `indexed_chars` and stay within the budget of the request.
+//! Libraries read the containers: ZIP, compound files, PDF objects, XML, HTML and the headers of mail. The walks through their contents are ours, because they
+//! must stop at `indexed_chars` and stay within the budget of the request. A file that cannot be read gives what was read
+//! until then, and the reason in `tandem.unread`.
 
 mod compound;
 mod extracted;
 mod html;
 mod language;
+mod mail;
+mod outlook;
 mod package;
 mod pdf;
 mod pdf_font;
 mod plain;
 mod rtf;
+mod standard_fonts;
+#[cfg(test)]
+mod tests;
+mod xml;
 
 use super::{Change, Field, because, change, fail};
 use crate::Document;
@@ -62,15 +69,16 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
             Some((path, value)) => value.as_i64().ok_or_else(|| cannot_cast(path, &value, "java.lang.Integer"))?,
             None => chars.into(),
         };
-        let extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX)).map_err(|cause| match cause.status() {
-            429 => cause,
-            _ => Error::Parse { reason: format!("Error parsing document in field [{}]", field.path), cause: Some(Box::new(cause)) },
-        })?;
+        let extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX))?;
         drop(bytes);
         if removes_binary {
             document.remove(&field.path);
         }
-        document.set(&target, properties(&extracted, &wanted)?)
+        let found = properties(&extracted, &wanted)?;
+        if !extracted.unread.is_empty() {
+            document.annotate(&found, "unread", &extracted.unread.join("; "))?;
+        }
+        document.set(&target, found)
     })
 }
 
@@ -84,28 +92,40 @@ fn file_bytes(field: &Field, document: &Document) -> Result<Option<Vec<u8>>> {
     decoded.map(Some).map_err(|error| because(format!("field [{}] is not base64", field.path), Error::illegal_argument(error.to_string())))
 }
 
+/// Fails only for a lack of memory.
 fn extract(bytes: &[u8], chars_max: usize) -> Result<Extracted> {
     let mut out = Extracted::new(chars_max);
+    let outcome = read_file(bytes, &mut out);
+    out.note_failure(outcome)?;
+    Ok(out)
+}
+
+/// Reads a file of any format, also one that is attached to a message.
+fn read_file(bytes: &[u8], out: &mut Extracted) -> Result<()> {
     let read = || match bytes {
         [] => Ok(()),
-        [b'P', b'K', 3, 4, ..] => package::read(bytes, &mut out),
-        [0xd0, 0xcf, 0x11, 0xe0, ..] => compound::read(bytes, &mut out),
-        _ if bytes.starts_with(b"{\\rtf") => rtf::read(bytes, &mut out),
-        _ if bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).trim_ascii_start().starts_with(b"%PDF-") => pdf::read(bytes, &mut out),
+        [b'P', b'K', 3, 4, ..] => package::read(bytes, out),
+        [0xd0, 0xcf, 0x11, 0xe0, ..] => compound::read(bytes, out),
+        _ if bytes.starts_with(b"{\\rtf") => rtf::read(bytes, out),
+        _ if bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes).trim_ascii_start().starts_with(b"%PDF-") => pdf::read(bytes, out),
+        _ if mail::is_mail(bytes) => mail::read(bytes, out),
         _ => {
             match WITHOUT_TEXT.iter().find(|(magic, _)| bytes.starts_with(magic)) {
                 Some((_, content_type)) => (*content_type).clone_into(&mut out.content_type),
-                None => plain::read(bytes, &mut out),
+                None => plain::read(bytes, out),
             }
             Ok(())
         }
     };
-    // A library that panics on a damaged file fails this document, and not the whole bulk request.
+    // A library that panics on a damaged file fails this file, and not the whole bulk request.
     catch_unwind(AssertUnwindSafe(read)).unwrap_or_else(|payload| {
         drop(budget::pass_on(payload));
         fail("the file is damaged".to_owned())
     })?;
-    Ok(out)
+    if !bytes.is_empty() && !out.is_full() && out.unread.is_empty() && out.content().trim().is_empty() {
+        out.note(&format!("no text was found in a file of type [{}]", out.content_type));
+    }
+    Ok(())
 }
 
 fn properties(extracted: &Extracted, wanted: &[&str]) -> Result<Value> {

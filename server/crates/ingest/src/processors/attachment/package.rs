@@ -29,7 +29,7 @@ struct Package<'a> {
 }
 
 pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
-    let (packed, unpacked) = (Unpacked::default(), Unpacked::default());
+    let (packed, unpacked) = (Unpacked::default(), out.unpacked.clone());
     let archive = ZipArchive::new(Metered(Cursor::new(bytes), &packed)).map_err(unreadable)?;
     let mut names: Vec<String> = archive.file_names().filter_map(|name| Some(name.ok()?.into_owned())).collect();
     // This puts `slide2` before `slide10`.

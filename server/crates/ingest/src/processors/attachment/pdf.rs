@@ -33,7 +33,7 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) -> Result<()> {
         (out.title, out.author, out.keywords) = (text(b"Title"), text(b"Author"), text(b"Keywords"));
         out.date = date(&text(b"CreationDate")).unwrap_or_default();
     }
-    let (fonts, without_text, unpacked) = (HashMap::new(), HashSet::new(), Unpacked::default());
+    let (fonts, without_text, unpacked) = (HashMap::new(), HashSet::new(), out.unpacked.clone());
     let mut pages = Pages { document: &document, out, fonts, without_text, unpacked, end: None, right_to_left: Vec::new() };
     document.page_iter().try_for_each(|page| pages.page(page))
 }
@@ -132,10 +132,10 @@ impl<'a> Pages<'a, '_> {
     }
 
     /// A damaged stream counts as empty, as in a viewer.
-    fn unpack(&self, stream: &Stream) -> Result<Vec<u8>> {
+    fn unpack(&mut self, stream: &Stream) -> Result<Vec<u8>> {
         let content = match stream.get_plain_content_with_limit(self.unpacked.left() / 2) {
             Err(lopdf::Error::Decompress(DecompressError::MemoryLimitExceeded { .. })) => return Err(Unpacked::exceeded()),
-            content => content.unwrap_or_default(),
+            content => content.inspect_err(|_| self.out.note("a part of a page is damaged")).unwrap_or_default(),
         };
         // Operators take longer to parse than XML, and even an empty stream takes some time.
         self.unpacked.add(2 * content.len().max(stream.content.len()) + 256).map(|()| content)
@@ -241,7 +241,11 @@ impl<'a> Pages<'a, '_> {
                     self.end_right_to_left();
                 }
             }
-            self.add(font.letters(code).replace('\n', " "));
+            let letters = font.letters(code);
+            if letters.is_empty() {
+                self.out.note("a font does not say which letters some of its glyphs are");
+            }
+            self.add(letters.replace('\n', " "));
             // Spaced letters stay one word, unless the spacing is as wide as a letter.
             let spacing = state.character_spacing.min(state.size.abs() * USUAL_WIDTH / 2.0);
             let advance = font.width(code) * state.size;

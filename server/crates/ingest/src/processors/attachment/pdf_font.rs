@@ -1,5 +1,6 @@
 //! The fonts of a PDF: which letters a code stands for, and how wide its glyph is.
 
+use super::standard_fonts::StandardFont;
 use lopdf::content::Content;
 use lopdf::{Dictionary, Document, Encoding, Object};
 use tandem_common::budget;
@@ -55,7 +56,12 @@ impl<'a> Font<'a> {
         let encoding = || font.get_font_encoding_with_limit(document, PARSED_STREAM_BYTES_MAX).ok();
         let Some(inner) = list(font, b"DescendantFonts").first().and_then(|inner| resolved(inner).as_dict().ok()) else {
             let widths = each(font.get(b"FirstChar").ok().and_then(number).unwrap_or(0.0), list(font, b"Widths")).collect();
-            return Font { code_bytes: 1, letters, encoding: encoding(), widths: ByCode::new(widths), default_width: USUAL_WIDTH };
+            let simple = Font { code_bytes: 1, letters, encoding: encoding(), widths: ByCode::new(widths), default_width: USUAL_WIDTH };
+            let name = font.get_deref(b"BaseFont", document).and_then(Object::as_name).unwrap_or_default();
+            return match StandardFont::named(name) {
+                Some(standard) => simple.completed(standard, font),
+                None => simple,
+            };
         };
         let (mut widths, mut items) = (Vec::new(), list(inner, b"W").iter());
         while let (Some(first), Some(second)) = (items.next().and_then(number), items.next()) {
@@ -71,6 +77,21 @@ impl<'a> Font<'a> {
         let encoding = letters.0.is_empty().then(encoding).flatten().filter(|encoding| !matches!(encoding, Encoding::OneByteEncoding(_)));
         let default_width = inner.get(b"DW").ok().and_then(number).map_or(1.0, |width| width * scale);
         Font { code_bytes: 2, letters, encoding, widths: ByCode::new(widths), default_width }
+    }
+
+    /// Adds what a file need not say about a standard font.
+    fn completed(mut self, standard: StandardFont, font: &Dictionary) -> Self {
+        let codes = || (0..=u8::MAX).inspect(|_| budget::tick());
+        if self.letters.0.is_empty() && !font.has(b"Encoding") {
+            let own = codes().filter_map(|code| Some((u32::from(code), u32::from(code), vec![standard.own_letter(code)?])));
+            self.letters = ByCode::new(own.collect());
+        }
+        if self.widths.0.is_empty() {
+            let width = |code: u8| standard.width(code, self.letters(&[code]).chars().next());
+            let widths = codes().filter_map(|code| Some((u32::from(code), u32::from(code), width(code)?))).collect();
+            self.widths = ByCode::new(widths);
+        }
+        self
     }
 
     pub(super) fn width(&self, code: &[u8]) -> f64 {

@@ -1,13 +1,16 @@
-//! Text files: finds their encoding, and tells HTML and binary files from them.
+//! Text files: finds their encoding, and tells HTML, XML and binary files from them.
 
 use super::extracted::Extracted;
-use super::html;
+use super::{html, xml};
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use tandem_common::{budget, charset};
 
 /// The bytes from which the kind of a file is told.
 const HEAD_BYTES: usize = 2_048;
 const HTML_STARTS: [&str; 9] = ["<!doctype html", "<html", "<head", "<body", "<title", "<h1", "<div", "<p>", "<meta"];
+/// The first elements that make a file without a declaration HTML, even if it is well-formed XML.
+const HTML_ROOTS: [&str; 15] =
+    ["head", "body", "title", "meta", "link", "style", "script", "h1", "h2", "div", "p", "span", "table", "ul", "center"];
 
 pub(super) fn read(bytes: &[u8], out: &mut Extracted) {
     let guessed = || (!charset::is_binary(bytes)).then(|| charset::guess(bytes).unwrap_or(WINDOWS_1252));
@@ -15,8 +18,20 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) {
         return "application/octet-stream".clone_into(&mut out.content_type);
     };
     let head = encoding.decode(&bytes[..bytes.len().min(HEAD_BYTES)]).0.to_ascii_lowercase();
-    let is_html = head.trim_start().starts_with('<') && HTML_STARTS.iter().any(|start| head.contains(start));
-    let encoding = declared_encoding(&head).filter(|_| is_html && Encoding::for_bom(bytes).is_none()).unwrap_or(encoding);
+    let is_markup = head.trim_start().starts_with('<');
+    let is_declared_xml = head.trim_start().starts_with("<?xml");
+    let is_html_root = |root: String| root == "html" || (!is_declared_xml && HTML_ROOTS.contains(&root.as_str()));
+    let has_html_root = is_markup && (head.contains("<!doctype html") || xml::root_name(&head).is_some_and(is_html_root));
+    let declared =
+        |key: &str| declared_encoding(&head, key).filter(|_| Encoding::for_bom(bytes).is_none() && encoding.is_ascii_compatible());
+    if is_markup && !has_html_root {
+        let text = declared("encoding=").filter(|_| is_declared_xml).unwrap_or(encoding).decode(bytes).0;
+        if is_declared_xml || xml::is_well_formed(&text) {
+            return xml::read(&text, out);
+        }
+    }
+    let is_html = has_html_root || (is_markup && HTML_STARTS.iter().any(|start| head.contains(start)));
+    let encoding = declared("charset=").filter(|_| is_html).unwrap_or(encoding);
     // Tika's names for Western text.
     let name = if encoding == WINDOWS_1252 && !bytes.iter().any(|byte| matches!(byte, b'\r' | 0x80..0xa0)) {
         "ISO-8859-1"
@@ -34,9 +49,9 @@ pub(super) fn read(bytes: &[u8], out: &mut Extracted) {
     }
 }
 
-/// Returns the encoding that the beginning of a page names.
-fn declared_encoding(head: &str) -> Option<&'static Encoding> {
-    let label = head.split_once("charset=")?.1.trim_start_matches(['"', '\'', ' ']).split(['"', '\'', ' ', '>', ';', '/']).next()?;
+/// Returns the encoding that the beginning of a page names after `key`.
+fn declared_encoding(head: &str, key: &str) -> Option<&'static Encoding> {
+    let label = head.split_once(key)?.1.trim_start_matches(['"', '\'', ' ']).split(['"', '\'', ' ', '>', ';', '/']).next()?;
     // A page that could be read this far as ASCII is not in UTF-16, whatever it says.
     Encoding::for_label_no_replacement(label.as_bytes()).map(|encoding| if encoding.is_ascii_compatible() { encoding } else { UTF_8 })
 }
