@@ -26,7 +26,7 @@ use tandem_shard as operation;
 #[global_allocator]
 static ALLOCATOR: Counting<System> = Counting(System);
 
-const LIMITS: Limits = Limits { request: 256 << 20, total: u64::MAX, resident: u64::MAX };
+const LIMITS: Limits = Limits { request: 256 << 20, total: u64::MAX, resident: u64::MAX, step: None };
 
 /// A parser, with what is done with its result.
 pub struct Target {

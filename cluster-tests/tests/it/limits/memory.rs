@@ -20,7 +20,8 @@ const REQUEST_LIMIT: &str = "[indices.breaker.single_request.limit]";
 
 pub(super) fn small_node(name: &str) -> TestNode {
     let limits = limits_for(MEGABYTES);
-    let settings: Vec<&str> = limits.iter().map(String::as_str).chain(["http.max_validation_time=-1"]).collect();
+    let settings: Vec<&str> =
+        limits.iter().map(String::as_str).chain(["http.max_validation_time=-1", "search.max_step_cpu_time=-1"]).collect();
     TestNode::start_with(NODE, name, &settings)
 }
 

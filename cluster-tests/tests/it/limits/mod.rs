@@ -3,6 +3,7 @@
 mod inflation;
 mod items;
 mod memory;
+mod multiplying;
 mod samples;
 mod stopping;
 

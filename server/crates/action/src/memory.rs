@@ -9,7 +9,8 @@ use std::sync::Arc;
 use tandem_common::budget::{self, Breaker, Budget, Excess, Limits, MemoryUse, Reservation};
 use tandem_common::env::memory;
 use tandem_common::settings::catalogue::{
-    IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, REQUEST_BREAKER_LIMIT, SINGLE_REQUEST_LIMIT, TOTAL_BREAKER_LIMIT,
+    IN_FLIGHT_LIMIT, INDEXING_PRESSURE_LIMIT, MAX_BUCKETS, MAX_STEP_CPU_TIME, REQUEST_BREAKER_LIMIT, SINGLE_REQUEST_LIMIT,
+    TOTAL_BREAKER_LIMIT,
 };
 use tandem_common::settings::{Setting, Settings};
 use tandem_common::{Action, Error, Result, blocking, cache, log, units};
@@ -54,7 +55,12 @@ impl RequestMemory {
             writes_limit: limit(INDEXING_PRESSURE_LIMIT)?,
             aggregations: Arc::default(),
             aggregations_limit: limit(REQUEST_BREAKER_LIMIT)?,
-            budget_limits: Limits { request: limit(SINGLE_REQUEST_LIMIT)?, total: heap, resident: resident_limit(heap, total) },
+            budget_limits: Limits {
+                request: limit(SINGLE_REQUEST_LIMIT)?,
+                total: heap,
+                resident: resident_limit(heap, total),
+                step: MAX_STEP_CPU_TIME.get(settings),
+            },
         })
     }
 

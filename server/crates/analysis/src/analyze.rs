@@ -101,6 +101,11 @@ impl AnalyzerRegistry {
     /// # Errors
     /// An unknown or invalid component, or too many tokens.
     pub fn answer(&self, request: &AnalyzeRequest) -> Result<AnalyzeOutcome> {
+        budget::Step::new("the analysis").run(|| self.outcome(request))
+    }
+
+    fn outcome(&self, request: &AnalyzeRequest) -> Result<AnalyzeOutcome> {
+        budget::grant(request.texts.iter().map(String::len).sum(), budget::Per::Byte);
         let (name, analyzer, gap) = self.resolve_analyzer(request)?;
         if !request.explain {
             return Ok(AnalyzeOutcome::Tokens(tokens(&analyzer, request, gap)?));
@@ -201,7 +206,7 @@ fn explained(parts: &Arc<AnalyzerComponents>, request: &AnalyzeRequest, gap: usi
     let mut texts = request.texts.clone();
     let mut char_filters = Vec::new();
     for (name, filter) in &parts.char_filters {
-        texts = texts.iter().map(|text| filter.apply(text).text).collect();
+        texts = texts.iter().inspect(|text| budget::spend(1 + text.len() / 16)).map(|text| filter.apply(text).text).collect();
         char_filters.push((name.clone(), texts.clone()));
     }
     let (tokenizer_name, tokenizer, own_filter) = &parts.tokenizer;

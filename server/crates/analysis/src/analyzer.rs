@@ -51,12 +51,16 @@ impl Analyzer {
 
     /// Applies only the filters that map characters, for text that must not be tokenized or stemmed.
     pub fn normalize(&self, text: &str) -> String {
-        let text = self.char_filters.iter().fold(text.to_owned(), |text, filter| filter.apply(&text).text);
+        let text = self.char_filters.iter().fold(text.to_owned(), |text, filter| {
+            budget::spend(1 + text.len() / 16);
+            filter.apply(&text).text
+        });
         let mut word = Word { text, ..Word::default() };
         for stage in super::chain::Stage::start(&self.filters) {
             if let super::chain::Stage::Word { filter, .. } = stage
                 && filter.normalizes()
             {
+                budget::spend(1 + word.text.len() / 64);
                 filter.apply(&mut word);
             }
         }

@@ -3,6 +3,7 @@
 
 use super::analyzer::Analyzer;
 use super::char_filters::Corrections;
+use super::passes::{self, Passes};
 use super::token::Word;
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -124,6 +125,7 @@ pub(crate) enum Stage<'t> {
 impl<'t> Stage<'t> {
     /// Starts the filters for one text.
     pub(crate) fn start(filters: &'t [Filter]) -> Vec<Stage<'t>> {
+        budget::spend(filters.len());
         let mut stages = Vec::with_capacity(filters.len());
         for filter in filters {
             match filter {
@@ -143,6 +145,7 @@ pub(crate) struct Chain<'t> {
     source: Source<'t>,
     stages: Vec<Stage<'t>>,
     trailing: usize,
+    pub(crate) passes: Passes,
 }
 
 struct Source<'t> {
@@ -168,6 +171,7 @@ impl Offsets {
             self.unit += utf16_length(text.get(self.byte..byte).unwrap_or_default());
         }
         self.byte = byte;
+        budget::spend(self.corrections.len());
         self.corrections.iter().rev().fold(self.unit, |unit, corrections| corrections.original(unit))
     }
 }
@@ -180,6 +184,7 @@ pub(crate) fn utf16_length(text: &str) -> usize {
 impl<'t> Chain<'t> {
     /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter reads them.
     pub(crate) fn new(analyzer: &'t Analyzer, text: &'t str, with_offsets: bool) -> Chain<'t> {
+        let passes = Passes::for_bytes(text.len());
         let mut text = Cow::Borrowed(text);
         let mut corrections = Vec::new();
         for filter in &analyzer.char_filters {
@@ -192,12 +197,12 @@ impl<'t> Chain<'t> {
         let wanted = with_offsets || stages.iter().any(|stage| matches!(stage, Stage::Expand { .. }));
         let counted = wanted && !(corrections.is_empty() && text.is_ascii());
         let offsets = counted.then_some(Offsets { corrections, byte: 0, unit: 0 });
-        Chain { source: Source { text, cut: analyzer.tokenizer.start(), offsets }, stages, trailing: 0 }
+        Chain { source: Source { text, cut: analyzer.tokenizer.start(), offsets }, stages, trailing: 0, passes }
     }
 
     /// Reads the next token. Returns false at the end.
     pub(crate) fn next(&mut self, word: &mut Word) -> bool {
-        pull(&mut self.source, &mut self.stages, word, &mut self.trailing)
+        self.passes.count(|| pull(&mut self.source, &mut self.stages, word, &mut self.trailing))
     }
 
     /// Returns the trailing position gap and the final offset in UTF-16 units. Call it after the last token.
@@ -235,7 +240,7 @@ pub(crate) fn run(filters: &[Filter], words: Vec<Word>) -> (Vec<Word>, usize) {
     let mut ready = Ready { end: words.last().map_or(0, |word| word.end), words: words.into_iter() };
     let (mut stages, mut trailing, mut out, mut word) = (Stage::start(filters), 0, Vec::new(), Word::default());
     while pull(&mut ready, &mut stages, &mut word, &mut trailing) {
-        budget::tick();
+        passes::take(word.text.len());
         out.push(std::mem::take(&mut word));
     }
     (out, trailing)
@@ -269,6 +274,9 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
         loop {
             if word.text.len() > LONG_TOKEN_BYTES && is_found {
                 reserve_for(stages.get(at), word);
+            }
+            if is_found && at < stages.len() {
+                passes::take(word.text.len());
             }
             match stages.get_mut(at) {
                 None => return is_found,

@@ -1,10 +1,11 @@
-//! Refuses a document whose tokens would not fit into memory.
+//! Refuses a document whose tokens would not fit into memory, or would multiply in its filters.
 //!
 //! Every copy analyzes a text after the write was acknowledged, when nothing may stop it. So the primary tries the analysis first. It does
 //! so only if the most that the analyzers could make of the document is a lot, which keeps ordinary documents from being analyzed twice.
 
 use super::analyzer::Analyzer;
 use super::chain::{Chain, Filter};
+use super::passes::{PASSES_PER_BYTE, Passes};
 use super::registry::AnalyzerRegistry;
 use super::token::Word;
 use std::collections::HashMap;
@@ -22,6 +23,8 @@ const STREAMED_TOKEN_BYTES: usize = 8;
 const BUILT_IN_GROWTH: f64 = 64.0;
 /// A document is tried if it could take more than this share of a request's memory.
 const TRIED_FROM_SHARE: f64 = 0.25;
+/// It is also tried if it could exceed its passes, and these could take a second.
+const TRIED_FROM_PASSES: usize = 1 << 25;
 /// The budget is asked each time the tokens have grown by this much.
 const STEP_BYTES: usize = 1 << 20;
 
@@ -68,21 +71,26 @@ impl AnalyzerRegistry {
     pub fn check_cost(&self, mapping: &Mapping, parsed: &ParsedDocument) -> Result<()> {
         let Some(limits) = budget::limits().filter(|_| parsed.dynamic_update.is_none()) else { return Ok(()) };
         let tried_from = limits.request as f64 * TRIED_FROM_SHARE;
-        if self.settings().is_empty() {
-            let bytes: usize = texts(parsed).map(|(_, text)| text.len()).sum();
-            if bytes as f64 * BUILT_IN_GROWTH * (LISTED_TOKEN_BYTES as f64) < tried_from {
-                return Ok(());
-            }
+        let bytes: usize = texts(parsed).map(|(_, text)| text.len()).sum();
+        if self.settings().is_empty() && bytes as f64 * BUILT_IN_GROWTH * (LISTED_TOKEN_BYTES as f64) < tried_from {
+            return Ok(());
         }
-        let worst: f64 = texts(parsed).filter_map(|(number, text)| self.worst_cost(mapping.leaf(number)?, text.len())).sum();
-        if worst < tried_from { Ok(()) } else { self.try_analysis(mapping, parsed) }
+        let (mut memory, mut passes) = (0.0, 0.0);
+        for (worst, filters) in texts(parsed).filter_map(|(number, text)| self.worst_cost(mapping.leaf(number)?, text.len())) {
+            memory += worst;
+            passes += worst / LISTED_TOKEN_BYTES as f64 * filters as f64;
+        }
+        let is_cheap = memory < tried_from && passes < TRIED_FROM_PASSES.max(bytes * PASSES_PER_BYTE) as f64;
+        if is_cheap { Ok(()) } else { self.try_analysis(mapping, parsed, Passes::for_bytes(bytes)) }
     }
 
-    fn worst_cost(&self, leaf: &LeafField, bytes: usize) -> Option<f64> {
-        match split_typed_analyzer(&leaf.options().analyzer) {
-            Some((base, ..)) => Some(self.analyzer(base)?.worst_cost(bytes) * BUILT_IN_GROWTH),
-            None => Some(self.index_analyzer(leaf)?.worst_cost(bytes)),
-        }
+    /// Returns the most memory that the tokens of a value take, and the number of filters that they pass.
+    fn worst_cost(&self, leaf: &LeafField, bytes: usize) -> Option<(f64, usize)> {
+        let (analyzer, growth) = match split_typed_analyzer(&leaf.options().analyzer) {
+            Some((base, ..)) => (self.analyzer(base)?, BUILT_IN_GROWTH),
+            None => (self.index_analyzer(leaf)?, 1.0),
+        };
+        Some((analyzer.worst_cost(bytes) * growth, analyzer.filters.len()))
     }
 
     fn index_analyzer(&self, leaf: &LeafField) -> Option<Arc<Analyzer>> {
@@ -93,7 +101,8 @@ impl AnalyzerRegistry {
         }
     }
 
-    fn try_analysis(&self, mapping: &Mapping, parsed: &ParsedDocument) -> Result<()> {
+    /// All values of the document share `passes`.
+    fn try_analysis(&self, mapping: &Mapping, parsed: &ParsedDocument, mut passes: Passes) -> Result<()> {
         let mut counts: HashMap<u32, usize> = HashMap::new();
         texts(parsed).for_each(|(number, _)| *counts.entry(number).or_default() += 1);
         let (mut cost, mut allowed, mut word) = (0, STEP_BYTES, Word::default());
@@ -102,6 +111,7 @@ impl AnalyzerRegistry {
             let Some(analyzer) = self.typed(&leaf.options().analyzer).map(Arc::new).or_else(|| self.index_analyzer(leaf)) else { continue };
             let is_streamed = counts.get(&number) == Some(&1) && self.streams(leaf);
             let mut chain = Chain::new(&analyzer, text, false);
+            chain.passes = passes;
             while chain.next(&mut word) {
                 budget::spend(1 + word.text.len() / 64);
                 cost += match word.text.len() {
@@ -114,6 +124,7 @@ impl AnalyzerRegistry {
                     allowed = cost + STEP_BYTES;
                 }
             }
+            passes = chain.passes;
         }
         Ok(())
     }

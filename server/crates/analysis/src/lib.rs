@@ -4,6 +4,7 @@
 //! - *Types to know*: [`AnalyzerRegistry`], [`Analyzer`], [`Token`], [`AnalyzeRequest`].
 //! - **Invariants**: analyzers depend only on settings, the files that these name and dictionaries, and give the same tokens at index and search time.
 //!   A removed token leaves a position gap. No text makes an analyzer fail, and time is linear in the text and its tokens.
+//!   Only the budget of a request stops one: see `cost` and `passes`.
 //! - *How it fails*: an unknown or invalid analyzer is an error when the settings are read.
 //! - *How it is tested*: tables of what OpenSearch's `_analyze` returns.
 #![warn(missing_docs)]
@@ -19,6 +20,7 @@ mod factory;
 mod filters;
 mod frequencies;
 mod languages;
+mod passes;
 mod plugins;
 mod registry;
 mod scoring;

@@ -3,7 +3,7 @@
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::section::Section;
 use crate::token::Word;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 
 /// The highest `max_graph_expansions`.
 const EXPANSIONS_MAX: usize = 10_000;
@@ -61,10 +61,12 @@ impl Expander for Paths<'_> {
         for stacked in self.words.chunk_by(|a, b| a.0 == b.0) {
             let position = stacked[0].0;
             for (text, next) in paths.extract_if(.., |(_, next)| *next <= position).collect::<Vec<_>>() {
+                budget::tick();
                 let gap = separator.repeat(usize::from(next > 1) + if *preserve_position_increments { position - next } else { 0 });
                 let taken = stacked.len().min(expansions_max.saturating_sub(paths.len()));
                 // The last token takes the text itself, so that a stream without alternatives costs linear time.
                 for ((_, word), text) in stacked.iter().zip(std::iter::repeat_n(text, taken)) {
+                    budget::tick();
                     paths.push((text + &gap + &word.text, position + word.length));
                 }
             }

@@ -54,7 +54,7 @@ impl Expander for &Decompounder {
         let bounds: Vec<usize> = word.text.char_indices().map(|(at, _)| at).chain([word.text.len()]).collect();
         out.push_back(word.clone());
         for start in (0..bounds.len()).filter(|_| bounds.len() > self.word_size_min) {
-            budget::tick();
+            budget::spend(self.subword_size_max);
             let parts = (self.subword_size_min..=self.subword_size_max)
                 .map_while(|size| Some(&word.text[bounds[start]..*bounds.get(start + size)?]));
             let known: Vec<&str> = parts.filter(|part| self.words.contains(part)).collect();
@@ -115,6 +115,7 @@ impl HyphenationDecompounder {
             }
             let after = if self.no_sub_matches { covered.max(first) } else { first };
             for last in (after + 1..syllables.len().min(first + size_max + 2)).rev() {
+                budget::tick();
                 let size = syllables[last].saturating_sub(start);
                 if size < self.common.subword_size_min {
                     break;

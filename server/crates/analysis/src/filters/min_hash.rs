@@ -3,6 +3,7 @@
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::token::{TokenKind, Word};
 use std::collections::BTreeSet;
+use tandem_common::budget;
 use tandem_common::hash::murmur3_128;
 
 /// The settings of the filter.
@@ -44,6 +45,7 @@ impl Expander for MinHashExpander {
         let buckets = self.settings.buckets as u64;
         let bucket_size = (1_u64 << 32).div_ceil(buckets.max(1));
         for (number, sets) in self.sets.iter_mut().enumerate() {
+            budget::tick();
             let own = murmur3_128(&u32::try_from(number).unwrap_or(0).to_be_bytes());
             let mix = |first: u64, second: u64| first.wrapping_mul(37).wrapping_add(second);
             let mixed = (mix(hash.0, own.0), mix(hash.1, own.1));
@@ -66,13 +68,15 @@ impl Expander for MinHashExpander {
         for (number, buckets) in self.sets.iter().enumerate() {
             for bucket in 0..buckets.len() {
                 let own = buckets.get(bucket).filter(|set| !set.is_empty());
-                let neighbour = || buckets.iter().cycle().skip(bucket).take(buckets.len()).find(|set| !set.is_empty());
+                let neighbour =
+                    || buckets.iter().cycle().skip(bucket).take(buckets.len()).inspect(|_| budget::tick()).find(|set| !set.is_empty());
                 let set = match own {
                     Some(set) => Some(set),
                     None if self.settings.rotates => neighbour(),
                     None => None,
                 };
                 for hash in set.into_iter().flatten() {
+                    budget::tick();
                     let text = text_of(*hash, many.then_some(number));
                     out.push_back(Word { text, increment, end: self.end, kind: TokenKind::MIN_HASH, ..Word::default() });
                     increment = 0;

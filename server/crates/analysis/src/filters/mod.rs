@@ -19,7 +19,7 @@ mod multiplexer;
 mod normalizations;
 mod patterns;
 mod payloads;
-mod repeats;
+pub(crate) mod repeats;
 pub(crate) mod search_as_you_type;
 mod shingles;
 mod subwords;

@@ -5,6 +5,7 @@ use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::cost::growth_by;
 use crate::token::{TokenKind, Word};
 use std::collections::VecDeque;
+use tandem_common::budget;
 
 /// Emits shingles of `min` to `max` tokens.
 #[derive(Clone, Debug)]
@@ -58,6 +59,7 @@ impl ShinglesExpander<'_> {
         }
         let (mut text, mut all_fillers) = (String::new(), true);
         for (number, (word, is_filler)) in self.window.iter().enumerate().take(self.settings.max) {
+            budget::spend(1 + text.len() / 64);
             if number > 0 {
                 text.push_str(&self.settings.separator);
             }

@@ -15,7 +15,7 @@ use std::time::Duration;
 /// A request that holds less is served even by a node that is short of memory, so that operators can reach it.
 const SMALL_BYTES: u64 = 1 << 20;
 
-/// The memory limits for a request, in bytes.
+/// The limits for a request. Those on memory are in bytes.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// What the request may hold.
@@ -24,6 +24,8 @@ pub struct Limits {
     pub total: u64,
     /// The same for the resident memory of the process.
     pub resident: u64,
+    /// The CPU time of a [`Step`](super::Step).
+    pub step: Option<Duration>,
 }
 
 #[derive(Debug)]
@@ -88,7 +90,7 @@ impl Account {
 impl Limits {
     /// Returns the limits for a batch of a background task, which a full heap does not stop.
     pub fn for_batch(self) -> Self {
-        Limits { total: u64::MAX, ..self }
+        Limits { total: u64::MAX, step: None, ..self }
     }
 
     /// Whether these are the limits of [`Limits::for_batch`].
@@ -107,7 +109,7 @@ mod tests {
 
     #[test]
     fn resident_memory_counts_although_the_heap_is_small() {
-        let account = |resident| Account::new(Limits { request: u64::MAX, total: u64::MAX, resident });
+        let account = |resident| Account::new(Limits { request: u64::MAX, total: u64::MAX, resident, step: None });
         assert!(account(u64::MAX).check(2 * SMALL_BYTES).is_ok());
         assert!(account(1).check(SMALL_BYTES).is_ok());
         assert!(matches!(account(1).check(2 * SMALL_BYTES), Err(Error::CircuitBreaking { .. })));

@@ -3,23 +3,25 @@
 //! - *What it is*: while a thread works for a request, the request's [`Budget`] is the thread's current one, and what the thread allocates
 //!   is charged to it. Loops call [`tick`]. Once in a while a tick checks the budget, and unwinds if the work has to stop. So parsers,
 //!   token streams and tantivy's scorers stop without returning a `Result`, and no script or lenient parser can swallow the reason.
-//! - *Types to know*: [`Budget`], [`Limits`]. For what a budget cannot bound, [`Breaker`] and [`Allowance`].
+//! - *Types to know*: [`Budget`], [`Limits`], [`Step`]. For what a budget cannot bound, [`Breaker`] and [`Allowance`].
 //! - **Invariants**: a tick unwinds only below a function that catches it: [`guarded`] and [`guard`] for memory and cancellation,
 //!   [`with_timeout`] and [`within`] for time. Everywhere else it does nothing, so background tasks and writes that have begun are never
 //!   stopped. Code that ticks leaves no shared state half changed, and runs in no `LazyLock` but through [`unstoppable`].
-//! - *How it fails*: with `circuit_breaking_exception` or `task_cancelled_exception`.
+//! - *How it fails*: with `circuit_breaking_exception`, `task_cancelled_exception`, or a 400 for work that multiplies.
 //! - *How it is tested*: `cluster-tests/tests/it/limits`.
 
 mod account;
 mod allowance;
 mod breaker;
 mod requests;
+mod step;
 mod time;
 
 pub use account::Limits;
 pub use allowance::Allowance;
 pub use breaker::{Breaker, Excess, MemoryUse, Reservation};
 pub use requests::{cancel_after, guard, limit_validation, mark_heavy, move_to_pool, serve_change, serve_read};
+pub use step::{Per, Step, grant};
 pub use time::{end_slice, is_late, until_timeout, with_timeout, within};
 
 use crate::env::{clock, heap};
@@ -99,7 +101,7 @@ impl Current {
         let last_check = self.validated_until.take();
         if self.budget.stops != Stops::Never {
             self.charge();
-            if let Err(error) = self.budget.may_go_on().and_then(|()| self.charge_validation(last_check)) {
+            if let Err(error) = self.budget.may_go_on().and_then(|()| self.charge_validation(last_check)).and_then(|()| step::check()) {
                 return Some(Stop::Failed(error));
             }
         }
@@ -242,7 +244,7 @@ impl Drop for OuterStops {
 
 /// Runs `work` to its end, and charges nobody for it.
 pub fn unstoppable<T>(work: impl FnOnce() -> T) -> T {
-    Budget::default().enter(work)
+    step::aside(|| Budget::default().enter(work))
 }
 
 /// Declares that a request under [`serve_change`] may change something from here on, so that it is not stopped any more.
@@ -279,6 +281,13 @@ pub fn reserve(bytes: usize) {
     if CURRENT.with_borrow(|current| current.budget.stops != Stops::Never)
         && let Err(error) = require(bytes as u64)
     {
+        unwind(Stop::Failed(error));
+    }
+}
+
+/// Stops the work of a request with `error`, as a [`tick`] does. Work that has no budget, or cannot be stopped, goes on.
+pub fn refuse(error: Error) {
+    if CURRENT.with_borrow(|current| current.budget.stops != Stops::Never && current.budget.account.is_some()) {
         unwind(Stop::Failed(error));
     }
 }

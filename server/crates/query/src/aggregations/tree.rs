@@ -156,6 +156,7 @@ impl Reducing {
     pub(crate) fn add_buckets(&self, count: usize) -> Result<()> {
         self.check_buckets(count)?;
         self.buckets.set(self.buckets.get().saturating_add(count));
+        budget::grant(count, budget::Per::Result);
         self.take(count * ROW_BYTES)
     }
 
@@ -308,7 +309,7 @@ impl Aggregations {
     /// The bucket limit or the memory limit is exceeded, or a pipeline aggregation has invalid input.
     pub fn reduce(&self, partials: Vec<Partial>, limits: Limits, scripts: &StoredScripts) -> Result<(Vec<AggregationResult>, Held)> {
         let reducing = Reducing { scripts: scripts.clone(), ..Reducing::new(limits) };
-        let answers = self.tree.finish(partials, &reducing)?;
+        let answers = budget::Step::new("the final reduction of the aggregations").run(|| self.tree.finish(partials, &reducing))?;
         Ok((answers, Held::new(reducing.memory)))
     }
 }

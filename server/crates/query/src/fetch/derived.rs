@@ -7,7 +7,7 @@ use crate::scripts::Derived;
 use crate::source::SearchSource;
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
-use tandem_common::{Result, pattern};
+use tandem_common::{Result, budget, pattern};
 use tantivy::{DocId, SegmentReader};
 
 pub(super) struct DerivedFetcher<'s> {
@@ -43,6 +43,7 @@ impl<'s> DerivedFetcher<'s> {
         (id, doc): (&str, DocId),
     ) -> Result<()> {
         for (derived, query) in &self.fields {
+            budget::spend(64);
             let (source, _) = derived.read(&mut derived.open(segment), doc)?;
             SourceFields::resolve(&derived.template.index, &self.source.fields)?.add_to(fields, &source, &[])?;
             if let Some(request) = &self.source.highlight {

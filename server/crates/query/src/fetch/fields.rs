@@ -109,7 +109,7 @@ impl<'s> SourceField<'s> {
     fn values(&self, root: &Node<'_>) -> Vec<Value> {
         budget::spend(4);
         let field_type = self.leaf.field_type;
-        let found: Vec<_> = self.paths.iter().map(|path| values_at(root, path)).collect();
+        let found: Vec<_> = self.paths.iter().map(|path| values_at(root, path)).inspect(|found| budget::spend(1 + found.len())).collect();
         // As in OpenSearch, the target of `copy_to` has values only if it and all its origins are in the source.
         if found.iter().any(Vec::is_empty) {
             return Vec::new();

@@ -114,6 +114,7 @@ impl<'s> InnerHitsFetcher<'s> {
         let (mut found, mut batch, mut counts) = (Vec::new(), Vec::new(), Vec::new());
         for top_doc in top_docs {
             let related = self.related(top_doc)?;
+            budget::spend(16 + related.len());
             counts.push(related.len());
             batch.extend(related);
             if batch.len() < BATCH_DOCS && found.len() + counts.len() < top_docs.len() {
@@ -162,6 +163,7 @@ impl<'s> InnerHitsFetcher<'s> {
             };
             let (mut best, seq_nos) = (Best::new(limit), leaf.view.numbers(leaf.segment, "_seq_no")?);
             for &(DocAddress { doc_id: doc, .. }, score) in in_segment {
+                budget::tick();
                 if let Some(keys) = self.ranking.keys_of(readers, doc, score, best.worst_key()) {
                     best.offer(Candidate { keys, seq_no: seq_no_of(seq_nos.as_deref(), doc), segment: leaf.ord, doc, score });
                 }

@@ -38,7 +38,8 @@ use named::NamedQueries;
 use serde_json::{Map, Value};
 use source_filter::SourceFilter;
 use stored_fields::{StoredFields, StoredValues};
-use tandem_common::{Error, Result, Settings, budget};
+use tandem_common::budget::{self, Per, Step};
+use tandem_common::{Error, Result, Settings};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
 
@@ -56,12 +57,14 @@ pub fn fetch_phase(
 ) -> Result<Vec<Hit>> {
     // A scroll would skip the missing hits. So would an older coordinating node, which brings no budget.
     let timeout = source.timeout.filter(|_| source.scroll.is_none() && budget::limits().is_some());
-    let fetch = |top_docs: &[TopDoc]| {
+    let load = |top_docs: &[TopDoc]| {
+        budget::grant(shard.searcher.num_docs() as usize, Per::Document);
         let context = QueryContext { search: Some(source), ..QueryContext::of(shard, settings, now_millis, source) };
         let windows = if source.explain && !source.rescore.is_empty() { rescore_windows(&context, source)? } else { Windows::new() };
         let mut fetcher = Fetcher::new(context, source, Selector::of(source))?;
         if timeout.is_some() { fetcher.fetch_until_timeout(top_docs, windows) } else { fetcher.fetch(top_docs, windows) }
     };
+    let fetch = |top_docs: &[TopDoc]| Step::new("loading the hits of a shard").run(|| load(top_docs));
     let _searching = Searching::begin();
     let fetch_all = || -> Result<Vec<Hit>> {
         let helper =
@@ -184,6 +187,7 @@ impl<'s> Fetcher<'s> {
     }
 
     fn fetch_within(&mut self, top_docs: &[TopDoc], budget: &mut InnerHitsBudget) -> Result<Vec<Hit>> {
+        self.explanations.iter_mut().try_for_each(|explanations| explanations.admit(top_docs.len()))?;
         let mut hits = vec![Hit::default(); top_docs.len()];
         // In index order, each compressed block of stored documents is read once.
         let mut ordered: Vec<_> = top_docs.iter().zip(&mut hits).collect();
@@ -205,6 +209,8 @@ impl<'s> Fetcher<'s> {
         let is_identified = source.stored_fields != Some(StoredFields::None) || self.context.scope.is_some();
         let is_loaded = is_identified || self.highlighter.is_some();
         let document = if is_loaded { self.loader.load(leaf, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
+        budget::grant(1, Per::Result);
+        budget::grant(document.source.len(), Per::Byte);
         let number = |column| Ok::<_, Error>(leaf.view.numbers_named(leaf.segment, column)?.and_then(|column| column.first(document.root)));
         if self.visible.is_off() && source.shows_source() && !source.source.shows_all() {
             return Err(Error::illegal_argument(format!(

@@ -3,7 +3,7 @@
 use crate::explain::reaches;
 use crate::filter::SegmentContext;
 use crate::sort::keys::index_error;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::{EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocAddress, DocId, Score};
@@ -53,8 +53,10 @@ impl<'s> DocScorer<'s> {
         ordered.sort_by_key(|(address, _)| **address);
         for in_segment in ordered.chunk_by_mut(|(a, _), (b, _)| a.segment_ord == b.segment_ord) {
             let Some((first, _)) = in_segment.first() else { continue };
+            budget::spend(64);
             let mut scorer = self.weight.scorer(segment_of(self.shard, **first)?.segment, 1.0).map_err(index_error)?;
             for (address, score) in in_segment {
+                budget::tick();
                 **score = reaches(&mut scorer, address.doc_id).then(|| if self.with_scores { scorer.score() } else { 0.0 });
             }
         }

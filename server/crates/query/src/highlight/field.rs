@@ -81,6 +81,7 @@ impl<'h> FieldHighlighter<'h> {
             return Ok(Vec::new());
         }
         let values = self.values(document);
+        budget::spend(values.iter().map(|text| 1 + text.as_str().len() / 64).sum());
         self.check_length(document, &values)?;
         Ok(match self.kind {
             Kind::Unified => unified::highlight(self, &values),

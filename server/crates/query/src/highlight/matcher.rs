@@ -48,6 +48,7 @@ impl Matcher {
         let analyzer = analysis.analyzer(&options.analyzer).or_else(|| analysis.typed(&options.analyzer).map(Arc::new));
         let mut by_term: HashMap<String, Vec<(usize, usize)>> = HashMap::default();
         for (number, leaf) in leaves.iter().enumerate() {
+            budget::spend(1 + leaf.slots.iter().flatten().count());
             for (slot, terms) in leaf.slots.iter().enumerate() {
                 terms.iter().for_each(|term| by_term.entry(term.clone()).or_default().push((number, slot)));
             }
@@ -69,6 +70,7 @@ impl Matcher {
     pub(super) fn tokens(&self, values: &[Text<'_>]) -> Vec<Token> {
         let mut tokens: Vec<Token> = Vec::new();
         for (value, text) in values.iter().enumerate() {
+            budget::tick();
             let first = tokens.last().map_or(0, |last| last.position + 1 + self.position_gap);
             let Some(analyzer) = &self.analyzer else {
                 tokens.push(Token { term: text.as_str().to_owned(), position: first, value, range: 0..text.len() });

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use tandem_common::budget;
 use tandem_common::json::{Node, NodeValue, parse_tree};
 use tandem_mapping::{FieldValue, Mapping, ParseMode, ParsedDocument};
 
@@ -44,9 +45,11 @@ impl<'d> Document<'d> {
 }
 
 fn collect<'n>(node: &'n Node<'n>, path: &str, into: &mut Vec<Cow<'n, str>>) {
+    budget::tick();
     match &node.value {
         NodeValue::Array(items) => items.iter().for_each(|item| collect(item, path, into)),
         NodeValue::Object(fields) => {
+            budget::spend(fields.len() / 4);
             // A key may contain dots.
             for (key, value) in fields {
                 if let Some(rest) = path.strip_prefix(&**key).filter(|rest| rest.is_empty() || rest.starts_with('.')) {

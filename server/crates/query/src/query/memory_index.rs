@@ -4,7 +4,7 @@ use super::{Built, QueryContext, without_nested};
 use crate::{Resolved, index_error};
 use bytes::Bytes;
 use std::sync::Arc;
-use tandem_common::{Result, Settings};
+use tandem_common::{Result, Settings, budget};
 use tandem_index::columns::{NumberColumn, seq_no_of};
 use tandem_index::schema::ShardSchema;
 use tandem_index::searcher::ShardSearcher;
@@ -44,12 +44,14 @@ impl MemoryIndex {
 
     /// The slots of the documents that a query matches, ascending, with their scores.
     pub(super) fn search(&self, build: &dyn Fn(&QueryContext<'_>) -> Result<Built>) -> Result<Vec<(usize, Score)>> {
+        budget::spend(64);
         let (context, searcher) = (self.context(), &self.index.searcher);
         let weight = without_nested(&context, build(&context)?).weight(EnableScoring::enabled_from_searcher(searcher));
         let mut scorer = weight.and_then(|weight| weight.scorer(searcher.segment_reader(0), 1.0)).map_err(index_error)?;
         let mut found = Vec::new();
         while scorer.doc() != TERMINATED {
             found.push((seq_no_of(self.slots.as_deref(), scorer.doc()) as usize, scorer.score()));
+            budget::tick();
             scorer.advance();
         }
         context.failure.check().map(|()| found)

@@ -229,6 +229,11 @@ impl<'c> QueryContext<'c> {
         QueryContext { scope, leaves: Rc::default(), ..self.clone() }
     }
 
+    /// Returns the number of clauses that have been built in this context.
+    pub(crate) fn clause_count(&self) -> usize {
+        self.leaves.count.get()
+    }
+
     /// Fails with `reason` if `search.allow_expensive_queries` is false.
     pub(crate) fn check_expensive(&self, reason: &str) -> Result<()> {
         if self.resolved.refuses_expensive { Err(Error::named("exception", 400, reason)) } else { Ok(()) }

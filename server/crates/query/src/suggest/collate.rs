@@ -6,8 +6,8 @@ use crate::index_error;
 use crate::query::{Query, QueryContext};
 use serde_json::{Map, Value};
 use std::rc::Rc;
-use tandem_common::Result;
 use tandem_common::json::{Node, ObjectField, parse_tree};
+use tandem_common::{Result, budget};
 use tandem_script::Script;
 use tandem_script::mustache::Template;
 use tantivy::TERMINATED;
@@ -40,6 +40,7 @@ impl Collate {
         let template = Template::of_script(&self.query, &context.resolved.scripts)?;
         let mut params = self.params.clone();
         for option in options.iter_mut() {
+            budget::checkpoint();
             params.insert("suggestion".to_owned(), option.text.as_str().into());
             let query = Query::read(&parse_tree(template.render(&params)?.as_bytes())?)?;
             option.collate_match = Some(has_hit(&QueryContext { leaves: Rc::default(), ..context.clone() }, &query)?);
@@ -60,6 +61,7 @@ fn has_hit(context: &QueryContext<'_>, query: &Query) -> Result<bool> {
             if !segment.is_deleted(scorer.doc()) {
                 return Ok(true);
             }
+            budget::tick();
             scorer.advance();
         }
     }

@@ -18,7 +18,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet};
 use std::ops::Range;
 use tandem_common::json::{Node, ObjectField};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_mapping::field_types::{completion_key, split_completion_context, split_completion_entry};
 use tandem_mapping::{FieldType, PositionedToken};
 use tantivy::schema::IndexRecordOption;
@@ -93,7 +93,9 @@ pub(super) fn suggest(input: &Input<'_>, options: &CompletionOptions) -> Result<
         let mut entries = Entries { weights: &weights, ranges: BinaryHeap::new() };
         for (context, boost) in contexts.matching(index.terms())? {
             for prefix in &prefixes {
+                budget::spend(64);
                 for (range, closeness) in prefix.ranges(index.terms(), context.as_bytes())? {
+                    budget::tick();
                     entries.add(range, Some(boost + closeness as u32).filter(|boost| *boost > 0));
                 }
             }

@@ -31,6 +31,7 @@ use super::query::QueryContext;
 use request::Suggester;
 use std::sync::Arc;
 use tandem_analysis::{Analyzer, Token, TokenKind};
+use tandem_common::budget::{self, Per, Step};
 use tandem_common::{Error, Result, Settings};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::{FieldType, LeafField};
@@ -41,6 +42,7 @@ use tandem_mapping::{FieldType, LeafField};
 /// A request that does not fit the mapping, or an index that cannot be read.
 pub fn suggest(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<Vec<Suggested>> {
     let run = |request: &SuggestRequest| {
+        budget::spend(64);
         let input = Input::new(shard, request)?;
         match &request.suggester {
             Suggester::Term(options) => term::suggest(&input, options),
@@ -48,7 +50,13 @@ pub fn suggest(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, se
             Suggester::Completion(options) => completion::suggest(&input, options),
         }
     };
-    source.suggest.iter().map(run).collect()
+    if source.suggest.is_empty() {
+        return Ok(Vec::new());
+    }
+    Step::new("suggesting on a shard").run(|| {
+        budget::grant(shard.searcher.num_docs() as usize, Per::Document);
+        source.suggest.iter().map(run).collect()
+    })
 }
 
 /// A request, resolved against the mapping of one shard.

@@ -166,6 +166,7 @@ impl Dictionary {
 
     /// Returns how often `term` occurs in all documents, which takes a pass over its postings.
     pub(super) fn total_freq(&self, term: &str) -> Result<u64> {
+        budget::spend(64);
         if !self.has_frequencies {
             return self.doc_freq(term);
         }

@@ -86,12 +86,19 @@ pub fn term_vectors(
     seq_no: Option<SeqNo>,
     options: &TermVectorOptions,
 ) -> Result<Map<String, Value>> {
+    budget::Step::new("computing the term vectors of a document").run(|| of_fields(shard, source, seq_no, options))
+}
+
+fn of_fields(shard: &ShardSearcher, source: &[u8], seq_no: Option<SeqNo>, options: &TermVectorOptions) -> Result<Map<String, Value>> {
+    budget::grant(source.len(), budget::Per::Byte);
+    budget::grant(shard.searcher.num_docs() as usize, budget::Per::Document);
     if seq_no.is_none() {
         shard.schema.mapping().parse_document("_id_for_tv_api", source, ParseMode::Strict)?;
     }
     let document = DocumentTerms::new(shard, source);
     let mut vectors = Map::new();
     for (number, leaf) in document.fields() {
+        budget::spend(1 + options.fields.len());
         let analyzer = options.per_field_analyzer.get(&*leaf.path).map(String::as_str);
         let kept = leaf.text("term_vector").filter(|_| seq_no.is_some() && analyzer.is_none());
         let is_wanted = match options.fields.as_slice() {
@@ -124,7 +131,7 @@ fn render_field(terms: &Terms, statistics: &FieldStatistics<'_>, options: &TermV
     let scores = options.filter.as_ref().map(|filter| best_terms(terms, statistics, filter)).transpose()?;
     let mut rendered = Map::new();
     for (term, occurrences) in terms.iter().filter(|(term, _)| scores.as_ref().is_none_or(|scores| scores.contains_key(term))) {
-        budget::tick();
+        budget::spend(16);
         let mut entry = match if options.term_statistics { statistics.doc_freq(term)? } else { 0 } {
             0 => json!({}),
             doc_freq => json!({"doc_freq": doc_freq, "ttf": statistics.total_term_freq(term)?}),
@@ -156,6 +163,7 @@ fn render_token(occurrence: &Occurrence, options: &TermVectorOptions) -> Value {
 fn best_terms<'t>(terms: &'t Terms, statistics: &FieldStatistics<'_>, filter: &TermFilter) -> Result<BTreeMap<&'t String, f32>> {
     let (documents, mut scored) = (statistics.doc_count()?, Vec::new());
     for (term, occurrences) in terms.iter().filter(|(term, occurrences)| filter.accepts_term(term, occurrences.len())) {
+        budget::spend(16);
         let doc_freq = statistics.doc_freq(term)?;
         if filter.accepts_doc_freq(doc_freq) {
             scored.push((term, tf_idf(occurrences.len(), doc_freq, documents)));

@@ -50,6 +50,8 @@ settings! {
     MAX_CONTENT_LENGTH: i64 = "http.max_content_length", "100mb", Bytes;
     /// The CPU time for validating a mapping, template, pipeline or other change of over 256 kB; -1 for no limit.
     MAX_VALIDATION_TIME: Option<Duration> = "http.max_validation_time", "4s", Time;
+    /// The CPU time for a step whose work can multiply, such as loading the hits of a shard, beyond that for its data; -1 for no limit.
+    MAX_STEP_CPU_TIME: Option<Duration> = "search.max_step_cpu_time", "5s", Time;
     /// The largest size of a request line with its headers.
     MAX_HEADER_SIZE: i64 = "http.max_header_size", "16kb", Bytes;
     /// Further host names or patterns under which the node answers. Unset, only a new open node on loopback refuses foreign names.

@@ -131,6 +131,7 @@ impl Aggregation for TopHitsAggregation {
             asked: self,
             context,
             fetcher: None,
+            step: budget::Step::new("loading the top hits of a shard"),
             limit: rescoring.needed(self.limit()),
             rescoring,
             keys,
@@ -196,6 +197,8 @@ struct TopHitsCollector<'s> {
     context: QueryContext<'s>,
     /// Created for the first bucket that has hits.
     fetcher: Option<Fetcher<'s>>,
+    /// The time that all buckets have for their hits.
+    step: budget::Step,
     /// The rescorers of the search, which also apply to each bucket that is sorted by score.
     rescoring: Rescoring<'s>,
     /// How many top docs a bucket collects.
@@ -223,10 +226,13 @@ impl TopHitsCollector<'_> {
 
     fn fetch(&mut self, top_docs: &[TopDoc], windows: Windows) -> Result<Vec<Hit>> {
         let selector = self.context.search.map(Selector::of).unwrap_or_default();
-        match &mut self.fetcher {
+        self.step.run(|| match &mut self.fetcher {
             Some(fetcher) => fetcher.fetch(top_docs, windows),
-            none => none.insert(Fetcher::new(self.context.clone(), &self.asked.source, selector)?).fetch(top_docs, windows),
-        }
+            none => {
+                budget::grant(self.context.shard.searcher.num_docs() as usize, budget::Per::Document);
+                none.insert(Fetcher::new(self.context.clone(), &self.asked.source, selector)?).fetch(top_docs, windows)
+            }
+        })
     }
 
     fn render(&self, mut hit: Hit) -> Result<String> {

@@ -8,7 +8,7 @@ use crate::aggregations::tree::{Entry, Reducing, Tree};
 use crate::query::parsing_at;
 use serde_json::{Map, Value};
 use tandem_common::json::{Node, NodeValue, Params, java_double, long_of, text_of};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_script::DecimalFormat;
 use tandem_script::smoothing::Model;
 
@@ -99,6 +99,7 @@ impl MovingAverage {
         let Some(behind) = values.len().checked_sub(self.window).filter(|behind| *behind >= self.window) else { return best };
         let (before, wanted) = values.split_at(behind);
         let error = |model: &Model| -> f64 {
+            budget::spend(wanted.len() / 8);
             let forecast = model.forecast(self.last(before), wanted.len());
             forecast.iter().zip(wanted).map(|(found, wanted)| (found - wanted).powi(2)).sum()
         };
@@ -182,6 +183,7 @@ impl Pipeline for MovingAverage {
                 continue;
             }
             let window = self.last(&values);
+            budget::spend(window.len() / 8);
             if window.len() >= model.least() {
                 add(row, model.forecast(window, 1).first().copied().unwrap_or(f64::NAN));
             }

@@ -4,8 +4,8 @@ use super::parents::add;
 use super::{GapPolicy, Pipeline, format, lacking, not_in_histogram, simple};
 use crate::aggregations::answer::BucketList;
 use crate::aggregations::tree::{Entry, Reducing, Tree};
-use tandem_common::Result;
 use tandem_common::json::Params;
+use tandem_common::{Result, budget};
 use tandem_script::{DecimalFormat, NoDocument, Script, Value, contexts};
 
 /// `moving_fn` with its parameters.
@@ -54,7 +54,9 @@ impl Pipeline for MovingFunction {
         }
         let bounded = |index: i64| index.clamp(0, values.len() as i64) as usize;
         for (end, row) in (self.shift..).zip(rows) {
-            runner.set(0, Value::doubles(&values[bounded(end - self.window)..bounded(end)]));
+            let window = &values[bounded(end - self.window)..bounded(end)];
+            budget::spend(window.len() / 8);
+            runner.set(0, Value::doubles(window));
             add(row, name, meta, simple("simple_value", runner.run_number(&mut NoDocument)?, self.format.as_ref()));
         }
         Ok(())

@@ -6,7 +6,7 @@ use crate::highlight::{Highlight, Highlighter};
 use crate::query::{Query, QueryContext};
 use serde_json::{Map, Value};
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
 
@@ -54,6 +54,7 @@ impl<'p> Percolations<'p> {
             let Some(request) = self.highlight else { continue };
             let highlighter = Highlighter::new(&documents.context(), request, Some(&query))?;
             for slot in slots {
+                budget::grant(1, budget::Per::Result);
                 let prefix: String =
                     name.iter().cloned().chain((documents.sources.len() > 1).then(|| slot.to_string())).map(|part| part + "_").collect();
                 let found = highlighter.highlight(ShardSearcher::TEMPORARY_ID, slot as u32, &documents.sources[slot])?;

@@ -1,0 +1,75 @@
+//! Refuses a text whose tokens multiply in the filters, also if a later filter drops them again.
+//!
+//! A *pass* is one token in one filter. Only the request of a client is refused: a copy indexes whatever its primary has accepted.
+//! The count is the thread's, because filters such as `multiplexer` run filters of their own.
+
+use std::cell::Cell;
+use tandem_common::{Error, budget};
+
+const PASSES_PER_TEXT: usize = 100_000;
+pub(crate) const PASSES_PER_BYTE: usize = 1_000;
+/// A token counts once more for each so many bytes.
+const BYTES_PER_PASS: usize = 256;
+
+thread_local! {
+    static LEFT: Cell<usize> = const { Cell::new(usize::MAX) };
+}
+
+/// The passes that a text has left.
+#[derive(Clone, Copy)]
+pub(crate) struct Passes(usize);
+
+impl Passes {
+    pub(crate) fn for_bytes(bytes: usize) -> Self {
+        Passes(bytes.saturating_mul(PASSES_PER_BYTE).saturating_add(PASSES_PER_TEXT))
+    }
+
+    /// Runs `work`, and takes its passes from these.
+    #[inline]
+    pub(crate) fn count<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        LEFT.set(self.0);
+        let done = work();
+        self.0 = LEFT.replace(usize::MAX);
+        done
+    }
+}
+
+/// Counts the pass of a token of `bytes`.
+#[inline]
+pub(crate) fn take(bytes: usize) {
+    let passes = 1 + bytes / BYTES_PER_PASS;
+    budget::spend(passes);
+    LEFT.set(LEFT.get().checked_sub(passes).unwrap_or_else(exceeded));
+}
+
+/// Returns what is left for work that cannot be refused.
+#[cold]
+fn exceeded() -> usize {
+    budget::refuse(Error::illegal_argument(format!(
+        "the token filters multiply the text too much: at most [{PASSES_PER_TEXT}] tokens, and [{PASSES_PER_BYTE}] more for each byte, \
+         may pass through them"
+    )));
+    usize::MAX
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::analyzer::Analyzer;
+    use crate::chain::Filter;
+    use crate::filters::repeats::{KeywordRepeat, Unique};
+    use crate::tokenizers::runs::Keyword;
+    use std::sync::Arc;
+    use tandem_common::budget::{self, Budget, Limits};
+
+    #[test]
+    fn tokens_that_multiply_are_refused_only_in_a_request() {
+        let mut filters = vec![Filter::expand(KeywordRepeat); 17];
+        filters.push(Filter::expand(Unique { only_on_same_position: false }));
+        let analyzer = Analyzer::new(Arc::new(Keyword), filters);
+        let tokens = || budget::guarded(|| Ok(analyzer.tokens("a").len()));
+        let request = Budget::new(Limits { request: u64::MAX, total: u64::MAX, resident: u64::MAX, step: None });
+        assert_eq!(request.clone().enter(tokens).unwrap_err().status(), 400);
+        assert_eq!(request.enter(|| analyzer.tokens("a").len()), 1);
+        assert_eq!(tokens(), Ok(1));
+    }
+}
