@@ -86,4 +86,8 @@ fn all_copies_of_a_vector_are_found_before_any_other() {
     node.must(200, "POST", "/v/_refresh", None);
     let found = node.must(200, "POST", "/v/_search", Some(&json!({"size": 100, "query": {"knn": {"v": {"vector": [0, 0], "k": 100}}}})));
     assert_eq!(found["hits"]["hits"].as_array().unwrap().iter().filter(|hit| hit["_score"] == 1.0).count(), 100);
+    for (radius, value) in [("max_distance", 0.000_001), ("min_score", 0.999)] {
+        let search = json!({"size": 0, "query": {"knn": {"v": {"vector": [0, 0], radius: value}}}});
+        assert_eq!(node.must(200, "POST", "/v/_search", Some(&search))["hits"]["total"]["value"], 1_000, "{radius}");
+    }
 }

@@ -23,6 +23,7 @@ SETTINGS = {"number_of_shards": 2, "number_of_replicas": 0, "analysis": ANALYSIS
 INDEX = {"settings": SETTINGS, "mappings": {"properties": FIELDS}}
 WORDS = ["ny", "new york", "new", "york", "tv", "television", "telly", "times", "time", "usa", "united states", "united states of america"]
 WORDS += ["auto", "car", "motor car", "wi-fi", "wifi", "of"]
+ALLOWED = [(r"hits", r'(?=.*"stopped")(?=.*(phrase|\\"))(?=.*(usa|united states|\bof\b))', "OpenSearch misplaces the gaps of stop words in a graph")]
 
 
 def text(rng, most):

@@ -341,7 +341,10 @@ impl GeoQuery {
                 if upper.latitude < lower.latitude {
                     return Err(Error::illegal_argument("max y cannot be less than min x"));
                 }
-                Ok(Shape::Box { top: upper.latitude, left: upper.longitude, bottom: lower.latitude, right: lower.longitude })
+                // The edges of a box that goes round the world would meet.
+                let is_whole = right > left && (right - left) % 360.0 == 0.0;
+                let (left, right) = if is_whole { (-180.0, 180.0) } else { (upper.longitude, lower.longitude) };
+                Ok(Shape::Box { top: upper.latitude, left, bottom: lower.latitude, right })
             }
             (false, Validation::Coerce, Shape::Outline(points)) => {
                 Ok(Shape::Outline(points.iter().map(|point| point.normalized()).collect()))

@@ -57,11 +57,12 @@ impl Clauses for FieldClauses<'_> {
 
 impl FieldClauses<'_> {
     /// Builds `match_bool_prefix`. The last word is not treated as a prefix if it is stacked, or if it ends a path that is not a phrase.
-    pub(super) fn bool_prefix(&self, graph: &TokenGraph) -> Result<Built> {
+    /// As in OpenSearch, a branched graph ends with a prefix whatever `ending` says.
+    pub(super) fn bool_prefix(&self, graph: &TokenGraph, ending: Ending) -> Result<Built> {
         let parts = graph.parts(self.context.clauses_max)?;
         let mut clauses: Vec<Built> = Vec::with_capacity(parts.len());
         for (number, part) in parts.iter().enumerate() {
-            let is_last = number + 1 == parts.len();
+            let is_last = number + 1 == parts.len() && (graph.is_branched || ending == Ending::Prefix);
             clauses.push(match part {
                 Part::Stacked(words) if is_last && words.len() == 1 => self.prefix(words[0])?,
                 Part::Paths(paths) if is_last && self.wants_phrases() => {
@@ -82,11 +83,11 @@ impl FieldClauses<'_> {
         self.options.join(clauses)
     }
 
-    /// Builds a phrase over a branched graph: one span query if it is exact, and otherwise a phrase for each path.
+    /// Builds a phrase over a branched graph: one span query if it is exact and without gaps, and otherwise a phrase for each path.
     pub(super) fn whole_phrase(&self, graph: &TokenGraph, ending: Ending) -> Result<Built> {
         let FieldClauses { context, leaf, field, options } = *self;
         // Span queries refuse a `match_only_text` field, and phrases do not.
-        if options.slop == 0 && leaf.field_type != FieldType::MatchOnlyText {
+        if options.slop == 0 && leaf.field_type != FieldType::MatchOnlyText && !graph.has_gaps() {
             let expansions_max = (ending == Ending::Prefix).then_some(options.fuzzy.expansions_max);
             return graph_phrase(context, (leaf, field), &graph.parts(context.clauses_max)?, expansions_max);
         }

@@ -1,11 +1,11 @@
-//! `match_bool_prefix`: matches the words of a text, and treats the last one as a prefix.
+//! `match_bool_prefix`: matches the words of a text, and treats the last one as a prefix if nothing follows it.
 
 use super::field::{FieldTarget, term_query, word_query};
 use super::fuzzy::fuzzy_query;
-use super::graph_clauses::FieldClauses;
+use super::graph_clauses::{Ending, FieldClauses};
 use super::match_::{Analyzed, MatchOptions, analyzed, leaf_of, parse_text_query};
 use super::pattern::{PatternKind, PatternQuery};
-use super::text::scored;
+use super::text::{ends_with_token, scored};
 use super::to_json::{object, of_field};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, nothing, text_of, unsupported};
 use serde_json::Value;
@@ -83,6 +83,12 @@ impl QueryBuilder for MatchBoolPrefixQuery {
 
 /// `None` for a text without terms.
 pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
+    let is_unfinished =
+        leaf_of(context, field).is_none_or(|leaf| ends_with_token(context, leaf, options.analyzer.as_deref(), &text_of(text)));
+    with_ending(context, field, text, options, if is_unfinished { Ending::Prefix } else { Ending::Word })
+}
+
+fn with_ending(context: &QueryContext<'_>, field: &str, text: &Value, options: &MatchOptions, ending: Ending) -> Result<Option<Built>> {
     let whole_prefix = |value: String| PatternQuery::new(field, value, PatternKind::Prefix).build(context);
     let leaf = match FieldTarget::find(context, field) {
         // A keyword is a single term, so the whole text is the prefix.
@@ -97,26 +103,27 @@ pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &
     let mut terms = match analyzed(context, "match_bool_prefix", field, text, options)? {
         Analyzed::Done(built) => return Ok(Some(built)),
         Analyzed::NoTerms => return Ok(None),
-        Analyzed::Graph(field, graph) => return FieldClauses { context, leaf, field, options }.bool_prefix(&graph).map(Some),
+        Analyzed::Graph(field, graph) => return FieldClauses { context, leaf, field, options }.bool_prefix(&graph, ending).map(Some),
         Analyzed::Words(terms) => terms,
     };
     context.count_words(terms.iter().map(|(_, term)| term))?;
-    let Some((_, last)) = terms.pop() else { return Ok(Some(nothing())) };
+    let last = if ending == Ending::Prefix { terms.pop() } else { None };
     let mut clauses: Vec<Built> = Vec::with_capacity(terms.len() + 1);
     for (_, term) in terms {
         let word = word_of(&term);
         let found = fuzzy_query(context, leaf, &term, &word, &options.fuzzy)?.unwrap_or_else(|| word_query(context, leaf, &term));
         clauses.push(scored(context, leaf, &[term], found));
     }
-    let word = word_of(&last);
-    let prefix = match typed_prefix(context, leaf, &word) {
-        Some(found) => found,
-        None => whole_prefix(word)?,
-    };
-    if clauses.is_empty() {
-        return Ok(Some(prefix));
+    if let Some((_, last)) = last {
+        let word = word_of(&last);
+        clauses.push(match typed_prefix(context, leaf, &word) {
+            Some(found) => found,
+            None => whole_prefix(word)?,
+        });
     }
-    clauses.push(prefix);
+    if clauses.len() < 2 {
+        return Ok(clauses.pop());
+    }
     let count = clauses.len();
     let occur = if options.all_words { Occur::Must } else { Occur::Should };
     let wanted = options.minimum_should_match.as_ref().map_or(Ok(0), |minimum| minimum.of(count))?;
@@ -128,11 +135,11 @@ pub(super) fn build_bool_prefix(context: &QueryContext<'_>, field: &str, text: &
     Ok(Some(Box::new(BooleanQuery::with_minimum_required_clauses(clauses, wanted))))
 }
 
-/// Builds a prefix of a query string under `analyze_wildcard`. It differs from [`build_bool_prefix`] only for stacked tokens.
+/// Builds a prefix of a query string under `analyze_wildcard`. Unlike [`build_bool_prefix`], it always ends with prefixes.
 pub(super) fn build_analyzed_prefix(context: &QueryContext<'_>, name: &str, text: &Value, options: &MatchOptions) -> Result<Option<Built>> {
     match (analyzed(context, "match_bool_prefix", name, text, options)?, leaf_of(context, name)) {
         (Analyzed::Graph(field, graph), Some(leaf)) => FieldClauses { context, leaf, field, options }.analyzed_prefix(&graph).map(Some),
-        _ => build_bool_prefix(context, name, text, options),
+        _ => with_ending(context, name, text, options, Ending::Prefix),
     }
 }
 

@@ -12,6 +12,7 @@ use super::to_json::{float, object, weighted, zero_terms};
 use super::transparent::DisMax;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, boosted, derived, nothing, number, parsing_at, text, texts, unsupported};
 use serde_json::Value;
+use std::collections::HashMap;
 use tandem_common::json::{Node, java_double};
 use tandem_common::settings::catalogue::QUERY_DEFAULT_FIELD;
 use tandem_common::{Error, Result};
@@ -88,6 +89,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "query" => query.text = value.to_value()?,
             "fields" => {
                 query.fields = texts("multi_match", key, value)?.iter().map(|field| field_and_boost(field)).collect::<Result<_>>()?;
+                query.fields = once_each(std::mem::take(&mut query.fields), |_, later| later);
             }
             "type" => query.kind = MultiMatchKind::read(value)?,
             "tie_breaker" => query.tie_breaker = Some(number(value)? as f32),
@@ -143,7 +145,8 @@ pub(super) fn or_default_fields(context: &QueryContext<'_>, fields: &[(String, f
     }
 }
 
-/// Expands names and patterns to fields with boosts, and returns whether there was a pattern. Empty `fields` means all fields.
+/// Expands names and patterns to fields with boosts, and returns whether there was a pattern. Empty `fields` means all fields. The
+/// boosts of all that match a field are multiplied.
 pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> Result<(Vec<(String, f32)>, bool)> {
     let mapping = context.shard.schema.mapping();
     let mut found: Vec<(String, f32)> = Vec::new();
@@ -164,11 +167,31 @@ pub(super) fn expanded(context: &QueryContext<'_>, fields: &[(String, f32)]) -> 
             found.push((name.clone(), *boost));
         }
     }
+    let found = once_each(found, |one, other| one * other);
     if found.len() > context.clauses_max {
         let (count, limit) = (found.len(), context.clauses_max);
         return Err(Error::illegal_argument(format!("field expansion matches too many fields, limit: {limit}, got: {count}")));
     }
     Ok((found, has_patterns))
+}
+
+/// Keeps each name in its first place, with the boost that `combine` makes of all its boosts.
+fn once_each(fields: Vec<(String, f32)>, combine: fn(f32, f32) -> f32) -> Vec<(String, f32)> {
+    let mut places: HashMap<String, usize> = HashMap::new();
+    let mut kept: Vec<(String, f32)> = Vec::new();
+    for (name, boost) in fields {
+        let place = *places.entry(name.clone()).or_insert(kept.len());
+        match kept.get_mut(place) {
+            Some((_, known)) => *known = combine(*known, boost),
+            None => kept.push((name, boost)),
+        }
+    }
+    kept
+}
+
+/// Whether any of the fields has a boost.
+pub(super) fn has_boosts(fields: &[(String, f32)]) -> bool {
+    fields.iter().any(|(_, boost)| *boost != 1.0)
 }
 
 impl QueryBuilder for MultiMatchQuery {

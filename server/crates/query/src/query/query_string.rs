@@ -11,7 +11,7 @@ use super::match_::{MatchOptions, is_and_operator, is_text, leaf_of, takes_analy
 use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{MultiMatchKind, expanded, field_and_boost, is_mapped, or_default_fields, over_fields};
+use super::multi_match::{MultiMatchKind, expanded, field_and_boost, has_boosts, is_mapped, or_default_fields, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::query_syntax::{Clause, Node, Occurs, Syntax, escaped, parse_syntax, prefix_of};
 use super::range::RangeQuery;
@@ -132,7 +132,7 @@ impl QueryBuilder for QueryStringQuery {
         let clauses = parse_syntax(escaped.as_deref().unwrap_or(text), self.all_words, default_field)
             .map_err(|Syntax(detail)| failed(format!("Cannot parse '{text}': {detail}")))?;
         let lenient = self.lenient.unwrap_or_else(|| every || QUERY_STRING_LENIENT.get(context.settings));
-        let fields = if every { Vec::new() } else { fields };
+        let fields = if every && !has_boosts(&fields) { Vec::new() } else { fields };
         let builder = Builder { context, query: self, lenient };
         let built = builder.clauses(&clauses, &fields).map_err(|error| match error {
             Error::TooManyClauses { .. } => failed(format!("Cannot parse '{}': too many boolean clauses", self.text)),

@@ -7,7 +7,7 @@ use super::match_::{MatchOptions, build_match, is_and_operator, is_text};
 use super::match_bool_prefix::build_analyzed_prefix;
 use super::match_phrase::build_phrase;
 use super::minimum_should_match::MinimumShouldMatch;
-use super::multi_match::{expanded, field_and_boost, or_default_fields, over_fields};
+use super::multi_match::{expanded, field_and_boost, has_boosts, or_default_fields, over_fields};
 use super::pattern::{PatternKind, PatternQuery};
 use super::simple_syntax::{Flags, Join, Part, Token, parse_simple};
 use super::text::{normalized_for, words};
@@ -100,7 +100,7 @@ impl QueryBuilder for SimpleQueryStringQuery {
         let usual = if self.all_words { Join::All } else { Join::Any };
         let fields = or_default_fields(context, &self.fields)?;
         let every = fields.is_empty() || fields.iter().any(|(field, _)| field == "*");
-        let asked = if every { &[] } else { fields.as_slice() };
+        let asked = if every && !has_boosts(&fields) { &[] } else { fields.as_slice() };
         let (fields, has_patterns) = expanded(context, asked)?;
         let builder = Builder { context, query: self, lenient: self.lenient.unwrap_or(every), has_patterns, fields };
         let Some(part) = parse_simple(&self.text, self.flags, usual, context.clauses_max, &|token| builder.token(&token))? else {

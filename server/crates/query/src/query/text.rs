@@ -190,6 +190,16 @@ pub(super) fn words(context: &QueryContext<'_>, query: &str, analyzer: &str, tex
     Ok(words)
 }
 
+/// Whether the last token of a query text reaches its end, so that the word may be unfinished.
+pub(super) fn ends_with_token(context: &QueryContext<'_>, leaf: &LeafField, analyzer: Option<&str>, text: &str) -> bool {
+    let analysis = &context.shard.analysis;
+    let Some(name) = analyzer.or_else(|| leaf.field_type.is_text().then(|| analysis.search_analyzer(leaf))) else {
+        return !text.ends_with(char::is_whitespace);
+    };
+    let analyzer = analysis.analyzer(split_typed_analyzer(name).map_or(name, |(base, ..)| base));
+    analyzer.and_then(|analyzer| analyzer.tokens(text).pop()).is_none_or(|last| last.end_offset >= text.len())
+}
+
 /// Applies the character-level filters of an analyzer to a pattern or a fuzzy word.
 pub(super) fn normalized_pattern(context: &QueryContext<'_>, analyzer: &str, text: &str) -> String {
     let name = split_typed_analyzer(analyzer).map_or(analyzer, |(base, ..)| base);

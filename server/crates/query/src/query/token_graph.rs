@@ -1,18 +1,21 @@
 //! The token graph of a query text, in which some tokens are alternatives to others, as with synonyms.
 //!
 //! Each token is an edge from one state to a later one, so "ny" runs parallel to "new" and "york". The graph is split at its articulation
-//! points (the states that every path passes through), and each part becomes one clause.
+//! points (the states that every path passes through), and each part becomes one clause. Removed stop words stay in the graph as
+//! edges without a word, or a path that begins or ends with one would be cut off.
 
 use super::match_::MatchOptions;
 use super::text::Word;
 use super::{Built, QueryContext};
 use std::collections::HashSet;
 use tandem_analysis::TokenKind;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::query::BooleanQuery;
 
 pub(super) struct TokenGraph {
     words: Vec<Word>,
+    /// The positions and lengths of the tokens that were removed from a branched graph.
+    removed: Vec<(usize, usize)>,
     /// Whether any token spans several positions. Otherwise, alternatives are only stacked at the same position.
     pub(super) is_branched: bool,
 }
@@ -24,7 +27,7 @@ pub(super) type Path<'g> = Vec<(usize, &'g str)>;
 pub(super) enum Part<'g> {
     /// One word, or several alternatives at the same position.
     Stacked(Vec<&'g str>),
-    /// Two or more paths.
+    /// Paths of which at least one is longer than a word.
     Paths(Vec<Path<'g>>),
 }
 
@@ -39,12 +42,14 @@ pub(super) trait Clauses {
     fn phrase(&self, path: &[(usize, &str)]) -> Result<Built>;
 }
 
+#[derive(Clone, Copy)]
 struct Edge<'g> {
     from: usize,
     to: usize,
-    /// The positions of removed stop words before it.
+    /// The positions before it at which nothing begins.
     gap: usize,
-    text: &'g str,
+    /// `None` for a removed token.
+    text: Option<&'g str>,
 }
 
 impl TokenGraph {
@@ -52,7 +57,8 @@ impl TokenGraph {
     pub(super) fn of(context: &QueryContext<'_>, analyzer: &str, text: &str, words: &[Word]) -> Option<Self> {
         let is_branched = words.len() > 1 && words.iter().any(|word| word.length > 1) && has_paths(context, analyzer, text);
         let is_stacked = words.windows(2).any(|pair| pair[0].position == pair[1].position);
-        (is_branched || is_stacked).then(|| TokenGraph { words: words.to_vec(), is_branched })
+        let removed = is_branched.then(|| context.shard.analysis.analyzer(analyzer)).flatten().map(|found| found.removed_tokens(text));
+        (is_branched || is_stacked).then(|| TokenGraph { words: words.to_vec(), removed: removed.unwrap_or_default(), is_branched })
     }
 
     /// Groups the words by position, ignoring their position lengths.
@@ -63,27 +69,45 @@ impl TokenGraph {
 
     /// Returns all paths from the start to the end, and fails if there are more than `limit`.
     pub(super) fn paths(&self, limit: usize) -> Result<Vec<Path<'_>>> {
-        paths_of(&self.edges(), limit)
+        let edges = self.edges();
+        let mut whole: Vec<Vec<Edge<'_>>> = vec![Vec::new()];
+        for section in sections(&edges) {
+            let routes = routes_of(section, limit)?;
+            if whole.len() * routes.len() > limit {
+                return Err(Error::TooManyClauses { limit });
+            }
+            budget::tick();
+            if let [only] = routes.as_slice() {
+                whole.iter_mut().for_each(|start| start.extend_from_slice(only));
+                continue;
+            }
+            whole = whole.iter().flat_map(|start| routes.iter().map(move |route| [start.as_slice(), route.as_slice()].concat())).collect();
+        }
+        Ok(whole.iter().map(|route| path_of(route)).filter(|path| !path.is_empty()).collect())
     }
 
     /// Returns the parts in order, and fails if one has more than `limit` paths.
     pub(super) fn parts(&self, limit: usize) -> Result<Vec<Part<'_>>> {
-        let edges = self.edges();
-        let (mut rest, mut parts) = (edges.as_slice(), Vec::new());
-        while let Some(first) = rest.first() {
-            let (mut count, mut end) = (1_usize, first.to);
-            while let Some(edge) = rest.get(count).filter(|edge| edge.from < end) {
-                (count, end) = (count + 1, end.max(edge.to));
-            }
-            let (part, later) = rest.split_at(count);
-            parts.push(if part.iter().all(|edge| edge.from == first.from) {
-                Part::Stacked(part.iter().map(|edge| edge.text).collect())
+        let (edges, mut parts) = (self.edges(), Vec::new());
+        for section in sections(&edges).into_iter().filter(|section| has_words(section)) {
+            parts.push(if section.iter().all(|edge| edge.from == section[0].from) {
+                Part::Stacked(section.iter().filter_map(|edge| edge.text).collect())
             } else {
-                Part::Paths(paths_of(part, limit)?)
+                Part::Paths(routes_of(section, limit)?.iter().map(|route| path_of(route)).collect())
             });
-            rest = later;
         }
         Ok(parts)
+    }
+
+    /// Whether a token was removed from the first part, the last one, or any place between them.
+    pub(super) fn has_gaps(&self) -> bool {
+        let edges = self.edges();
+        let all = sections(&edges);
+        let (Some(first), Some(last)) = (all.iter().position(|one| has_words(one)), all.iter().rposition(|one| has_words(one))) else {
+            return false;
+        };
+        let start = all[first][0].from;
+        all[first..=last].iter().copied().flatten().any(|edge| edge.text.is_none() || (edge.gap > 0 && edge.from > start))
     }
 
     /// Builds one clause for each part, and joins them.
@@ -98,16 +122,19 @@ impl TokenGraph {
         if is_one_word && clauses.len() == 1 { Ok(clauses.remove(0)) } else { options.join(clauses) }
     }
 
-    /// Returns the edges that are on a path from the start to the end, ordered by `from`. A removed stop word can disconnect other edges.
+    /// Returns the edges that are on a path from the start to the end, ordered by `from`. An unknown removal can disconnect other edges.
     fn edges(&self) -> Vec<Edge<'_>> {
-        let mut edges: Vec<Edge<'_>> = Vec::with_capacity(self.words.len());
+        let kept = self.words.iter().map(|word| (word.position, word.length, Some(word.text.as_str())));
+        let mut tokens: Vec<_> = kept.chain(self.removed.iter().map(|&(position, length)| (position, length, None))).collect();
+        tokens.sort_by_key(|(position, ..)| *position);
+        let mut edges: Vec<Edge<'_>> = Vec::with_capacity(tokens.len());
         let mut from = 0;
-        for stacked in self.words.chunk_by(|one, next| one.position == next.position) {
-            for word in stacked {
-                let to = word.position + if self.is_branched { word.length.max(1) } else { 1 };
-                edges.push(Edge { from, to, gap: word.position.saturating_sub(from), text: &word.text });
+        for stacked in tokens.chunk_by(|one, next| one.0 == next.0) {
+            for &(position, length, text) in stacked {
+                let to = position + if self.is_branched { length.max(1) } else { 1 };
+                edges.push(Edge { from, to, gap: position.saturating_sub(from), text });
             }
-            from = stacked[0].position + 1;
+            from = stacked[0].0 + 1;
         }
         let end = edges.iter().map(|edge| edge.to).max().unwrap_or(0);
         retain_connected(&mut edges, 0, |edge| (edge.from, edge.to));
@@ -156,36 +183,69 @@ fn retain_connected(edges: &mut Vec<Edge<'_>>, start: usize, ends: fn(&Edge<'_>)
     });
 }
 
-fn paths_of<'g>(edges: &[Edge<'g>], limit: usize) -> Result<Vec<Path<'g>>> {
+/// Splits the edges at the articulation points.
+fn sections<'e, 'g>(mut rest: &'e [Edge<'g>]) -> Vec<&'e [Edge<'g>]> {
+    let mut sections = Vec::new();
+    while let Some(first) = rest.first() {
+        let (mut count, mut end) = (1_usize, first.to);
+        while let Some(edge) = rest.get(count).filter(|edge| edge.from < end) {
+            (count, end) = (count + 1, end.max(edge.to));
+        }
+        let (section, later) = rest.split_at(count);
+        sections.push(section);
+        rest = later;
+    }
+    sections
+}
+
+fn has_words(edges: &[Edge<'_>]) -> bool {
+    edges.iter().any(|edge| edge.text.is_some())
+}
+
+/// Returns the ways through a section. One without words would match anything, so it counts only if there is no other.
+fn routes_of<'g>(edges: &[Edge<'g>], limit: usize) -> Result<Vec<Vec<Edge<'g>>>> {
     let leaves = |number: usize, state: usize| edges.get(number).is_some_and(|edge| edge.from == state);
     let first_from = |state: usize| Some(edges.partition_point(|edge| edge.from < state)).filter(|number| leaves(*number, state));
-    let mut paths: Vec<Path<'g>> = Vec::new();
+    let mut routes: Vec<Vec<Edge<'g>>> = Vec::new();
     let mut taken: Vec<usize> = Vec::new();
     let mut untried: Option<usize> = if edges.is_empty() { None } else { Some(0) };
     while untried.is_some() {
-        if paths.len() >= limit {
+        if routes.len() >= limit {
             return Err(Error::TooManyClauses { limit });
         }
         taken.extend(std::iter::successors(untried, |number: &usize| first_from(edges[*number].to)));
-        let (mut path, mut offset) = (Vec::with_capacity(taken.len()), 0);
-        for edge in taken.iter().map(|number| &edges[*number]) {
-            path.push((offset + edge.gap, edge.text));
-            offset += edge.gap + 1;
-        }
-        paths.push(path);
+        routes.push(taken.iter().map(|number| edges[*number]).collect());
         // Backtrack to the last state that has an untried edge.
         untried = std::iter::from_fn(|| taken.pop()).find(|number| leaves(*number + 1, edges[*number].from)).map(|number| number + 1);
     }
-    Ok(paths)
+    if has_words(edges) {
+        routes.retain(|route| has_words(route));
+    } else {
+        routes.truncate(1);
+    }
+    Ok(routes)
+}
+
+/// Returns the words of a route, with their offsets from the first.
+fn path_of<'g>(route: &[Edge<'g>]) -> Path<'g> {
+    let mut path: Path<'g> = Vec::with_capacity(route.len());
+    let mut offset = 0;
+    for edge in route {
+        offset = if path.is_empty() { 0 } else { offset + edge.gap + 1 };
+        path.extend(edge.text.map(|text| (offset, text)));
+    }
+    path
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// A token `_` is one that was removed.
     fn graph(tokens: &[(&str, usize, usize)]) -> TokenGraph {
         let words = tokens.iter().map(|&(text, position, length)| Word { text: text.to_owned(), position, length });
-        TokenGraph { words: words.collect(), is_branched: true }
+        let (removed, words): (Vec<Word>, Vec<Word>) = words.partition(|word| word.text == "_");
+        TokenGraph { words, removed: removed.iter().map(|word| (word.position, word.length)).collect(), is_branched: true }
     }
 
     fn described(graph: &TokenGraph) -> String {
@@ -212,8 +272,22 @@ mod tests {
     }
 
     #[test]
-    fn a_path_that_lost_its_first_word_is_left_out() {
-        assert_eq!(described(&graph(&[("tw", 0, 2), ("who", 1, 1), ("live", 2, 1)])), "tw + live");
+    fn a_path_that_lost_its_first_word_stays_and_keeps_its_distance() {
+        let band = graph(&[("see", 0, 1), ("_", 1, 1), ("tw", 1, 2), ("who", 2, 1), ("live", 3, 1)]);
+        assert_eq!(described(&band), "see + [[(0, tw)], [(0, who)]] + live");
+        assert_eq!(band.paths(2).unwrap(), [[(0, "see"), (1, "tw"), (2, "live")], [(0, "see"), (2, "who"), (3, "live")]]);
+        assert!(band.has_gaps());
+    }
+
+    #[test]
+    fn a_path_that_lost_all_its_words_is_left_out() {
+        let tokens = [("_", 0, 3), ("info", 0, 1), ("computer", 0, 2), ("tech", 1, 2), ("science", 2, 1)];
+        assert_eq!(graph(&tokens).paths(3).unwrap(), [[(0, "info"), (1, "tech")], [(0, "computer"), (1, "science")]]);
+    }
+
+    #[test]
+    fn stop_words_around_a_graph_are_no_gaps() {
+        assert!(!graph(&[("_", 0, 1), ("new", 1, 1), ("ny", 1, 2), ("york", 2, 1), ("_", 3, 1)]).has_gaps());
     }
 
     #[test]

@@ -19,7 +19,7 @@ use tantivy::{DocId, Score};
 /// An unfiltered graph search visits about this many vectors for each candidate that it keeps.
 const VISITS_PER_CANDIDATE: usize = 10;
 
-/// This many copies of a vector among the hits, before a worse hit, make the search exact.
+/// This many copies of a vector among the hits, before a worse hit or the end of the radius, make the search exact.
 const DUPLICATES_MIN: usize = 8;
 
 pub(super) struct Nearest<'n> {
@@ -55,11 +55,13 @@ impl Candidates<'_> {
     }
 
     /// Whether `found` has so many copies of one vector that the graph may not lead to all of them: it links only a few to each other.
-    fn has_duplicates(&self, found: &[Neighbor]) -> bool {
+    /// That does no harm if the copies fill the `limit`.
+    fn has_duplicates(&self, found: &[Neighbor], limit: usize) -> bool {
+        let found = &found[..limit.min(found.len())];
         found.chunk_by(|a, b| a.distance == b.distance).filter(|tied| tied.len() >= DUPLICATES_MIN).any(|tied| {
             let first = self.vectors.of_ordinal(tied[0].ordinal);
-            let is_followed = found.last().is_some_and(|last| last.distance > tied[0].distance);
-            is_followed && tied.iter().filter(|other| self.vectors.of_ordinal(other.ordinal) == first).count() >= DUPLICATES_MIN
+            let has_room = found.len() < limit || found.last().is_some_and(|last| last.distance > tied[0].distance);
+            has_room && tied.iter().filter(|other| self.vectors.of_ordinal(other.ordinal) == first).count() >= DUPLICATES_MIN
         })
     }
 
@@ -131,7 +133,7 @@ impl<'n> Nearest<'n> {
             let mut roots = HashSet::new();
             found.retain(|found| self.is_within_radius(found) && (segment.roots.is_none() || roots.insert(segment.root(found.ordinal))));
             if has_left_radius || found.len() >= self.limit {
-                return (!segment.has_duplicates(&found[..self.limit.min(found.len())])).then_some(found);
+                return (!segment.has_duplicates(&found, self.limit)).then_some(found);
             }
             ef *= 4;
         }

@@ -1,4 +1,4 @@
-//! Builds the exact phrase over a token graph as a span query, as OpenSearch does: the IDFs of the terms of all paths add up.
+//! Builds the exact phrase over a token graph without gaps as a span query, as OpenSearch does: the IDFs of the terms of all paths add up.
 
 use super::source::Operator;
 use super::span_multi::indexed_prefix;
@@ -29,7 +29,7 @@ pub(in crate::query) fn graph_phrase(
             Part::Stacked(words) => words.iter().map(|word| builder.word(word, expansions_max)).collect(),
             Part::Paths(paths) => paths.iter().map(|path| builder.path(path, expansions_max)).collect(),
         };
-        clauses.push((0, either(choices?)));
+        clauses.push(either(choices?));
     }
     Ok(in_order(clauses).into_query(context)?.map_or_else(nothing, |query| Box::new(query)))
 }
@@ -57,11 +57,8 @@ impl Builder<'_> {
 
     fn path(&self, path: &[(usize, &str)], expansions_max: Option<usize>) -> Result<Spans> {
         let mut clauses = Vec::with_capacity(path.len());
-        for (number, (offset, word)) in path.iter().enumerate() {
-            let next = path.get(number + 1);
-            // OpenSearch inserts the gap of a stop word one word too early, and inserts no gap between parts.
-            let gap = next.map_or(0, |(later, _)| *later - *offset - 1) + if number == 0 { *offset } else { 0 };
-            clauses.push((gap, self.word(word, expansions_max.filter(|_| next.is_none()))?));
+        for (number, (_, word)) in path.iter().enumerate() {
+            clauses.push(self.word(word, expansions_max.filter(|_| number + 1 == path.len()))?);
         }
         Ok(in_order(clauses))
     }
@@ -75,20 +72,11 @@ fn either(mut choices: Vec<Spans>) -> Spans {
     Spans::combine(Operator::SpanOr, choices, format!("spanOr([{described}])"))
 }
 
-/// Each clause comes with the number of positions to skip before it.
-fn in_order(mut clauses: Vec<(usize, Spans)>) -> Spans {
-    if matches!(clauses.as_slice(), [(0, _)]) {
-        return clauses.remove(0).1;
+fn in_order(mut clauses: Vec<Spans>) -> Spans {
+    if clauses.len() == 1 {
+        return clauses.remove(0);
     }
-    let (mut gaps, mut described, mut inputs) = (Vec::new(), Vec::new(), Vec::new());
-    for (gap, clause) in clauses {
-        if gap > 0 {
-            described.push(format!("SpanGap(:{gap})"));
-        }
-        described.push(clause.description.clone());
-        gaps.push(gap as i64);
-        inputs.push(clause);
-    }
-    gaps.push(0);
-    Spans::combine(Operator::SpanOrdered { gaps, slop: 0 }, inputs, format!("spanNear([{}], 0, true)", described.join(", ")))
+    let described = clauses.iter().map(|clause| clause.description.as_str()).collect::<Vec<_>>().join(", ");
+    let operator = Operator::SpanOrdered { gaps: vec![0; clauses.len() + 1], slop: 0 };
+    Spans::combine(operator, clauses, format!("spanNear([{described}], 0, true)"))
 }
