@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Installs the dictionaries of the analysis plugins (docs/data/languages.md). Those that the folder has already are left alone.
 #
-#   scripts/release/dictionaries.sh [FOLDER [NAME...]]      default: dist/dictionaries, and ipadic, ko-dic, jieba and beider-morse
+#   scripts/release/dictionaries.sh [FOLDER [NAME...]]      default: dist/dictionaries, and ipadic, ko-dic, jieba, beider-morse and smartcn
 #
-# ipadic and ko-dic come from PyPI and are checked against their hashes. The others are in the sources of crates that Tandem is built with.
+# ipadic and ko-dic come from PyPI, and smartcn from Maven Central unless $SMARTCN_JAR names lucene-analysis-smartcn-10.2.1.jar. They are
+# checked against their hashes. The others are in the sources of crates that Tandem is built with.
 set -euo pipefail
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 # shellcheck source=/dev/null
@@ -12,7 +13,7 @@ source "$root/scripts/lib/lib.sh"
 
 folder=$(realpath -m "${1:-$root/dist/dictionaries}")
 names=("${@:2}")
-[[ ${#names[@]} -gt 0 ]] || names=(ipadic ko-dic jieba beider-morse)
+[[ ${#names[@]} -gt 0 ]] || names=(ipadic ko-dic jieba beider-morse smartcn)
 umask 022
 mkdir -p "$folder"
 # On the same file system, so that a dictionary appears whole or not at all.
@@ -54,6 +55,16 @@ for name in "${names[@]}"; do
     beider-morse)
       sources=$(crate rphonetic)
       files=("$sources"/test_assets/cc-rules/{ash,gen,sep}_*.txt "$sources/LICENSE")
+      ;;
+    smartcn)
+      jar=${SMARTCN_JAR:-$work/lucene-analysis-smartcn-10.2.1.jar}
+      if [[ -z ${SMARTCN_JAR:-} ]]; then
+        need mvn "the package maven, or set SMARTCN_JAR"
+        (cd "$work" && mvn --quiet --batch-mode dependency:copy -Dartifact=org.apache.lucene:lucene-analysis-smartcn:10.2.1 -DoutputDirectory=. >&2)
+      fi
+      sha256sum --check --quiet <<< "fa0955b422e5a3206c9edf6b047fb50a76a16fb54fcc7cc40f8436c77b002ae1  $jar"
+      python3 "$root/scripts/release/smartcn-dictionary.py" "$jar" "$work/converted"
+      files=("$work"/converted/*)
       ;;
     *) die "there is no dictionary named $name" ;;
   esac

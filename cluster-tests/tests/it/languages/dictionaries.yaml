@@ -1,5 +1,7 @@
 about: The analysis components that need a dictionary.
 
+indices: [chinese]
+
 scenarios:
   - name: the Japanese analyzers
     steps:
@@ -151,6 +153,17 @@ scenarios:
         status: 200
         length: {tokens: 2}
         match: {tokens.0.token: 你好, tokens.1.token: 世界, tokens.1.position: 2, tokens.1.start_offset: 3}
+
+  - name: a part of a long Chinese name finds it
+    steps:
+      - {do: PUT /chinese, body: {mappings: {properties: {t: {type: text, analyzer: smartcn}}}}, status: 200}
+      - {do: 'PUT /chinese/_doc/1?refresh=true', body: {t: 中国工商银行}, status: 201}
+      - {do: POST /chinese/_count, body: {query: {match: {t: 银行}}}, status: 200, match: {count: 1}}
+      - do: POST /chinese/_analyze
+        body: {tokenizer: smartcn_tokenizer, text: 'Ａb１2 中国工商银 行'}
+        status: 200
+        length: {tokens: 5}
+        match: {tokens.0.token: ab, tokens.2.token: 中国, tokens.3.token: 工商, tokens.4.token: 银行, tokens.4.start_offset: 9, tokens.4.end_offset: 12}
 
   - name: Beider-Morse
     steps:

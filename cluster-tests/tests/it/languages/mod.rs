@@ -90,6 +90,30 @@ fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary()
 }
 
 #[test]
+#[ignore = "downloads the dictionaries"]
+fn an_index_that_began_with_jieba_keeps_its_tokens_and_the_cluster_state_says_so() {
+    let folder = tempfile::tempdir().unwrap();
+    let install = |name: &str| std::os::unix::fs::symlink(DICTIONARIES.join(name), folder.path().join(name)).unwrap();
+    install("jieba");
+    let mut node = node_with("jieba", VARIABLE, folder.path());
+    let fill = |node: &TestNode, index: &str| {
+        let mappings = json!({"properties": {"text": {"type": "text", "analyzer": "smartcn"}}});
+        node.must(200, "PUT", &format!("/{index}"), Some(&json!({"mappings": mappings})));
+        node.must(201, "PUT", &format!("/{index}/_doc/1?refresh=true"), Some(&json!({"text": "中国工商银行"})));
+    };
+    fill(&node, "old");
+    install("smartcn");
+    node.terminate();
+    node.restart();
+    fill(&node, "new");
+    node.must(200, "GET", "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true", None);
+    let counts = ["old", "new"].map(|index| [found(&node, index, "中国工商银行"), found(&node, index, "银行")]);
+    assert_eq!(counts, [[Some(1), Some(0)], [Some(1), Some(1)]]);
+    let named = node.must(200, "GET", "/_cluster/state/metadata?filter_path=metadata.indices.*.tandem", None);
+    assert_eq!(named["metadata"]["indices"], json!({"old": {"tandem": {"old_tokens": ["smartcn"]}}}));
+}
+
+#[test]
 fn updateable_synonyms_change_on_every_copy_and_on_a_follower_when_they_are_refreshed() {
     let folder = tempfile::tempdir().unwrap();
     let (config, synonyms) = (folder.path().join("opensearch.yml"), folder.path().join("same.txt"));

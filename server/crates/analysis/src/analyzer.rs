@@ -3,6 +3,7 @@
 use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::CharFilter;
 use super::token::{Token, Word};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::budget;
 use tantivy::tokenizer::{BoxTokenStream, Token as IndexToken, TokenStream, Tokenizer as IndexTokenizerTrait};
@@ -47,6 +48,19 @@ impl Analyzer {
             });
         }
         tokens
+    }
+
+    /// Returns the positions and position lengths of the tokens that filters such as `stop` have removed from the graph of `text`.
+    pub fn removed_tokens(&self, text: &str) -> Vec<(usize, usize)> {
+        let edges_after = |count: usize| -> BTreeSet<(usize, usize)> {
+            let analyzer = Analyzer { filters: self.filters[..count].to_vec(), ..self.clone() };
+            analyzer.tokens(text).iter().map(|token| (token.position, token.position_length)).collect()
+        };
+        let kept = edges_after(self.filters.len());
+        // The whole graph is the first that has all remaining edges. A filter of single tokens makes none.
+        let counts = (0..self.filters.len()).filter(|&count| !matches!(self.filters[..count].last(), Some(Filter::Word(_))));
+        let whole = counts.map(edges_after).find(|edges| kept.is_subset(edges)).unwrap_or_default();
+        whole.difference(&kept).copied().collect()
     }
 
     /// Applies only the filters that map characters, for text that must not be tokenized or stemmed.

@@ -4,7 +4,7 @@ use super::analyzer::Analyzer;
 use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::{self, CharFilter};
 use super::components::{AnalyzerComponents, NamedFilter};
-use super::filters::{self, Condition, Multiplexer, Part};
+use super::filters::{self, Condition, Part};
 use super::registry::{AnalyzerRegistry, built_in};
 use super::section::{Limits, Section};
 use super::token::Word;
@@ -178,7 +178,7 @@ impl<'s> AnalyzerFactory<'s> {
                     let undefined = |inner: &str| format!("Multiplexing filter [{name}] refers to undefined tokenfilter [{inner}]");
                     made.push(self.inner_chain(chain.split(','), before, nesting, undefined)?);
                 }
-                Ok(Filter::expand(Multiplexer { chains: made }))
+                Ok(filters::multiplexer(made, self.limits.token_rule))
             }
             Part::Condition { script, filters } => {
                 if nesting >= NESTING_MAX {

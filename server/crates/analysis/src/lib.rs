@@ -35,7 +35,7 @@ mod word_files;
 pub use analyze::{AnalyzeDetail, AnalyzeOutcome, AnalyzeRequest, ComponentRef, FieldAnalysis, StageTokens};
 pub use analyzer::Analyzer;
 pub use char_filters::strip_html;
-pub use plugins::{Morpheme, is_plugin_usable};
+pub use plugins::{Morpheme, is_plugin_usable, rule_for_new_index};
 pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
 pub use search_analyzers::DEFAULT_SEARCH;

@@ -19,6 +19,7 @@ use super::{languages, plugins};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 use tandem_common::settings::catalogue::{INDEX_ANALYSIS, MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
+use tandem_common::settings::token_rule::TokenRule;
 use tandem_common::{Error, Result, Settings, budget};
 use tandem_mapping::field_types::split_typed_analyzer;
 use tandem_mapping::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, Mapping};
@@ -35,7 +36,7 @@ pub struct AnalyzerRegistry {
     similarities: Arc<Similarities>,
     /// The names of the analyzers that read term frequencies.
     pub(crate) with_frequencies: BTreeSet<String>,
-    /// The source settings: `index.analysis.*` and the n-gram and shingle limits.
+    /// The source settings: `index.analysis.*`, the n-gram and shingle limits, and the rule for tokens.
     settings: Arc<Settings>,
 }
 
@@ -134,7 +135,22 @@ impl AnalyzerRegistry {
         &BUILT_IN
     }
 
-    /// Reads `index.analysis.*` and `index.similarity.*`.
+    /// Builds the analyzers of an index with this rule for tokens.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn with_rule(settings: &Settings, rule: TokenRule) -> Result<Self> {
+        let mut settings = settings.clone();
+        rule.mark(&mut settings);
+        Self::new(&settings)
+    }
+
+    /// Returns the rule for tokens, if the analyzers were built for one.
+    pub fn token_rule(&self) -> Option<TokenRule> {
+        TokenRule::of(&self.settings)
+    }
+
+    /// Reads `index.analysis.*` and `index.similarity.*`. Whatever indexes or searches needs [`Self::with_rule`] instead.
     ///
     /// # Errors
     /// An unknown or invalid analyzer or similarity.
@@ -181,6 +197,9 @@ impl AnalyzerRegistry {
             if let Some(value) = settings.get(key) {
                 kept.insert(key, value.clone());
             }
+        }
+        if let Some(rule) = TokenRule::of(settings) {
+            rule.mark(&mut kept);
         }
         registry.settings = Arc::new(kept);
         registry.similarities = Arc::new(Similarities::new(settings)?);
@@ -277,13 +296,13 @@ impl AnalyzerRegistry {
     /// As [`Self::analyzer`], but says which dictionary is missing.
     pub fn load_analyzer(&self, name: &str) -> Result<Option<Arc<Analyzer>>> {
         let own = self.analyzers.get(name).cloned().or_else(|| Some(self.updateable.get(name)?.current.load_full()));
-        if own.is_some() { Ok(own) } else { plugins::named_analyzer(name) }
+        if own.is_some() { Ok(own) } else { plugins::named_analyzer(name, self.token_rule()) }
     }
 
     /// Whether these index settings define the same analysis components and limits.
     pub fn is_built_from(&self, settings: &Settings) -> bool {
         let is_kept = |key: &str| key.starts_with(INDEX_ANALYSIS.prefix()) || [MAX_NGRAM_DIFF.key, MAX_SHINGLE_DIFF.key].contains(&key);
-        settings.iter().filter(|(key, _)| is_kept(key)).eq(self.settings.iter())
+        settings.iter().filter(|(key, _)| is_kept(key)).eq(self.settings.iter().filter(|(key, _)| is_kept(key)))
     }
 
     /// The normalizer with this name.

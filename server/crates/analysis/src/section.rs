@@ -3,20 +3,27 @@
 use super::word_files::read_lines;
 use tandem_common::settings::catalogue::{MAX_NGRAM_DIFF, MAX_SHINGLE_DIFF};
 use tandem_common::settings::parse_bool;
+use tandem_common::settings::token_rule::TokenRule;
 use tandem_common::{Error, Result, Settings};
 
-/// Index-level limits on analysis components.
+/// What an index prescribes for all its analysis components.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Limits {
     /// `index.max_ngram_diff`.
     pub(crate) ngram_diff_max: usize,
     /// `index.max_shingle_diff`.
     pub(crate) shingle_diff_max: usize,
+    /// The rule for tokens; `None` outside an index, where the revised one applies as far as its dictionary is installed.
+    pub(crate) token_rule: Option<TokenRule>,
 }
 
 impl Limits {
     pub(crate) fn of(settings: &Settings) -> Limits {
-        Limits { ngram_diff_max: MAX_NGRAM_DIFF.get(settings), shingle_diff_max: MAX_SHINGLE_DIFF.get(settings) }
+        Limits {
+            ngram_diff_max: MAX_NGRAM_DIFF.get(settings),
+            shingle_diff_max: MAX_SHINGLE_DIFF.get(settings),
+            token_rule: TokenRule::of(settings),
+        }
     }
 }
 

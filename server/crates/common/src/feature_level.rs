@@ -78,3 +78,5 @@ pub const INCARNATIONS: u32 = 11;
 pub const REHEARSALS: u32 = 11;
 /// A migration takes deletions and alias swaps in one step, fences new names here, and keeps a ledger.
 pub const MIGRATION_PATTERN: u32 = 11;
+/// A mapping holds its rule for tokens.
+pub const TOKEN_RULE: u32 = 11;

@@ -17,7 +17,7 @@ use tandem_state::IndexMetadata;
 pub async fn check_follower(services: &CcrServices, context: &Context, leader: &IndexMetadata, overrides: &Settings) -> Result<()> {
     let mut settings = leader.replicated_settings();
     settings.apply(overrides);
-    dictionaries::check(services, context, &settings, &leader.mapping.to_json()).await?;
+    dictionaries::check(services, context, &settings, &leader.mapping.to_json(), leader.mapping.token_rule()).await?;
     let state = services.cluster.state();
     if files(&settings).next().is_none() {
         return check_here(settings).await;

@@ -25,19 +25,18 @@ pub(crate) struct SharedAnalyzers(Mutex<BTreeMap<IndexUuid, Vec<Built>>>);
 impl SharedAnalyzers {
     /// Returns the analyzers for a shard that opens, which must see the files as they are now.
     pub(crate) fn of(&self, index: &IndexMetadata) -> Result<Arc<AnalyzerRegistry>> {
-        let build = || AnalyzerRegistry::new(&index.settings).map(Arc::new);
         if index.settings.keys_under(INDEX_ANALYSIS.prefix()).next().is_none() {
-            return build();
+            return build(index);
         }
         let files = Some(checksums(&index.settings));
         // The lock is held while building, because the shards of an index open at the same time.
         let mut known = self.0.lock();
         let mut same =
             known.get(&index.uuid).into_iter().flatten().filter(|built| built.files == files && built.settings == index.settings);
-        if let Some(analyzers) = same.find_map(|built| built.analyzers.upgrade()) {
+        if let Some(analyzers) = same.find_map(|built| built.analyzers.upgrade().filter(|analyzers| has_rule_of(analyzers, index))) {
             return Ok(analyzers);
         }
-        let analyzers = build()?;
+        let analyzers = build(index)?;
         known.retain(|_, all| {
             all.retain(|built| built.analyzers.strong_count() > 0);
             !all.is_empty()
@@ -50,6 +49,15 @@ impl SharedAnalyzers {
     fn in_use(&self, uuid: &IndexUuid) -> Vec<Arc<AnalyzerRegistry>> {
         self.0.lock().get(uuid).into_iter().flatten().filter_map(|built| built.analyzers.upgrade()).collect()
     }
+}
+
+fn build(index: &IndexMetadata) -> Result<Arc<AnalyzerRegistry>> {
+    AnalyzerRegistry::with_rule(&index.settings, index.mapping.token_rule()).map(Arc::new)
+}
+
+/// A restore into a closed index keeps its UUID, but brings the rule of the snapshot.
+fn has_rule_of(analyzers: &AnalyzerRegistry, index: &IndexMetadata) -> bool {
+    analyzers.token_rule() == Some(index.mapping.token_rule())
 }
 
 fn checksums(settings: &Settings) -> Vec<Option<u32>> {
@@ -65,13 +73,14 @@ impl IndicesService {
         }
         let files = Some(checksums(settings));
         let are_current = self.analyzers.0.lock().get(&index.uuid).into_iter().flatten().all(|built| built.files == files);
-        if are_current { self.analyzers_of(index) } else { AnalyzerRegistry::new(settings).map(Arc::new) }
+        if are_current { self.analyzers_of(index) } else { build(index) }
     }
 
     /// Returns the analyzers of the local shards of an index, or builds them if there are none. Blocks.
     pub fn analyzers_of(&self, index: &IndexMetadata) -> Result<Arc<AnalyzerRegistry>> {
-        let current = self.analyzers.in_use(&index.uuid).into_iter().rfind(|analyzers| analyzers.is_built_from(&index.settings));
-        current.map_or_else(|| AnalyzerRegistry::new(&index.settings).map(Arc::new), Ok)
+        let is_current = |analyzers: &Arc<AnalyzerRegistry>| analyzers.is_built_from(&index.settings) && has_rule_of(analyzers, index);
+        let current = self.analyzers.in_use(&index.uuid).into_iter().rfind(is_current);
+        current.map_or_else(|| build(index), Ok)
     }
 
     /// Makes the local shards of an index read the files of their updateable analyzers again. Returns the names of those.

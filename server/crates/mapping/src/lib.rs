@@ -44,6 +44,7 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
+use tandem_common::settings::token_rule::TokenRule;
 
 /// The mapping of an index at one version.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -63,6 +64,9 @@ pub struct Mapping {
     /// It never changes, or equal documents would score differently, and is kept here because the mapping goes wherever the segments go.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     discounts_overlaps: bool,
+    /// The rule for tokens, which is kept in the same way.
+    #[serde(default, skip_serializing_if = "TokenRule::is_original")]
+    token_rule: TokenRule,
 }
 
 /// Defaults for fields that do not set these options, taken from the index settings at creation.
@@ -297,6 +301,21 @@ impl Mapping {
     /// Returns a copy for an index that counts field lengths as given.
     pub fn discounting_overlaps(&self, discounts_overlaps: bool) -> Mapping {
         Mapping { discounts_overlaps, ..self.clone() }
+    }
+
+    /// The rule by which the index makes tokens.
+    pub fn token_rule(&self) -> TokenRule {
+        self.token_rule
+    }
+
+    /// Returns the mapping for an index with this rule for tokens.
+    pub fn with_token_rule(self, token_rule: TokenRule) -> Mapping {
+        Mapping { token_rule, ..self }
+    }
+
+    /// Returns a copy with the rules of `other` for field lengths and tokens.
+    pub fn with_rules_of(&self, other: &Mapping) -> Mapping {
+        self.discounting_overlaps(other.discounts_overlaps).with_token_rule(other.token_rule)
     }
 
     /// The leaf with this number.

@@ -118,12 +118,13 @@ pub struct ShardMetadata {
 }
 
 impl IndexMetadata {
-    /// Replaces the mapping with one from elsewhere. The index keeps its rule for field lengths.
+    /// Replaces the mapping with one from elsewhere. The index keeps its rules for field lengths and tokens.
     pub(crate) fn replace_mapping(&mut self, mapping: &Mapping) {
-        self.mapping = mapping.discounting_overlaps(self.mapping.discounts_overlaps()).into_shared();
+        self.mapping = mapping.with_rules_of(&self.mapping).into_shared();
     }
 
-    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping.
+    /// Refuses a follower cluster of feature level `level` if its nodes could not open an index with this mapping, or would make other
+    /// tokens for it.
     ///
     /// # Errors
     /// The mapping needs a higher level. Followers of every release pause on this error.
@@ -141,7 +142,8 @@ impl IndexMetadata {
 
     fn refuse_field(&self, level: u32, find: fn(&Mapping) -> Option<String>) -> Result<()> {
         let needed = feature_level::FIELD_NAMES;
-        let Some(field) = (level < needed).then(|| find(&self.mapping)).flatten() else { return Ok(()) };
+        let field = (level < needed).then(|| find(&self.mapping)).flatten();
+        let Some(field) = field.or_else(|| self.tokens_unknown_at(level)) else { return Ok(()) };
         Err(Error::illegal_argument(format!(
             "[{}] cannot be followed until all nodes of the follower cluster are upgraded: {field} requires feature level [{needed}]",
             self.name
@@ -150,7 +152,7 @@ impl IndexMetadata {
 
     /// Whether [`Self::replace_mapping`] would change nothing.
     pub(crate) fn has_mapping(&self, mapping: &Mapping) -> bool {
-        *self.mapping == *mapping || *self.mapping == mapping.discounting_overlaps(self.mapping.discounts_overlaps())
+        *self.mapping == *mapping || *self.mapping == mapping.with_rules_of(&self.mapping)
     }
 
     /// Returns the number of shards.

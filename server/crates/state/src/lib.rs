@@ -48,6 +48,7 @@ pub mod standby;
 pub mod streams;
 pub mod synchronous;
 mod templates;
+mod token_rule;
 pub mod trust;
 pub mod workload;
 

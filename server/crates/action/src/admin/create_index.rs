@@ -4,7 +4,7 @@ use super::{aliases, template_body, templates};
 use crate::{Services, tenants};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
-use tandem_analysis::AnalyzerRegistry;
+use tandem_analysis::{AnalyzerRegistry, rule_for_new_index};
 use tandem_common::env::clock;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
@@ -20,6 +20,9 @@ use tandem_security::access;
 use tandem_state::command::{Command, CreateIndex};
 use tandem_state::streams::split_backing_name;
 use tandem_state::{AliasMetadata, ClusterState, CopyState, IndexOrigin, Layers, index_names, resolve, settings};
+
+const OLD_TOKENS: &str = "the dictionary [smartcn] is not installed, so this index keeps the tokens of the releases before 0.11; install it \
+                          with [scripts/release/dictionaries.sh]";
 
 /// The value of `index.version.created`: 3.1.0, the OpenSearch version whose API is served.
 pub(crate) const VERSION_CREATED: u32 = version_id(3, 1, 0);
@@ -107,7 +110,9 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
         }
         Err(error)
     })?;
-    super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json()).await?;
+    let rule = command.mapping.token_rule();
+    super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json(), rule).await?;
+    context.warnings.extend(rule.is_original().then(|| OLD_TOKENS.to_owned()));
     context.warnings.extend(warnings(&command.settings));
     let uuid = command.uuid.clone();
     let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
@@ -257,7 +262,8 @@ impl NewIndex<'_> {
         let uuid = IndexUuid::random();
         let mut settings = layers.settings;
         complete(&mut settings, self.provided_name, &uuid);
-        Ok(new_index(self.name.to_owned(), uuid, settings, mapping, aliases, IndexOrigin::Empty))
+        let rule = rule_for_new_index(&settings, &mapping);
+        Ok(new_index(self.name.to_owned(), uuid, settings, mapping.with_token_rule(rule), aliases, IndexOrigin::Empty))
     }
 }
 

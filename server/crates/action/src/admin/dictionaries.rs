@@ -5,19 +5,21 @@ use crate::ask::ask;
 use crate::requests::BuildAnalyzers;
 use serde_json::Value;
 use tandem_common::settings::analysis::dictionary_probes;
+use tandem_common::settings::token_rule::TokenRule;
 use tandem_common::{Context, Error, Result, Settings};
 use tandem_mapping::plugin_analyzers;
 
-/// Makes the data nodes load the dictionaries that these settings and the JSON of this mapping need.
+/// Makes the data nodes load the dictionaries that these settings and the JSON of this mapping need under this rule.
 ///
 /// # Errors
 /// A node lacks one, or its file hangs. The error names both.
 #[tandem_common::boxed]
-pub async fn check(services: &Services, context: &Context, settings: &Settings, mapping: &Value) -> Result<()> {
-    let (state, probes) = (services.cluster.state(), dictionary_probes(settings, &plugin_analyzers(mapping)));
+pub async fn check(services: &Services, context: &Context, settings: &Settings, mapping: &Value, rule: TokenRule) -> Result<()> {
+    let (state, mut probes) = (services.cluster.state(), dictionary_probes(settings, &plugin_analyzers(mapping)));
     if probes.is_empty() {
         return Ok(());
     }
+    rule.at_level(state.feature_level).mark(&mut probes);
     let asked = state.nodes.values().filter(|node| node.is_data()).map(async |node| {
         let built = ask(services, context, &node.id, BuildAnalyzers(probes.clone()), context.remaining()).await;
         verdict(&node.name, built)

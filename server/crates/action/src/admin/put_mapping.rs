@@ -88,7 +88,7 @@ async fn check_analysis(
         return Ok(None);
     }
     let Ok(merged) = index.mapping.merge_or_begin(body, &MappingRules::from_settings(&index.settings)) else { return Ok(None) };
-    super::dictionaries::check(services, context, &index.settings, body).await?;
+    super::dictionaries::check(services, context, &index.settings, body, index.mapping.token_rule()).await?;
     let analyzers = services.indices.analyzers_of(index)?;
     analyzers.check_mapping(&merged)?;
     Ok(Some((analyzers, merged)))

@@ -4,6 +4,7 @@ use super::Acknowledged;
 use super::publish::publish;
 use crate::Services;
 use serde_json::Value;
+use std::collections::BTreeSet;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
@@ -83,9 +84,13 @@ pub fn check(
 /// The cluster manager refuses it, or cannot be reached.
 #[tandem_common::boxed]
 pub async fn commit(services: &Services, context: &Context, update: UpdateIndexSettings) -> Result<Acknowledged> {
+    let state = services.cluster.state();
+    let rules: BTreeSet<_> = update.uuids.iter().filter_map(|uuid| Some(state.index_by_uuid(uuid)?.mapping.token_rule())).collect();
+    for rule in rules {
+        super::dictionaries::check(services, context, &update.changes, &Value::Null, rule).await?;
+    }
     // Some changes must reach every node before the next request. Primaries check the write blocks too, so they must know that one was
     // lifted. Likewise, every node must know that it now has to wait for followers.
-    super::dictionaries::check(services, context, &update.changes, &Value::Null).await?;
     let is_for_all_nodes = update.changes.has_below("index.blocks")
         || update.changes.iter().any(|(key, _)| [SYNCHRONOUS_FOLLOWERS.key, READ_CONSISTENCY.key].contains(&key));
     if is_for_all_nodes {

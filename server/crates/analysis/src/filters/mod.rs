@@ -31,7 +31,7 @@ mod word_delimiter;
 pub(crate) mod words;
 
 pub(crate) use conditions::Condition;
-pub(crate) use multiplexer::Multiplexer;
+pub(crate) use multiplexer::multiplexer;
 pub(crate) use normalizations::Normalization;
 pub(crate) use synonyms::SynonymSettings;
 

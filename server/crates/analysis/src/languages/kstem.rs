@@ -1,4 +1,4 @@
-//! The `kstem` filter: Robert Krovetz's stemmer, which checks each suffix removal against a dictionary.
+//! The `kstem` filter of indices with the original rule for tokens. Its stems must not change; new indices have [`super::krovetz`].
 //!
 //! A headword of the dictionary is left unchanged. From any other word, suffixes are removed in a fixed order, inflections first, until the
 //! result is a headword: "tokenizers" becomes "tokenizer", "tokenize" and then "token". So the stems are real words, unlike those of the

@@ -12,6 +12,7 @@ mod endings;
 mod german;
 mod greek;
 mod indic;
+mod krovetz;
 mod kstem;
 mod light;
 mod light_romance;

@@ -1,9 +1,12 @@
 //! Stemmers by their names, and the filters that use them.
 
-use super::{arabic, brazilian, greek, indic, kstem, light, light_romance, minimal, miscellaneous, nordic, porter, rslp, snowball};
+use super::{
+    arabic, brazilian, greek, indic, krovetz, kstem, light, light_romance, minimal, miscellaneous, nordic, porter, rslp, snowball,
+};
 use crate::chain::{Filter, FilterOutcome, WordFilter};
 use crate::section::Section;
 use crate::token::Word;
+use tandem_common::settings::token_rule::TokenRule;
 use tandem_common::{Error, Result};
 use waken_snowball::Algorithm;
 
@@ -65,7 +68,6 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
         "bulgarian" => Letters(light::bulgarian),
         "czech" => Letters(light::czech),
         "english" | "porter" => Text(porter::stem),
-        "light_english" | "lightenglish" | "kstem" => Text(kstem::stem),
         "porter2" => return snowball::class("english"),
         "minimal_english" | "minimalenglish" => Letters(minimal::english),
         "plural_english" | "pluralenglish" => Letters(minimal::plural_english),
@@ -106,6 +108,10 @@ pub(super) fn named(name: &str) -> Option<Stemmer> {
     })
 }
 
+fn light_english(section: &Section<'_>) -> Stemmer {
+    if section.limits.token_rule == Some(TokenRule::Original) { Stemmer::Text(kstem::stem) } else { Stemmer::Text(krovetz::stem) }
+}
+
 fn unknown(name: &str) -> Error {
     let mut class = name.to_owned();
     class.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
@@ -123,14 +129,17 @@ pub(crate) fn filter(type_name: &str, section: &Section<'_>) -> Result<Option<Fi
     let stemmer = match type_name {
         "stemmer" => {
             let name = section.text("language").or_else(|| section.text("name")).unwrap_or("porter");
-            named(&name.to_lowercase()).or_else(|| snowball::class(name)).ok_or_else(|| unknown(name))?
+            match name.to_lowercase().as_str() {
+                "light_english" | "lightenglish" | "kstem" => light_english(section),
+                other => named(other).or_else(|| snowball::class(name)).ok_or_else(|| unknown(name))?,
+            }
         }
         "snowball" => {
             let name = section.text("language").or_else(|| section.text("name")).unwrap_or("English");
             snowball::class(name).ok_or_else(|| unknown(name))?
         }
         "porter_stem" => Stemmer::Text(porter::stem),
-        "kstem" => Stemmer::Text(kstem::stem),
+        "kstem" => light_english(section),
         "arabic_stem" => Stemmer::Letters(arabic::arabic),
         "brazilian_stem" => Stemmer::Letters(brazilian::brazilian),
         "czech_stem" => Stemmer::Letters(light::czech),

@@ -24,19 +24,25 @@ pub(super) const IPADIC: Source =
 pub(super) const KO_DIC: Source = Source { name: "ko-dic", file: "sys.dic", debian: None };
 pub(super) const JIEBA: Source =
     Source { name: "jieba", file: "dict.txt", debian: Some(("python3-jieba", "/usr/lib/python3/dist-packages/jieba")) };
+pub(super) const SMARTCN: Source = Source { name: "smartcn", file: "words.txt", debian: None };
 pub(super) const BEIDER_MORSE: Source = Source { name: "beider-morse", file: "gen_lang.txt", debian: None };
 
 /// Whether this node has the dictionary of the plugin with this name in OpenSearch, if it needs one.
 pub fn is_plugin_usable(plugin: &str) -> bool {
     match plugin {
-        "analysis-kuromoji" => IPADIC.folder().is_ok(),
-        "analysis-nori" => KO_DIC.folder().is_ok(),
-        "analysis-smartcn" => JIEBA.folder().is_ok(),
+        "analysis-kuromoji" => IPADIC.is_installed(),
+        "analysis-nori" => KO_DIC.is_installed(),
+        "analysis-smartcn" => SMARTCN.is_installed() || JIEBA.is_installed(),
         _ => true,
     }
 }
 
 impl Source {
+    /// Whether this node has it.
+    pub(super) fn is_installed(&self) -> bool {
+        self.folder().is_ok()
+    }
+
     /// Returns the first folder that has it. One that hangs is not passed over, because the next may have another version.
     fn folder(&self) -> Result<PathBuf> {
         let mut folders: Vec<PathBuf> = config_file("dictionaries").map(|folder| folder.join(self.name)).into_iter().collect();

@@ -14,6 +14,7 @@ mod nori;
 mod numbers;
 mod phonetic;
 mod smartcn;
+mod smartcn_model;
 
 pub use dictionaries::is_plugin_usable;
 pub(crate) use icu::collation::field_normalizer;
@@ -29,7 +30,16 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
+use tandem_common::settings::token_rule::{TokenRule, revised_components};
 use tandem_common::{Result, Settings, budget};
+use tandem_mapping::{Mapping, plugin_analyzers};
+
+/// Returns the revised rule for tokens, unless the index needs `smartcn` and this node has only the dictionary of the original rule. So an
+/// upgrade does not stop rollovers and daily indices.
+pub fn rule_for_new_index(settings: &Settings, mapping: &Mapping) -> TokenRule {
+    let components = revised_components(settings, plugin_analyzers(&mapping.to_json()).into_iter());
+    if components.contains("smartcn") { smartcn::rule(None) } else { TokenRule::Revised }
+}
 
 /// Builds a tokenizer from its settings; `None` if the type is unknown.
 pub(crate) fn tokenizer(type_name: &str, section: &Section<'_>) -> Result<Option<Arc<dyn Tokenizer>>> {
@@ -37,7 +47,7 @@ pub(crate) fn tokenizer(type_name: &str, section: &Section<'_>) -> Result<Option
         "icu_tokenizer" => Arc::new(icu::tokenizer::IcuTokenizer::read(section)?),
         "kuromoji_tokenizer" => Arc::new(kuromoji::tokenizer(section)?),
         "nori_tokenizer" => Arc::new(nori::tokenizer(section)?),
-        "smartcn_tokenizer" | "smartcn_sentence" => Arc::new(smartcn::Chinese::new()?),
+        "smartcn_tokenizer" | "smartcn_sentence" => Arc::new(smartcn::Chinese::new(section)?),
         _ => return Ok(None),
     }))
 }
@@ -91,15 +101,18 @@ pub(crate) fn analyzer(type_name: &str, section: &Section<'_>) -> Result<Option<
 ///
 /// # Errors
 /// Its dictionary is missing.
-pub(crate) fn named_analyzer(name: &str) -> Result<Option<Arc<Analyzer>>> {
-    static BUILT: Mutex<BTreeMap<&str, Arc<Analyzer>>> = Mutex::new(BTreeMap::new());
+pub(crate) fn named_analyzer(name: &str, token_rule: Option<TokenRule>) -> Result<Option<Arc<Analyzer>>> {
+    type Key = (&'static str, Option<TokenRule>);
+    static BUILT: Mutex<BTreeMap<Key, Arc<Analyzer>>> = Mutex::new(BTreeMap::new());
     let Some(name) = PLUGIN_ANALYZERS.into_iter().find(|known| *known == name) else { return Ok(None) };
-    if let Some(built) = BUILT.lock().get(name) {
+    // The others are the same under both rules.
+    let token_rule = (name == "smartcn").then(|| smartcn::rule(token_rule));
+    if let Some(built) = BUILT.lock().get(&(name, token_rule)) {
         return Ok(Some(Arc::clone(built)));
     }
     let settings = Settings::new();
-    let built = analyzer(name, &Section::new(&settings, String::new(), name, Limits::of(&settings)))?;
-    Ok(built.map(|built| Arc::clone(BUILT.lock().entry(name).or_insert(Arc::new(built)))))
+    let built = analyzer(name, &Section::new(&settings, String::new(), name, Limits { token_rule, ..Limits::of(&settings) }))?;
+    Ok(built.map(|built| Arc::clone(BUILT.lock().entry((name, token_rule)).or_insert(Arc::new(built)))))
 }
 
 /// A tokenizer that finds the tokens of a stretch of text at once.

@@ -7,6 +7,7 @@ use crate::{Connection, encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_analysis::rule_for_new_index;
 use tandem_common::settings::catalogue::{NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS};
 use tandem_common::{Action, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_following::{CcrServices, analysis, mapping_trial, roles};
@@ -69,6 +70,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
     let aliases = shown["aliases"].as_object().into_iter().flatten().map(|(name, alias)| (name.clone(), AliasMetadata::from_json(alias)));
     let versions = versions_of(metadata);
     let [_, settings_version, aliases_version] = versions.unwrap_or([1; 3]);
+    let token_rule = rule_for_new_index(&settings, &mapping);
     let index = IndexMetadata {
         name: name.clone(),
         uuid,
@@ -78,7 +80,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         settings: Arc::new(settings),
         settings_version,
         // As in a new index, since the follower analyzes the documents itself.
-        mapping: Arc::new(mapping.discounting_overlaps(true)),
+        mapping: Arc::new(mapping.discounting_overlaps(true).with_token_rule(token_rule)),
         aliases: aliases.collect(),
         aliases_version,
         origin: IndexOrigin::Empty,

@@ -26,7 +26,7 @@ pub(super) struct Facts {
     pub(super) no_manager: Option<String>,
     /// Its own view of the health, with that of each index.
     pub(super) health: Value,
-    /// Its nodes, blocks and voting configuration.
+    /// Its nodes, blocks and voting configuration, and the `tandem` object of each index that has one.
     pub(super) state: Value,
     pub(super) node_stats: Value,
     pub(super) node_info: Value,
@@ -70,7 +70,7 @@ impl Facts {
         if facts.silence.is_some() || facts.no_manager.is_some() {
             return Ok(facts);
         }
-        let state = "/_cluster/state/blocks,nodes,metadata?local=true&filter_path=blocks,nodes,metadata.cluster_coordination";
+        let state = "/_cluster/state/blocks,nodes,metadata?local=true&filter_path=blocks,nodes,metadata.cluster_coordination,metadata.indices.*.tandem";
         facts.state = facts.answer("blocks and voting nodes", api.get(state).await);
         if facts.health["discovered_cluster_manager"] == false {
             let why = api.get(&format!("/_cluster/health?cluster_manager_timeout={}ms", WHY_WAIT.as_millis())).await;

@@ -7,6 +7,7 @@ mod copies;
 mod copy_to;
 mod facts;
 mod lost_writes;
+mod old_tokens;
 mod regions;
 mod replication;
 mod served;
@@ -138,6 +139,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     copy_to::check(facts, &mut report);
     set_aside::check(facts, &mut report);
     two_leaders::check(facts, &mut report);
+    old_tokens::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);
     copies::check(facts, &mut report);

@@ -146,3 +146,10 @@ fn a_manager_that_has_lost_its_quorum_is_a_problem_before_it_steps_down() {
     let facts = Facts { state, node_stats: json!({"nodes": {"1": node("a", 500, 9, 65_535)}}), ..Facts::default() };
     assert_finds(&facts, &[&["problem no_quorum", "1 of 3 voting nodes (a), and a quorum is 2"]]);
 }
+
+#[test]
+fn an_index_with_the_tokens_of_an_earlier_release_is_named() {
+    let state = json!({"metadata": {"indices": {"shop": {"tandem": {"old_tokens": ["kstem", "smartcn"]}}}}});
+    let facts = Facts { state, ..Facts::default() };
+    assert_finds(&facts, &[&["warning old_tokens", "[shop]", "[kstem, smartcn]"]]);
+}

@@ -59,7 +59,7 @@ pub struct AnalysisFile<'s> {
     pub is_carried: bool,
 }
 
-fn keys(settings: &Settings) -> impl Iterator<Item = &str> {
+pub(super) fn keys(settings: &Settings) -> impl Iterator<Item = &str> {
     settings.iter().map(|(key, _)| key).filter(|key| key.starts_with(INDEX_ANALYSIS.prefix()))
 }
 
@@ -73,7 +73,7 @@ pub fn files(settings: &Settings) -> impl Iterator<Item = AnalysisFile<'_>> {
 }
 
 /// Whether index settings define a component of this kind and name, which then hides the built-in one.
-fn defines(settings: &Settings, kind: &str, name: &str) -> bool {
+pub(super) fn defines(settings: &Settings, kind: &str, name: &str) -> bool {
     settings.keys_under(&INDEX_ANALYSIS.key_for(&format!("{kind}.{name}."))).next().is_some()
 }
 

@@ -4,6 +4,7 @@ pub mod analysis;
 pub mod catalogue;
 mod definition;
 pub mod origins;
+pub mod token_rule;
 mod typed;
 
 pub use definition::{Definition, Effect, SettingKind, SettingScope, replicas};

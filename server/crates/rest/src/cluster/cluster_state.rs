@@ -237,7 +237,7 @@ fn index_json(index: &IndexMetadata, flat: bool) -> Value {
         (0..index.shards.len()).map(|shard| (shard.to_string(), value(shard))).collect()
     };
     let shard = |at: usize| index.shards.get(at);
-    json!({
+    let mut body = json!({
         "version": index.settings_version + index.aliases_version + index.mapping.version,
         "mapping_version": index.mapping.version, "settings_version": index.settings_version,
         "aliases_version": index.aliases_version, "routing_num_shards": index.number_of_routing_shards(),
@@ -248,7 +248,18 @@ fn index_json(index: &IndexMetadata, flat: bool) -> Value {
         "in_sync_allocations": by_shard(&|at| json!(shard(at).map(|shard| shard.in_sync.iter().collect::<Vec<_>>()))),
         "rollover_info": index.rollover_info.iter().map(|(name, info)| (name.clone(), info.to_json())).collect::<Map<_, _>>(),
         "system": false,
-    })
+    });
+    let old_tokens = if index.mapping.token_rule().is_original() { Vec::from_iter(index.revised_components()) } else { Vec::new() };
+    if !old_tokens.is_empty() {
+        body["tandem"] = serde_json::to_value(OwnIndexJson { old_tokens }).unwrap_or_default();
+    }
+    body
+}
+
+#[response]
+struct OwnIndexJson {
+    /// The analysis components that keep the tokens of the releases before 0.11.
+    old_tokens: Vec<&'static str>,
 }
 
 fn shards_json(state: &ClusterState, index: &IndexMetadata) -> Map<String, Value> {

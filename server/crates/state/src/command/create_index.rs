@@ -47,6 +47,8 @@ impl CreateIndex {
         // An index that begins with the segments of another has that one's rule for field lengths. Older nodes know only the old rule.
         let discounts_overlaps = state.feature_level >= feature_level::FIELD_LENGTH_RULE
             && (self.origin == IndexOrigin::Empty || self.mapping.discounts_overlaps());
+        let token_rule = self.mapping.token_rule().at_level(state.feature_level);
+        let mapping = self.mapping.discounting_overlaps(discounts_overlaps).with_token_rule(token_rule);
         let mut index = IndexMetadata {
             name: self.name.clone(),
             uuid: self.uuid.clone(),
@@ -54,7 +56,7 @@ impl CreateIndex {
             state: IndexState::Open,
             settings: Arc::new(self.settings.clone()),
             settings_version: 1,
-            mapping: self.mapping.discounting_overlaps(discounts_overlaps).into_shared(),
+            mapping: mapping.into_shared(),
             aliases: self.aliases.clone(),
             aliases_version: 1,
             rollover_info: BTreeMap::new(),

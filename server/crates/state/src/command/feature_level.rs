@@ -1,6 +1,7 @@
 //! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
 
 use super::groups::GroupCommand;
+use super::snapshots::SnapshotCommand;
 use super::{Command, NewTemplate, new_mappings};
 use crate::ClusterState;
 use tandem_common::{IndexUuid, Result, feature_level};
@@ -26,6 +27,12 @@ impl Command {
         }
         if matches!(self, Command::MigrationStep(_)) {
             state.require_feature_level(feature_level::MIGRATION_PATTERN, "keeping the copies that a migration replaces")?;
+        }
+        if let Command::Snapshot(command) = self
+            && let SnapshotCommand::StartRestore(restore) = &**command
+            && let Some(tokens) = restore.indices.iter().find_map(|index| index.tokens_unknown_at(state.feature_level))
+        {
+            state.require_feature_level(feature_level::TOKEN_RULE, &tokens)?;
         }
         level_11_field(self, state).map_or(Ok(()), |field| state.require_feature_level(feature_level::FIELD_NAMES, &field))
     }
@@ -85,6 +92,7 @@ mod tests {
     use super::super::{CreateIndex, FollowFork, PutMapping, ReplaceMapping, WantedDeltas};
     use super::*;
     use crate::IndexOrigin;
+    use tandem_common::settings::token_rule::TokenRule::{Original, Revised};
 
     fn cluster_at(feature_level: u32) -> ClusterState {
         ClusterState { feature_level, ..cluster_with(&[joined_as("n1", 1), Command::CreateIndex(create("a", 1, 0))]) }
@@ -123,6 +131,28 @@ mod tests {
             assert_eq!(copied.check_feature_level(&cluster_at(10)).is_err(), is_fatal, "{name}");
             let own = Command::ReplaceMapping(ReplaceMapping { uuid: create("a", 1, 0).uuid, mapping, leader_position: None });
             assert!(own.check_feature_level(&cluster_at(10)).is_err(), "{name}");
+        }
+    }
+
+    #[test]
+    fn an_index_keeps_its_rule_for_tokens_and_is_not_followed_by_a_cluster_that_would_make_others() {
+        let mut old = create("b", 1, 0);
+        let plain = CreateIndex { mapping: old.mapping.clone().with_token_rule(Revised), ..old.clone() };
+        old.settings.set("index.analysis.filter.stems.type", "kstem");
+        let new = CreateIndex { settings: old.settings.clone(), ..plain.clone() };
+        for (level, index, expected, is_followed_at_10) in
+            [(10, &new, Original, true), (11, &new, Revised, false), (11, &plain, Revised, true), (11, &old, Original, true)]
+        {
+            let mut state = cluster_at(level);
+            Command::CreateIndex(index.clone()).apply(&mut state, &mut facts()).unwrap();
+            let mut mapping = index.mapping.clone().with_token_rule(if expected == Revised { Original } else { Revised });
+            mapping.version += 1;
+            let replace = ReplaceMapping { uuid: index.uuid.clone(), mapping, leader_position: None };
+            Command::ReplaceMapping(replace).apply(&mut state, &mut facts()).unwrap();
+            let made = &state.indices["b"];
+            assert_eq!(made.mapping.token_rule(), expected, "{level}");
+            assert_eq!([made.check_follower_level(10).is_ok(), made.check_copy_level(10).is_ok()], [is_followed_at_10; 2]);
+            assert!(made.check_follower_level(11).is_ok());
         }
     }
 

@@ -227,7 +227,8 @@ impl Planner<'_> {
         if let Some(definitions) = self.definitions {
             let mut settings = leader.replicated_settings();
             settings.apply(overrides);
-            tandem_action::admin::dictionaries::check(self.services, self.context, &settings, &leader.mapping.to_json()).await?;
+            let (mapping, rule) = (leader.mapping.to_json(), leader.mapping.token_rule());
+            tandem_action::admin::dictionaries::check(self.services, self.context, &settings, &mapping, rule).await?;
             if standby::check_with_copies(settings, definitions).await? {
                 return Ok(());
             }

@@ -63,6 +63,11 @@ impl StartRestore {
             // Older nodes know only the old rule for field lengths.
             index.mapping = Arc::new(index.mapping.discounting_overlaps(false));
         }
+        let token_rule = index.mapping.token_rule().at_level(state.feature_level);
+        if token_rule != index.mapping.token_rule() {
+            // Older nodes do not read the rule. The restore was refused if it matters.
+            index.mapping = Arc::new(Arc::unwrap_or_clone(index.mapping).with_token_rule(token_rule));
+        }
         if let Some(closed) = state.indices.get(&index.name) {
             self.check_replaceable(state, closed, &index)?;
             self.inherit_from_closed(closed, &mut index);
