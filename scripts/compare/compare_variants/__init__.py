@@ -1,0 +1,1 @@
+"""Finds requests that OpenSearch accepts and Tandem refuses."""
