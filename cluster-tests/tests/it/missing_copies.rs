@@ -51,6 +51,13 @@ fn an_index_has_as_many_replicas_as_there_are_nodes_for_them() {
     for node in &cluster.nodes {
         assert_eq!(node.must(200, "GET", "/w/_count?preference=_only_local", None)["count"], 2);
     }
+    let leaving = cluster.nodes[primary].name();
+    let excluded = json!({"persistent": {"cluster.routing.allocation.exclude._name": leaving}});
+    cluster.any().must(200, "PUT", "/_cluster/settings", Some(&excluded));
+    has(&cluster, "1");
+    eventually(Duration::from_secs(30), "the excluded node is drained", || {
+        !cluster.any().must(200, "GET", "/_cat/shards/w?format=json&h=node", None).to_string().contains(leaving)
+    });
 }
 
 #[test]

@@ -80,3 +80,7 @@ pub const REHEARSALS: u32 = 11;
 pub const MIGRATION_PATTERN: u32 = 11;
 /// A mapping holds its rule for tokens.
 pub const TOKEN_RULE: u32 = 11;
+/// `index.auto_expand_replicas` counts only the nodes that pass the allocation filters.
+pub const FILTERED_EXPANSION: u32 = 11;
+/// Another cluster may ask what an index expression resolves to.
+pub const REMOTE_RESOLVE: u32 = 11;

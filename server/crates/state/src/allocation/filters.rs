@@ -62,6 +62,12 @@ impl Filters {
         Self { require: filter(require, true), include: filter(include, false), exclude: filter(exclude, false) }
     }
 
+    /// Whether a node passes all three filters.
+    pub(crate) fn allow(&self, node: &DiscoveryNode) -> bool {
+        let is_wanted = [&self.require, &self.include].iter().all(|filter| filter.is_empty() || filter.matches(node));
+        is_wanted && (self.exclude.is_empty() || !self.exclude.matches(node))
+    }
+
     /// Whether no filter is set.
     pub(crate) fn are_empty(&self) -> bool {
         self.require.is_empty() && self.include.is_empty() && self.exclude.is_empty()

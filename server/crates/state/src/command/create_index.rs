@@ -64,7 +64,7 @@ impl CreateIndex {
             shards: self.histories.iter().map(shard).collect(),
             own_filters: Vec::new(),
         };
-        replicas::expand(&mut index, state.data_nodes());
+        replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
         let replicas = index.number_of_replicas() as usize;
         let why = Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis);

@@ -39,6 +39,7 @@ impl UpdateClusterSettings {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.persistent.apply(&self.persistent);
         state.transient.apply(&self.transient);
+        replicas::follow_filters(state, facts);
         // The new settings may unblock unassigned copies or force others to move.
         allocate(state, facts, Scope::All);
         Ok(())
@@ -48,6 +49,7 @@ impl UpdateClusterSettings {
 impl Configure {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.configured = self.configured.clone();
+        replicas::follow_filters(state, facts);
         allocate(state, facts, Scope::All);
         Ok(())
     }
@@ -56,7 +58,7 @@ impl Configure {
 impl UpdateIndexSettings {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.check_shards_limit(self.added_copies(state))?;
-        let data_nodes = state.data_nodes();
+        let data_nodes = replicas::DataNodes::of(state);
         for index in state.indices.values_mut().filter(|index| self.uuids.contains(&index.uuid)) {
             let changes = if self.preserve_existing {
                 self.changes.iter().filter(|(key, _)| index.settings.get(key).is_none()).map(|(k, v)| (k.to_owned(), v.clone())).collect()
@@ -66,9 +68,9 @@ impl UpdateIndexSettings {
             let index = Arc::make_mut(index);
             Arc::make_mut(&mut index.settings).apply(&changes);
             index.settings_version += 1;
-            replicas::expand(index, data_nodes);
+            replicas::expand(index, &data_nodes);
             if let Some(routing) = state.routing.get_mut(&index.uuid).map(Arc::make_mut) {
-                replicas::fit(index, routing, facts);
+                replicas::fit(index, routing, &data_nodes, facts);
             }
         }
         self.uuids.iter().for_each(|uuid| allocate(state, facts, Scope::Index(uuid)));

@@ -78,7 +78,7 @@ impl StartRestore {
             shard.history = HistoryId(format!("{RESTORED_HISTORY_PREFIX}{}", facts.history_id()));
             shard.primary_term = random_term_in_next_block(shard.primary_term, facts.number());
         }
-        replicas::expand(&mut index, state.data_nodes());
+        replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
         let why = Unassigned::new(reason, facts.at_millis);
         let copies = || (0..=index.number_of_replicas()).map(|copy| ShardRouting::unassigned(copy == 0, why.clone())).collect();
