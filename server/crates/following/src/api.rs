@@ -4,7 +4,7 @@ use super::calls::{leader_policy, lease_of, shard_ref};
 pub use super::reports::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
 pub use super::services::StartRequest;
 pub use super::status::status;
-use super::{CcrServices, lineage, names, overrides, promote, retired, roles};
+use super::{CcrServices, lineage, names, overrides, promote, retired, roles, rules};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
@@ -171,6 +171,7 @@ pub async fn open(services: &CcrServices, context: &Context, index: &str, occasi
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     let entry = entry_of(&state, index)?.clone();
+    rules::end_with_stream(services, context, index).await?;
     let follower = state.indices.get(index).filter(|found| entry.follows(found)).cloned();
     let shards = follower.as_ref().map_or(0, |follower| follower.number_of_shards());
     let op_terms = retired::highest_op_terms(services, context, follower.iter().map(|follower| follower.uuid.clone()).collect()).await;

@@ -38,6 +38,7 @@ mod services;
 pub mod shard_loop;
 pub mod stats;
 pub mod status;
+pub mod streams;
 pub mod verify;
 pub mod withheld;
 pub mod write_aliases;

@@ -147,6 +147,25 @@ pub async fn delete(services: &CcrServices, context: &Context, request: RuleRequ
     services.cluster.submit(context, Command::DeleteFollowRule(DeleteFollowRule { leader_alias, name })).await.map(|_| ())
 }
 
+/// Returns the name of the rule that a start by the name of a data stream makes.
+pub(crate) fn stream_rule_name(stream: &str) -> String {
+    format!("data-stream-{stream}")
+}
+
+/// Returns the rule that such a start has made for a data stream of this cluster.
+pub(crate) fn of_stream<'a>(state: &'a ClusterState, stream: &str) -> Option<&'a FollowRule> {
+    let name = stream_rule_name(stream);
+    state.follow_rules.values().map(|rule| &**rule).find(|rule| rule.name == name)
+}
+
+/// Deletes the rule of the data stream whose write index is about to take writes of its own.
+pub(crate) async fn end_with_stream(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
+    let state = services.cluster.state();
+    let Some(rule) = state.stream_writing_to(index).and_then(|stream| of_stream(&state, stream)) else { return Ok(()) };
+    let command = DeleteFollowRule { leader_alias: rule.leader_alias.clone(), name: rule.name.clone() };
+    services.cluster.submit(context, Command::DeleteFollowRule(command)).await.map(drop)
+}
+
 /// Returns the leader alias and the rule name of a pause, resume or delete request. Rejects a request with patterns.
 fn named(request: RuleRequest) -> Result<(String, String)> {
     let mut reasons = Vec::new();

@@ -1,9 +1,12 @@
 //! `indices:admin/resolve/index`: resolves index expressions.
 
 use crate::Services;
+use crate::read::contexts::remote;
 use crate::streams::data_streams::{self, Streams};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use tandem_common::{Context, Result, pattern};
+use std::sync::Arc;
+use tandem_common::{Context, Result, join_all, log, pattern};
 use tandem_security::access;
 use tandem_state::IndexState;
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
@@ -11,20 +14,20 @@ use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 const ACTION: &str = "indices:admin/resolve/index";
 
 /// One index.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResolvedIndex {
     /// Its name.
     pub name: String,
     /// Its aliases.
     pub aliases: Vec<String>,
     /// `open` or `closed`, and `hidden`.
-    pub attributes: Vec<&'static str>,
+    pub attributes: Vec<String>,
     /// The data stream that it belongs to.
     pub data_stream: Option<String>,
 }
 
 /// The result of resolving an expression.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Resolved {
     /// Indices that are named, in the order of their names.
     pub indices: Vec<ResolvedIndex>,
@@ -34,15 +37,55 @@ pub struct Resolved {
     pub data_streams: Streams,
 }
 
-/// Resolves the names and patterns of an expression.
+impl Resolved {
+    /// Returns the result for indices of which nothing is known but that they are open.
+    pub(crate) fn of_open(names: &[Arc<str>]) -> Self {
+        let open = |name: &Arc<str>| ResolvedIndex {
+            name: name.to_string(),
+            aliases: Vec::new(),
+            attributes: vec!["open".to_owned()],
+            data_stream: None,
+        };
+        Self { indices: names.iter().map(open).collect(), ..Self::default() }
+    }
+
+    /// Adds the names of another cluster that `is_allowed` passes. As in OpenSearch, only the name of each entry gets the cluster's alias.
+    fn add_remote(&mut self, alias: &str, theirs: Self, is_allowed: impl Fn(&str) -> bool) {
+        let qualified = |name: &str| Some(format!("{alias}:{name}")).filter(|name| is_allowed(name));
+        self.indices.extend(theirs.indices.into_iter().filter_map(|index| Some(ResolvedIndex { name: qualified(&index.name)?, ..index })));
+        self.aliases.extend(theirs.aliases.into_iter().filter_map(|(name, indices)| Some((qualified(&name)?, indices))));
+        self.data_streams.extend(theirs.data_streams.into_iter().filter_map(|(name, stream)| Some((qualified(&name)?, stream))));
+    }
+}
+
+/// Resolves the names and patterns of an expression, also those of other clusters. Missing names are left out, and so is a cluster that
+/// does not answer, as in OpenSearch.
 ///
 /// # Errors
-/// Never: missing names are left out.
+/// The expression is malformed.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, names: IndexNames) -> Result<Resolved> {
-    let state = services.cluster.state();
-    let mut options = names.options;
-    (options.ignore_unavailable, options.allow_no_indices) = (true, true);
+    let options = IndicesOptions { ignore_unavailable: true, allow_no_indices: true, ..names.options };
+    let (local, remotes) = remote::split(services, &names.names);
+    let is_only_remote = local.is_empty() && !remotes.is_empty();
+    let mut found =
+        if is_only_remote { Resolved::default() } else { in_cluster(services, context, &IndexNames { names: local, options })? };
+    let asked: Vec<_> =
+        remotes.iter().map(|(cluster, names)| remote::resolve(context, cluster, IndexNames { names: names.clone(), options })).collect();
+    for (outcome, (cluster, _)) in join_all(asked).await.into_iter().zip(&remotes) {
+        match outcome {
+            Ok(theirs) => {
+                found.add_remote(cluster.alias(), theirs, |name| access::allows_index(&services.access, context, &[ACTION], name))
+            }
+            Err(error) => log::warn!(alias = cluster.alias(), %error, "the indices of a remote cluster are left out"),
+        }
+    }
+    Ok(found)
+}
+
+/// Resolves an expression among the names of this cluster.
+pub(crate) fn in_cluster(services: &Services, context: &Context, names: &IndexNames) -> Result<Resolved> {
+    let (state, options) = (services.cluster.state(), names.options);
     let is_allowed = |name: &str| access::allows_index(&services.access, context, &[ACTION], name);
     let mut found = Resolved { data_streams: data_streams::matching(&state, &names.names), ..Resolved::default() };
     found.data_streams.retain(|name, _| is_allowed(name));
@@ -61,6 +104,7 @@ pub async fn execute(services: &Services, context: &Context, names: IndexNames) 
             let mut attributes = vec![if index.state == IndexState::Open { "open" } else { "closed" }];
             attributes.extend(index.is_hidden().then_some("hidden"));
             attributes.sort_unstable();
+            let attributes = attributes.into_iter().map(str::to_owned).collect();
             let data_stream = state.data_stream_of(&index.name).map(|(name, _)| name.clone());
             found.indices.push(ResolvedIndex { name: index.name.clone(), aliases, attributes, data_stream });
         }

@@ -9,6 +9,7 @@ use http::Method;
 use serde_json::Value;
 use tandem_common::{Action, Error, Result, Settings, json as text};
 use tandem_following::api::{self, StartRequest};
+use tandem_following::streams;
 
 /// The parameters that `_update` accepts. None of them changes what is updated.
 const UPDATE: &[&[&str]] = &[&[
@@ -69,7 +70,7 @@ async fn start(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
         Ok(request) => request,
         Err(error) => return unread(error),
     };
-    api::start(&app.services, &call.context, request).await?;
+    streams::start(&app.services, &call.context, request).await?;
     Json::acknowledged()
 }
 
@@ -83,7 +84,7 @@ async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     if index.is_empty() {
         return Err(Error::Replication { reason: "Error deleting replication metadata".into() });
     }
-    api::stop(&app.services, &call.context, index).await?;
+    streams::stop(&app.services, &call.context, index).await?;
     Json::acknowledged()
 }
 
@@ -102,7 +103,7 @@ async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
             _ => return Err(field.unknown()),
         }
     }
-    api::pause(&app.services.cluster, &call.context, call.value("index"), reason).await?;
+    streams::pause(&app.services, &call.context, call.value("index"), reason).await?;
     Json::acknowledged()
 }
 
@@ -119,7 +120,7 @@ async fn resume(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
             _ => return Err(field.unknown()),
         }
     }
-    api::resume(&app.services, &call.context, call.value("index"), force).await?;
+    streams::resume(&app.services, &call.context, call.value("index"), force).await?;
     Json::acknowledged()
 }
 

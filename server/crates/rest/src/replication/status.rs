@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use tandem_common::{Action, Error, Result};
 use tandem_following::api::{self, BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
 use tandem_following::status::{FollowerState, of_all_followers};
+use tandem_following::streams;
 use tandem_indices::recovery::progress::{rate, time_left};
 use tandem_state::allocation::unplaced::Unplaced;
 use tandem_state::{DeltaOutcome, ShardDelta};
@@ -29,7 +30,8 @@ async fn status(app: App, call: Call) -> Result<Json<StatusJson>> {
         return Err(Error::invalid_request("Index name must be specified to obtain replication status"));
     }
     let verbose = call.params.bool("verbose", false)?;
-    let status = api::status(&app.services, &call.context, index).await?;
+    let index = streams::shown(&app.services.cluster.state(), index);
+    let status = api::status(&app.services, &call.context, &index).await?;
     let mut body = StatusJson::of(&status, verbose);
     if let Some(splits) = two_leaders_of_index(&app, &call, index) {
         body.tandem.get_or_insert_default().two_leaders = Some(splits);

@@ -9,7 +9,7 @@ mod open;
 mod owner;
 mod reader;
 mod registry;
-pub(super) mod remote;
+pub(crate) mod remote;
 mod requests;
 mod steps;
 

@@ -8,6 +8,7 @@ use super::open::{OpenRequest, Outcomes, open_in_cluster};
 use super::reader::Host;
 use super::requests::{ContextRequest, ContextResponse};
 use crate::Services;
+use crate::admin::resolve_index::{self, Resolved};
 use crate::ask::ask;
 use crate::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
 use crate::read::permission;
@@ -20,7 +21,7 @@ use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, NodeId, Result, Subject, log, pattern};
+use tandem_common::{Context, Error, NodeId, Result, Subject, feature_level, log, pattern};
 use tandem_proto::shard as wire;
 use tandem_security::access;
 use tandem_state::resolve::IndexNames;
@@ -39,15 +40,16 @@ enum RemoteRequest {
     Open(OpenRequest),
     FieldCaps(FieldCapsRequest),
     Forward(NodeId, ContextRequest),
-    /// The release before asks this ahead of a search with derived fields.
     FeatureLevel,
+    /// Since feature level 11.
+    ResolveIndex(IndexNames),
 }
 
 /// A remote cluster and its part of an index expression.
 type RemoteNames = (Arc<RemoteCluster>, Vec<String>);
 
 /// Splits an expression by cluster. A name whose prefix matches no alias is a local name.
-pub(in crate::read) fn split(services: &Services, names: &[String]) -> (Vec<String>, Vec<RemoteNames>) {
+pub(crate) fn split(services: &Services, names: &[String]) -> (Vec<String>, Vec<RemoteNames>) {
     let mut remotes: Vec<RemoteNames> =
         services.remotes.list(&services.cluster.state()).into_iter().map(|cluster| (cluster, Vec::new())).collect();
     let mut local = Vec::new();
@@ -131,6 +133,18 @@ pub(in crate::read) async fn field_caps(
     decode(&send(cluster, &RemoteRequest::FieldCaps(request), String::new(), context.remaining()).await?)
 }
 
+/// Resolves an expression in another cluster. One of the release before can name only its open indices.
+#[tandem_common::boxed]
+pub(crate) async fn resolve(context: &Context, cluster: &RemoteCluster, indices: IndexNames) -> Result<Resolved> {
+    // A cluster that does not respond must leave time to answer for the others.
+    let level: u32 = decode(&send(cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining() / 2).await?)?;
+    if level >= feature_level::REMOTE_RESOLVE {
+        return decode(&send(cluster, &RemoteRequest::ResolveIndex(indices), String::new(), context.remaining()).await?);
+    }
+    let request = FieldCapsRequest { indices, fields: vec!["_id".to_owned()], include_unmapped: false, index_filter: None };
+    Ok(Resolved::of_open(&field_caps(context, cluster, request).await?.indices))
+}
+
 async fn send(cluster: &RemoteCluster, request: &RemoteRequest, user: String, limit: Duration) -> Result<Bytes> {
     let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(request)?, user }, limit)).await;
     let silent = || Error::Timeout { reason: format!("remote cluster [{}] did not answer in time", cluster.alias()) };
@@ -153,6 +167,7 @@ pub async fn answer_remote(services: &Services, context: &Context, request: wire
         RemoteRequest::Forward(node, request @ (ContextRequest::Run(..) | ContextRequest::Free(..))) => {
             to_bytes(&ask(services, context, &node, request.of_caller(services, context, user), context.remaining()).await?)?
         }
+        RemoteRequest::ResolveIndex(indices) => to_bytes(&resolve_index::in_cluster(services, context, &indices)?)?,
         RemoteRequest::FeatureLevel => to_bytes(&services.cluster.state().feature_level)?,
         RemoteRequest::Forward(..) => {
             return Err(Error::Forbidden { reason: "the request is not allowed for another cluster".to_owned() });
