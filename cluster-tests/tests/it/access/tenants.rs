@@ -223,6 +223,14 @@ fn dashboards_finds_the_tenants_of_a_user_and_their_indices() {
     let in_sales = viewer.clone().with_header("security_tenant", "sales");
     assert_eq!(in_sales.must(200, "POST", "/_mget", Some(&json!({"docs": [{"_index": ".kibana", "_id": "x"}]})))["docs"][0]["found"], true);
     assert!(send(&in_sales, "POST", "/_msearch", &json!([{"index": ".kibana"}, {}])).1.contains(SALES));
+    for (target, body) in [
+        ("/_msearch", json!([{"index": "other"}, {}, {"index": ".kibana"}, {}])),
+        ("/_mget", json!({"docs": [{"_index": "other", "_id": "x"}, {"_index": ".kibana", "_id": "x"}]})),
+        ("/other,.kibana/_search?ignore_unavailable=true", json!({})),
+    ] {
+        let (_, mixed) = send(&in_sales, "POST", target, &body);
+        assert!(mixed.contains(SALES) && !mixed.contains("\".kibana_1\""), "{target}: {mixed}");
+    }
     refused(&in_sales, "DELETE /.kibana/_doc/x", None, "no permissions");
     refused(&viewer, &format!("DELETE /{SALES}/_doc/x"), None, "no permissions");
     assert_eq!(within(&bob, "bob").must(201, "PUT", "/.kibana/_doc/x", Some(&object))["_index"], format!("{BOBS}_1"));

@@ -41,31 +41,31 @@ pub fn with_tenant(subject: Subject, tenant: &str) -> Subject {
     }
 }
 
-/// Replaces all targets of a request with the alias of its tenant, if each of them is the index of Dashboards.
+/// Replaces the index of Dashboards with the alias of the request's tenant, wherever it is among the targets. A target may be a list
+/// with commas.
 ///
 /// # Errors
 /// `security_exception`: the user does not have the tenant, or may only read it.
 pub fn redirect<'n>(services: &Services, context: &Context, targets: impl IntoIterator<Item = &'n mut String>) -> Result<()> {
-    let mut targets = targets.into_iter().peekable();
-    let is_addressed = |first: &str| {
-        let state = services.cluster.state();
-        state
-            .security
-            .as_ref()
-            .map(|document| Tenancy::of(&document.config))
-            .is_some_and(|tenancy| tenancy.is_on() && tenancy.index() == first)
+    if !matches!(context.subject, Subject::User(_)) {
+        return Ok(());
+    }
+    let state = services.cluster.state();
+    let Some(tenancy) = state.security.as_ref().map(|document| Tenancy::of(&document.config)).filter(|tenancy| tenancy.is_on()) else {
+        return Ok(());
     };
-    if !matches!(context.subject, Subject::User(_)) || !targets.peek().is_some_and(|first| is_addressed(first)) {
+    let index = tenancy.index();
+    let targets: Vec<&mut String> = targets.into_iter().filter(|target| target.split(',').any(|name| name == index)).collect();
+    if targets.is_empty() {
         return Ok(());
     }
     let Some(caller) = Caller::of(&services.access, context) else { return Ok(()) };
-    let targets: Vec<&mut String> = targets.collect();
-    let Some(tenants) = caller.grants.tenants().filter(|tenants| targets.iter().all(|target| *target == tenants.index())) else {
-        return Ok(());
+    let Some(tenants) = caller.grants.tenants() else { return Ok(()) };
+    let Some((alias, _)) = tenants.selected().filter(|(_, is_writable)| *is_writable || READS.contains(&context.action.0)) else {
+        return caller.require(&[context.action.0], &[index.to_owned()]);
     };
-    match tenants.selected().filter(|(_, is_writable)| *is_writable || READS.contains(&context.action.0)) {
-        Some((alias, _)) => targets.into_iter().for_each(|target| alias.clone_into(target)),
-        None => caller.require(&[context.action.0], &[tenants.index().to_owned()])?,
+    for target in targets {
+        *target = target.split(',').map(|name| if name == index { alias } else { name }).collect::<Vec<_>>().join(",");
     }
     Ok(())
 }

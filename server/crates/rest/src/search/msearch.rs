@@ -54,10 +54,7 @@ pub(crate) async fn msearch_with(app: App, call: Call, prepare: Option<Prepare<'
     let began = clock::now();
     let max_concurrent = request::at_least(&call.params, "max_concurrent_searches", 1, "maxConcurrentSearchRequests must be positive")?;
     let (mut requests, formats) = parse(&app, &call, prepare)?;
-    // A search without names is one of all indices.
-    if requests.iter().flatten().all(|request| !request.indices.names.is_empty()) {
-        tenants::redirect(&app.services, &call.context, requests.iter_mut().flatten().flat_map(|request| &mut request.indices.names))?;
-    }
+    tenants::redirect(&app.services, &call.context, requests.iter_mut().flatten().flat_map(|request| &mut request.indices.names))?;
     let mut outcomes = msearch::stream(&app.services, &call.context, requests, max_concurrent).zip(futures::stream::iter(formats));
     let (mut responses, mut bytes) = (Vec::new(), 0);
     while let Some((outcome, format)) = outcomes.next().await {
