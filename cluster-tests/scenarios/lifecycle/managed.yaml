@@ -87,3 +87,14 @@ scenarios:
         status: 200
         match: {ism-a.settings.index.number_of_replicas: '0', ism-a.settings.index.blocks.write: 'true', ism-a.settings.index.routing.allocation.exclude.box: hot}
       - {do: DELETE /_plugins/_ism/policies/edited, status: 200}
+
+  - name: a deletion leaves time to remove the policy, which is added with the body that the Kubernetes operator sends
+    steps:
+      - {do: PUT /_cluster/settings, body: {persistent: {plugins.index_state_management.check_interval: null}}, status: 200}
+      - {do: PUT /ism-a, status: 200}
+      - {do: PUT /_plugins/_ism/policies/rash, body: {policy: {description: d, default_state: a, states: [{name: a, actions: [{timeout: 1ms, delete: {}}]}]}}, status: 201}
+      - {do: POST /_plugins/_ism/add/ism-a, body: {policy_id: rash, state: '', include: null}, status: 200, match: {updated_indices: 1}}
+      - {do: GET /_plugins/_ism/explain/ism-a, within_seconds: 20, status: 200, match: {ism-a.action.name: delete, ism-a.step.step_status: condition_not_met}}
+      - {do: POST /_plugins/_ism/remove/ism-a, status: 200, match: {updated_indices: 1}}
+      - {do: GET /ism-a, status: 200}
+      - {do: DELETE /_plugins/_ism/policies/rash, status: 200}

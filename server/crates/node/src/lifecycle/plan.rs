@@ -8,7 +8,7 @@
 //!                  └───────────────────────────────────────────────┘
 //! ```
 
-use super::policy::{Action, Policy, State};
+use super::policy::{Action, ActionKind, Policy, State};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_state::lifecycle::{ActionProgress, Progress, Step, StepStatus};
@@ -43,8 +43,8 @@ pub(super) fn plan<'a>(policy: &'a Policy, change: Option<(&Policy, Option<&str>
         if wanted.is_none() && same.is_some() && same.map(names) == state.map(names) {
             return Plan::ChangePolicy(Progress { completed: false, ..progress.clone() });
         }
-        // A failed action would block the change for ever.
-        if action.is_none() || progress.has_failed() {
+        // A failed action would block the change for ever, and a deletion would leave no index to change.
+        if action.is_none_or(|action| matches!(action.kind, ActionKind::Delete)) || progress.has_failed() {
             let entered = wanted.and_then(|name| new.state(name)).or(same).map_or(&new.default_state, |state| &state.name);
             return Plan::ChangePolicy(enter(progress, entered, "Attempting to change policy".into(), now));
         }
@@ -79,13 +79,17 @@ pub(super) fn status(progress: &Progress) -> Option<StepStatus> {
     progress.step.as_ref().map(|step| step.step_status)
 }
 
+/// The time from `then` to `now`; zero if the clock went back.
+pub(super) fn since(then: i64, now: i64) -> Duration {
+    Duration::from_millis(u64::try_from(now.saturating_sub(then)).unwrap_or(0))
+}
+
 fn continue_action<'a>(action: &'a Action, current: &ActionProgress, progress: &Progress, now: i64) -> Plan<'a> {
-    let since = |then: i64| Duration::from_millis(u64::try_from(now.saturating_sub(then)).unwrap_or(0));
-    if action.timeout.is_some_and(|timeout| since(current.start_time) > timeout) {
+    if action.timeout.is_some_and(|timeout| since(current.start_time, now) > timeout) {
         let timed_out = with_status(progress, StepStatus::TimedOut, message("Action timed out"));
         return Plan::Record(Progress { action: Some(ActionProgress { failed: true, ..current.clone() }), ..timed_out });
     }
-    match action.retry.delay_before(current.consumed_retries).saturating_sub(since(current.last_retry_time)) {
+    match action.retry.delay_before(current.consumed_retries).saturating_sub(since(current.last_retry_time, now)) {
         left if status(progress) == Some(StepStatus::Failed) && !left.is_zero() => Plan::BackOff(left),
         _ => Plan::Attempt(action),
     }

@@ -3,8 +3,9 @@
 use super::actions::{Attempt, Readiness};
 use super::conditions::{Observed, Primaries};
 use super::notification::{ERROR_TITLE, Notification};
-use super::plan::{Plan, after_failure, enter, message, plan, status, with_status};
-use super::policy::{Action, Policy, State};
+use super::plan::{Plan, after_failure, enter, message, plan, since, status, with_status};
+use super::policy::{Action, ActionKind, Policy, State};
+use super::scheduler::delete_grace;
 use super::{MANAGE, context_of, shrink, submit};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -82,7 +83,13 @@ impl<'a> Runner<'a> {
 impl Turn<'_> {
     async fn take(mut self) -> Result<Next> {
         let managed = self.managed;
-        let policy = Policy::parse(&managed.policy.definition)?;
+        let mut policy = Policy::parse(&managed.policy.definition)?;
+        // The time that a deletion must wait does not count against its timeout.
+        for action in policy.states.iter_mut().flat_map(|state| &mut state.actions) {
+            if let (ActionKind::Delete, Some(timeout)) = (&action.kind, &mut action.timeout) {
+                *timeout = timeout.saturating_add(delete_grace(self.runner.services));
+            }
+        }
         let requested = managed.change.as_ref().map(|change| Policy::parse(&change.policy.definition)).transpose()?;
         let wanted = managed.change.as_ref().and_then(|change| change.state.as_deref());
         match plan(&policy, requested.as_ref().map(|policy| (policy, wanted)), &managed.progress, clock::wall_millis()) {
@@ -135,6 +142,13 @@ impl Turn<'_> {
 
     async fn attempt(&mut self, action: &Action) -> Result<Next> {
         let (runner, index, managed) = (self.runner, self.index, self.managed);
+        if let (ActionKind::Delete, Some(current)) = (&action.kind, &managed.progress.action) {
+            let left = delete_grace(runner.services).saturating_sub(since(current.start_time, clock::wall_millis()));
+            if !left.is_zero() {
+                let text = format!("Pending deletion; remove or change the policy to keep the index [index={}]", index.name);
+                return self.wait(&managed.progress, message(&text), Some(left)).await;
+            }
+        }
         let (context, progress) = (context_of(managed.user.as_ref()), managed.progress.clone());
         let mut attempt = Attempt {
             services: runner.services,

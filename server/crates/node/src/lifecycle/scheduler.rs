@@ -18,6 +18,8 @@ use tandem_state::lifecycle::ManagedIndex;
 
 /// How many indices run at a time.
 const RUNS_MAX: usize = 16;
+/// How many check intervals pass between the start of a `delete` action and the deletion.
+const CHECKS_BEFORE_DELETE: u32 = 30;
 /// The minimum time between two passes over all indices.
 const PASS_PAUSE: Duration = Duration::from_millis(50);
 
@@ -40,10 +42,20 @@ fn is_active(services: &CcrServices, state: &ClusterState) -> bool {
     services.cluster.is_manager() && ISM_ENABLED.explicit(&settings).unwrap_or_else(|| OLD_ISM_ENABLED.get(&settings))
 }
 
-fn check_interval(services: &CcrServices) -> Duration {
+fn job_interval(services: &CcrServices) -> Duration {
     let settings = services.cluster_settings();
     let minutes = ISM_JOB_INTERVAL.explicit(&settings).unwrap_or_else(|| OLD_ISM_JOB_INTERVAL.get(&settings));
-    ISM_CHECK_INTERVAL.get(&settings).unwrap_or(Duration::MAX).min(Duration::from_secs(u64::from(minutes) * 60))
+    Duration::from_secs(u64::from(minutes) * 60)
+}
+
+fn check_interval(services: &CcrServices) -> Duration {
+    ISM_CHECK_INTERVAL.get(&services.cluster_settings()).unwrap_or(Duration::MAX).min(job_interval(services))
+}
+
+/// How long a `delete` action waits, so that a policy on the wrong index can be removed. By default it is the time between two of
+/// OpenSearch's steps.
+pub(super) fn delete_grace(services: &CcrServices) -> Duration {
+    check_interval(services).saturating_mul(CHECKS_BEFORE_DELETE).min(job_interval(services))
 }
 
 async fn attach_while_active(services: &CcrServices) {

@@ -83,7 +83,8 @@ fn render(outcome: &Updated) -> Result<Response> {
 async fn add(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let names = indices(&call, LENIENT, "Missing indices")?;
-    render(&managed::add(&app.services, &call.context, &names, &policy_id(&body_with(&call, "AddPolicy", &["policy_id"])?)?).await?)
+    // Clients send the body of `change_policy` here too, and OpenSearch ignores the other keys.
+    render(&managed::add(&app.services, &call.context, &names, &policy_id(&call.json()?.unwrap_or_default())?).await?)
 }
 
 async fn remove(app: App, call: Call) -> Result<Response> {
@@ -94,7 +95,7 @@ async fn remove(app: App, call: Call) -> Result<Response> {
 async fn change(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let names = indices(&call, OPEN_AND_CLOSED, "Missing index")?;
-    let body = body_with(&call, "ChangePolicy", &["policy_id", "state", "include", "is_safe"])?;
+    let body = body_with(&call, "ChangePolicy", &["policy_id", "state", "include", "is_safe", "user"])?;
     let wrong = || Error::illegal_argument("[include] must be an array of objects with a state");
     let include = match &body["include"] {
         Value::Null => Vec::new(),
@@ -109,6 +110,6 @@ async fn change(app: App, call: Call) -> Result<Response> {
 async fn retry(app: App, call: Call) -> Result<Response> {
     let call = with_index(call);
     let names = indices(&call, OPEN_AND_CLOSED, "Missing indices")?;
-    let state = text(&body_with(&call, "Retry", &["state"])?, "state")?;
+    let state = text(&call.json()?.unwrap_or_default(), "state")?;
     render(&managed::retry(&app.services, &call.context, &names, state.as_deref()).await?)
 }

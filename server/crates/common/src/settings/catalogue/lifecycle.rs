@@ -12,9 +12,9 @@ settings! {
     ISM_ENABLED: bool = "plugins.index_state_management.enabled", "true", Bool;
     /// The old name of plugins.index_state_management.enabled.
     OLD_ISM_ENABLED: bool = "opendistro.index_state_management.enabled", "true", Bool;
-    /// How often a policy checks a condition that it waits for.
+    /// How often a policy checks a condition that it waits for. A deletion waits for 30 checks.
     ISM_CHECK_INTERVAL: Option<Duration> = "plugins.index_state_management.check_interval", "10s", TimeWithin("100ms", "1d");
-    /// An upper bound on check_interval, in minutes.
+    /// An upper bound on check_interval and on the wait before a deletion, in minutes.
     ISM_JOB_INTERVAL: u32 = "plugins.index_state_management.job_interval", "5", int(1);
     /// The old name of plugins.index_state_management.job_interval.
     OLD_ISM_JOB_INTERVAL: u32 = "opendistro.index_state_management.job_interval", "5", int(1);
