@@ -70,6 +70,8 @@ pub fn reduce(mut results: Vec<QueryResult>, source: &SearchSource) -> Reduced {
 fn fuse(results: &mut [QueryResult], source: &SearchSource) {
     let subqueries: Vec<_> = results.iter_mut().map(|result| std::mem::take(&mut result.subqueries)).collect();
     for (result, mut top_docs) in results.iter_mut().zip(source.fusion.clone().unwrap_or_default().fuse(&subqueries)) {
+        let groups = std::mem::take(&mut result.groups).into_iter().zip(&top_docs);
+        result.groups = groups.filter(|(_, top_doc)| top_doc.score >= source.min_score).map(|(group, _)| group).collect();
         top_docs.retain(|top_doc| top_doc.score >= source.min_score);
         result.max_score = top_docs.iter().filter_map(|top_doc| top_doc.score).reduce(f32::max);
         result.top_docs = top_docs;

@@ -69,6 +69,11 @@ impl<'s> CollapseField<'s> {
         self.first_of_each_group(search.scan(open)?, limit)
     }
 
+    /// Returns the value of a document; `null` if it has none.
+    pub(super) fn group_of(&self, top_doc: &TopDoc) -> Result<Value> {
+        Ok(self.values.values(segment_of(self.shard, top_doc.address())?, top_doc.doc)?.pop().unwrap_or_default())
+    }
+
     fn column(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<NumberColumn>>> {
         leaf.view.numbers(leaf.segment, self.path)
     }
@@ -83,7 +88,7 @@ impl<'s> CollapseField<'s> {
             let leaf = segment_of(self.shard, top_doc.address())?;
             // Comparing ordinals first saves most dictionary lookups.
             if seen_in_segment.insert((leaf.ord, self.column(leaf)?.and_then(|column| column.first(top_doc.doc)))) {
-                let value = self.values.values(leaf, top_doc.doc)?.pop().unwrap_or_default();
+                let value = self.group_of(&top_doc)?;
                 if seen.insert(value.clone()) {
                     heads.push(top_doc);
                     values.push(value);

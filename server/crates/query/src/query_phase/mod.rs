@@ -106,7 +106,15 @@ fn run(
     let mut result = rank(main, matching)?;
     for subsearch in &subsearches {
         subsearch.check(settings)?;
-        result.subqueries.push(rank(subsearch, phase.select(subsearch, subsearch.query.as_ref())?)?.top_docs);
+        let top_docs = |search: &SearchSource| Ok::<_, Error>(rank(search, phase.select(search, search.query.as_ref())?)?.top_docs);
+        result.subqueries.push(match subsearch.collapse {
+            Some(_) => hybrid::with_heads(top_docs(&SearchSource { collapse: None, ..subsearch.clone() })?, top_docs(subsearch)?),
+            None => top_docs(subsearch)?,
+        });
+    }
+    if let Some(collapse) = source.collapse.as_ref().filter(|_| !subsearches.is_empty()) {
+        let field = CollapseField::resolve(&phase.context, collapse)?;
+        result.groups = hybrid::distinct(&result.subqueries).into_iter().map(|top_doc| field.group_of(top_doc)).collect::<Result<_>>()?;
     }
     let best_value = if source.size() > 0 { best_value(&phase.context, &source.sort)? } else { None };
     phase.context.failure.check()?;

@@ -67,7 +67,7 @@ pub struct QueryResult {
     /// The shard's best value of the primary sort field, if shards are ordered by that field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub best_value: Option<SortValue>,
-    /// The value of the `collapse` field of each top doc.
+    /// The value of the `collapse` field of each top doc. With `subqueries`, that of each of their documents, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<Value>,
     /// For a `hybrid` query, the top docs of each subquery. They replace `top_docs`.

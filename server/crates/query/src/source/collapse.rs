@@ -3,7 +3,7 @@
 use super::parse::{integer, one_or_many, read_object, string};
 use super::{InnerHitsRequest, SearchSource};
 use crate::Hit;
-use crate::query::{Query, parsing_at};
+use crate::query::{HybridQuery, Query, parsing_at};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -63,7 +63,13 @@ impl SearchSource {
     /// Inner hits without a name, or a query that nests too deeply to be restricted to the group.
     pub fn group_searches(&self, hit: &Hit) -> Result<Vec<(String, SearchSource)>> {
         let Some(Collapse { field, inner_hits, .. }) = &self.collapse else { return Ok(Vec::new()) };
-        let must: Vec<Value> = self.query.iter().map(Query::to_json).collect();
+        let mut must: Vec<Value> = self.query.iter().map(Query::to_json).collect();
+        // A hybrid query cannot be inside another, so a group is ranked by the sum of its subqueries.
+        if let Some(hybrid) = HybridQuery::of(self).ok().flatten() {
+            let should: Vec<Value> = hybrid.subqueries(self)?.iter().map(Query::to_json).collect();
+            let object = |key: &str, value: Value| Value::Object(Map::from_iter([(key.to_owned(), value)]));
+            must = vec![object("bool", object("should", should.into()))];
+        }
         let query = match hit.fields.as_ref().and_then(|fields| fields.get(field)?.get(0)) {
             Some(value) => json!({"bool": {"must": must, "filter": {"term": {field: {"value": value}}}}}),
             None => json!({"bool": {"must": must, "must_not": {"exists": {"field": field}}}}),
