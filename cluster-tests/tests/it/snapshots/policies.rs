@@ -75,7 +75,7 @@ fn a_policy_is_checked_and_gives_no_permission_that_its_user_lacks() {
     let node = TestNode::start_secured(NODE, "snapshot-policy-roles", &[]);
     for (pointer, value, reason) in [
         ("/creation/schedule", json!({"cron": {"expression": "61 * * * *", "timezone": "UTC"}}), "Invalid cron expression"),
-        ("/creation", json!({"when": "daily"}), "Invalid field: [when]"),
+        ("/creation", json!({"when": {"daily": true}}), "Invalid field: [when]"),
         ("/deletion/condition", json!({"min_count": 2}), "max_age or max_count"),
         ("/deletion/condition", json!({"max_count": 0}), "bigger than 0"),
         ("/snapshot_config", json!({}), "Must provide the repository"),

@@ -99,7 +99,7 @@ pub(crate) fn named_bool(value: &Value, name: &str) -> Result<bool> {
 }
 
 fn parse_dynamic(value: &Value) -> Result<Dynamic> {
-    match value.as_str() {
+    match value.as_str().map(str::to_lowercase).as_deref() {
         Some("strict") => Ok(Dynamic::Strict),
         Some("strict_allow_templates") => Ok(Dynamic::StrictAllowTemplates),
         _ => Ok(if named_bool(value, "dynamic.dynamic")? { Dynamic::True } else { Dynamic::False }),

@@ -24,7 +24,7 @@ pub(crate) fn read_parameter(
         Kind::ExplicitBool(_) => Some(plain_bool(value)?.into()),
         Kind::Int(default) | Kind::ExplicitInt(default) => {
             let number = match value {
-                Value::Number(number) => match number.as_i64() {
+                Value::Number(number) => match number.as_i64().or_else(|| number.to_string().strip_suffix(".0")?.parse().ok()) {
                     Some(number) => number,
                     None => return Err(Error::illegal_argument(format!("{number} is not an integer value"))),
                 },

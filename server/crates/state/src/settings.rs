@@ -10,6 +10,9 @@ use tandem_common::settings::catalogue::{CUSTOM_DATA_PATH, SYNCHRONOUS_FOLLOWERS
 use tandem_common::settings::{Definition, SettingScope as Scope, SettingValue, near};
 use tandem_common::{Error, Result, Settings};
 
+/// OpenSearch keeps the settings that it no longer knows under this prefix, and tools remove them. There are none here.
+pub const ARCHIVED: &str = "archived.";
+
 fn unknown(key: &str) -> String {
     match near(of_index().map(|setting| setting.key), key).as_slice() {
         [candidate] => format!("unknown setting [{key}] did you mean [{candidate}]?"),
@@ -43,7 +46,7 @@ pub fn decided_by_manager(configuration: &Settings) -> Settings {
 pub fn check_cluster(changes: &Settings, section: &str) -> Result<()> {
     for (key, value) in changes.iter() {
         let Some(setting) = find(key).filter(|setting| setting.scope == Scope::ClusterDynamic) else {
-            if *value == SettingValue::Null && key.ends_with('*') {
+            if *value == SettingValue::Null && (key.ends_with('*') || key.starts_with(ARCHIVED)) {
                 continue;
             }
             return Err(Error::Settings { reason: format!("{section} setting [{key}], not recognized") });

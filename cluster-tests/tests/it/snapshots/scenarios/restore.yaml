@@ -60,3 +60,20 @@ scenarios:
       - {do: HEAD /snapshots-copy, status: 404}
       - {do: POST /_snapshot/snapshots-back/s/_restore, body: {indices: no, ignore_unavailable: true}, status: 200, match: {snapshot.shards.total: 0}}
       - {do: DELETE /_snapshot/snapshots-back, status: 200}
+
+  - name: newer clients say what becomes of write aliases
+    steps:
+      - do: POST /_snapshot/snapshots-back/s/_restore?wait_for_completion=true
+        body: {rename_pattern: '(.+)-a', rename_replacement: '$1-copy', alias_write_index_policy: strip_write_index, attach_to_data_stream: false}
+        status: 200
+      - do: GET /_alias/snapshots-alias
+        status: 200
+        match: {snapshots-a.aliases.snapshots-alias.is_write_index: true, snapshots-copy.aliases.snapshots-alias.is_write_index: false}
+
+  - name: a snapshot policy may be wrapped, and have nulls and unknown keys
+    steps:
+      - do: POST /_plugins/_sm/policies/wrapped
+        body: {policy: {enabled: false, owner: x, deletion: null, snapshot_config: {repository: snapshots-back}, creation: {schedule: {cron: {expression: 0 1 * * *, timezone: UTC}}, time_limit: null}}}
+        status: 201
+        match: {sm_policy.enabled: false, sm_policy.snapshot_config.repository: snapshots-back}
+      - {do: DELETE /_plugins/_sm/policies/wrapped, status: 200}

@@ -5,12 +5,14 @@ use super::publish::publish;
 use crate::Services;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_METADATA, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, INDEX_ANALYSIS, INDEX_SIMILARITY,
-    NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, warnings,
+    NUMBER_OF_REPLICAS, READ_CONSISTENCY, SYNCHRONOUS_FOLLOWERS, scope_of, warnings,
 };
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::settings::{SettingScope, SettingValue};
+use tandem_common::{Context, Error, Result, Settings, pattern};
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_state::command::{Command, UpdateIndexSettings};
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -51,6 +53,7 @@ pub fn check(
     }
     let state = services.cluster.state();
     let found = resolve::indices(&state, indices, Purpose::Metadata)?;
+    let changes = spell_out_removals(&changes, &found);
     let open = found.iter().filter(|index| index.state == IndexState::Open);
     let names: Vec<String> = open.map(|index| format!("[{}/{}]", index.name, index.uuid)).collect();
     let open = (!names.is_empty()).then(|| format!("[{}]", names.join(", ")));
@@ -76,6 +79,20 @@ pub fn check(
     }
     context.warnings.extend(warnings(&changes));
     Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing })
+}
+
+/// Replaces each pattern that is set to `null` with the dynamic settings that it matches, and drops the removals of archived settings.
+fn spell_out_removals(changes: &Settings, indices: &[Arc<IndexMetadata>]) -> Settings {
+    let is_archived = |key: &str| key.strip_prefix("index.").is_some_and(|rest| rest.starts_with(settings::ARCHIVED));
+    let (removals, others): (Vec<_>, Vec<_>) = changes
+        .iter()
+        .partition(|(key, value)| **value == SettingValue::Null && scope_of(key).is_none() && (key.ends_with('*') || is_archived(key)));
+    let present = indices.iter().filter(|_| !removals.is_empty()).flat_map(|index| index.settings.iter()).map(|(key, _)| key);
+    let removed = present.filter(|key| {
+        removals.iter().any(|(wanted, _)| pattern::matches(wanted, key)) && scope_of(key) == Some(SettingScope::IndexDynamic)
+    });
+    let removed = removed.map(|key| (key.to_owned(), SettingValue::Null));
+    removed.chain(others.into_iter().map(|(key, value)| (key.to_owned(), value.clone()))).collect()
 }
 
 /// Commits an update that has passed [`check`].

@@ -99,6 +99,7 @@ pub fn legacy(body: &Value, order: i32) -> Result<LegacyTemplate> {
             ("index_patterns", _) => {
                 return Err(Error::illegal_argument("Malformed [index_patterns] value, should be a string or a list of strings"));
             }
+            ("order", Value::Null) => {}
             ("order", value) => read.order = number(value)?,
             ("version", Value::Number(version)) if version.is_i64() => read.version = Some(number(value)?),
             ("version", _) => return Err(Error::illegal_argument("Malformed [version] value, should be an integer")),

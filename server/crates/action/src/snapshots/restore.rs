@@ -42,6 +42,8 @@ pub struct RestoreRequest {
     pub ignore_index_settings: Vec<String>,
     /// Whether aliases are restored.
     pub include_aliases: bool,
+    /// Whether a restored index stops being the write index of its aliases.
+    pub strips_write_index: bool,
     /// Whether the global state is restored.
     pub include_global_state: bool,
     /// Whether shards that the snapshot lacks may start empty.
@@ -203,9 +205,13 @@ impl<'a> Plan<'a> {
             Mapping::parse(&record.mapping.to_json(), &MappingRules::from_settings(&settings))?;
         }
         let mut aliases = BTreeMap::new();
-        for (alias, metadata) in record.aliases.into_iter().filter(|_| self.request.include_aliases) {
+        for (alias, mut metadata) in record.aliases.into_iter().filter(|_| self.request.include_aliases) {
             let alias = self.aliases.apply(&alias)?;
             index_names::validate_alias(&alias)?;
+            if self.request.strips_write_index {
+                metadata.is_write_index = metadata.is_write_index.map(|_| false);
+                metadata.writes_when_promoted = false;
+            }
             aliases.insert(alias, metadata);
         }
         let source = SnapshotSource {

@@ -120,7 +120,11 @@ impl ValuesParams {
         let zone = params.text_or_number("time_zone")?;
         let zone =
             zone.map(|zone| zone.parse::<i32>().ok().filter(|_| zone.len() <= "+18".len()).map_or(zone, |hours| format!("{hours:+03}:00")));
-        let (field, missing, format) = (params.text("field")?, params.value("missing")?, params.text("format")?);
+        let field = params.text("field")?;
+        // OpenSearch reads the inner objects of `weighted_avg` and `multi_terms` with a parser that allows `null`.
+        let is_inner = matches!(params.kind, "weighted_avg" | "field_config");
+        let missing = if is_inner { params.scalar_or_null("missing")? } else { params.value("missing")? };
+        let format = params.text("format")?;
         Ok(ValuesParams { field, script, missing, format, zone, value_type })
     }
 

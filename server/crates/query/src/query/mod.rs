@@ -42,6 +42,7 @@ mod minimum_should_match;
 mod more_like_this;
 mod multi_match;
 mod nested;
+mod nulls;
 mod pattern;
 mod percolate;
 pub(crate) mod positional;
@@ -323,7 +324,7 @@ impl Query {
             return Err(parsing_at(body.location, format!("[{name}] query malformed, no start_object after query name")));
         }
         let (_, parse) = PARSERS.iter().find(|(known, _)| *known == name).ok_or_else(|| unknown_query(name, body.location))?;
-        let query = parse(body, depth)?;
+        let query = parse(&nulls::without_unset(name, body), depth)?;
         if let Some(next) = entries.next() {
             let reason = format!("[{name}] malformed query, expected [END_OBJECT] but found [FIELD_NAME]");
             return Err(parsing_at(next?.1.key_location, reason));

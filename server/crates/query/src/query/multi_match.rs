@@ -95,7 +95,9 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
             "tie_breaker" => query.tie_breaker = Some(number(value)? as f32),
             _ if common.take(key, value)? => {}
             _ if query.options.take(key, value)? => {
-                refused = refused.or(Some(key).filter(|key| ["slop", "cutoff_frequency"].contains(key)))
+                // The Java client always sends the default slop.
+                let is_refused = key == "cutoff_frequency" || (key == "slop" && query.options.slop > 0);
+                refused = refused.or(is_refused.then_some(key));
             }
             _ => return Err(unsupported("multi_match", key, value)),
         }

@@ -33,7 +33,7 @@ impl GeoSort {
         let (mut spec, mut sort) = (SortSpec::by("_geo_distance"), GeoSort { unit: "m".to_owned(), ..GeoSort::default() });
         for field in options.fields() {
             let (key, node) = field?;
-            if !spec.take_shared(key, node)? && !sort.take(key, node)? {
+            if !node.is_null() && !spec.take_shared(key, node)? && !sort.take(key, node)? {
                 sort.read_origins(key, node)?;
             }
         }

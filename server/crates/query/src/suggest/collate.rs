@@ -28,6 +28,7 @@ impl Collate {
         for field in ObjectField::all("collate", node)? {
             match field.key {
                 "query" => query = Some(Script::parse(field.node)?),
+                "params" if field.node.is_null() => {}
                 "params" => params = field.node.to_value()?.as_object().cloned().ok_or_else(|| field.wrong_kind())?,
                 "prune" => prune = field.flag()?,
                 _ => return Err(unsupported("[phrase][collate]", field)),

@@ -59,6 +59,7 @@ fn read_regex(node: &Node<'_>) -> Result<RegexpOptions> {
     let mut options = RegexpOptions::default();
     for field in ObjectField::all("regex", node)? {
         match field.key {
+            "flags" if field.node.kind_name() == "VALUE_NUMBER" => options.flags = RegexpFlags(field.integer()?.into()),
             "flags" => options.flags = RegexpFlags::parse(field.text()?)?,
             "max_determinized_states" => {
                 options.states_max = field.size()?.ok_or_else(|| field.invalid("maxDeterminizedStates must not be negative"))?;

@@ -36,7 +36,9 @@ impl Smoothing {
     pub(super) fn read(node: &Node<'_>) -> Result<Self> {
         let Some(model) = ObjectField::all("smoothing", node)?.pop() else { return Ok(Self::default()) };
         let parameters = ObjectField::all("smoothing", model.node)?;
-        let parameter = |name: &str, default| parameters.iter().find(|field| field.key == name).map_or(Ok(default), |field| field.number());
+        let parameter = |name: &str, default| {
+            parameters.iter().find(|field| field.key == name && !field.node.is_null()).map_or(Ok(default), |field| field.number())
+        };
         match model.key {
             "stupid_backoff" => Ok(Smoothing::StupidBackoff { discount: parameter("discount", DISCOUNT_DEFAULT)? }),
             "laplace" => Ok(Smoothing::Laplace { alpha: parameter("alpha", ALPHA_DEFAULT)? }),

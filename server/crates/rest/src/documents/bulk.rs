@@ -312,7 +312,7 @@ impl<'a> Plain<'a> {
 }
 
 fn field(fields: &mut Fields, name: &str, value: Value, number: usize) -> Result<()> {
-    if name == "_source" && !value.is_array() {
+    if name == "_source" && !value.is_array() && !value.is_null() {
         fields.source_filter = Some(SourceFilter::parse(&value)?);
         return Ok(());
     }
@@ -348,7 +348,8 @@ fn field(fields: &mut Fields, name: &str, value: Value, number: usize) -> Result
 }
 
 fn long(text: &str) -> Result<i64> {
-    text.parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))
+    // Some languages write every number with a fraction.
+    text.strip_suffix(".0").unwrap_or(text).parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))
 }
 
 fn item(action: &str, fields: Fields, source: Bytes, defaults: &Defaults) -> Result<DocumentWrite> {

@@ -176,6 +176,7 @@ fn read_option(request: &mut TermVectorsRequest, key: &str, value: &Value) -> Re
         "payloads" => flag(value).map(|_| ())?,
         "term_statistics" | "termStatistics" => options.term_statistics = flag(value)?,
         "field_statistics" | "fieldStatistics" => options.field_statistics = flag(value)?,
+        "per_field_analyzer" | "perFieldAnalyzer" if value.is_null() => {}
         "per_field_analyzer" | "perFieldAnalyzer" => {
             options.per_field_analyzer = object(value)?.iter().map(|(field, analyzer)| (field.clone(), text(analyzer))).collect();
         }

@@ -97,7 +97,7 @@ async fn copy(app: App, call: Call) -> Result<Response> {
 
 async fn update_by_query(app: App, mut call: Call) -> Result<Response> {
     let mut fields = fields(&call)?;
-    let script = fields.shift_remove("script").map(|script| body::script(&script)).transpose()?;
+    let script = fields.shift_remove("script").filter(|script| !script.is_null()).map(|script| body::script(&script)).transpose()?;
     let operation = Operation::Update(call.params.owned("pipeline"));
     let request = Box::new(ByScrollRequest { script, ..by_query(&mut call, fields, operation)? });
     run(app, call, request).await

@@ -107,6 +107,9 @@ fn component(node: &Node<'_>) -> Option<ComponentRef> {
 }
 
 fn components(field: ObjectField<'_>) -> Result<Vec<ComponentRef>> {
+    if field.node.is_object() {
+        return Ok(component(field.node).into_iter().collect());
+    }
     let NodeValue::Array(items) = &field.node.value else { return Err(field.wrong_kind()) };
     let one = |item: &Node<'_>| {
         component(item).ok_or_else(|| {

@@ -11,7 +11,7 @@ use tandem_mapping::field_types::date_math_names;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use tandem_state::snapshots::RepositoryMetadata;
 
-const RESTORE_KEYS: [&str; 18] = [
+const RESTORE_KEYS: [&str; 20] = [
     // These two matter only for snapshots of a remote store.
     "source_remote_store_repository",
     "source_remote_translog_repository",
@@ -31,6 +31,9 @@ const RESTORE_KEYS: [&str; 18] = [
     "index_settings",
     "ignore_index_settings",
     "storage_type",
+    "alias_write_index_policy",
+    // A restored backing index joins its data stream either way.
+    "attach_to_data_stream",
 ];
 
 pub(super) fn repository(body: &Value) -> Result<RepositoryMetadata> {
@@ -72,6 +75,14 @@ pub(super) fn restore(call: &Call) -> Result<RestoreRequest> {
         Some("remote_snapshot") => return Err(Error::illegal_argument("storage_type [remote_snapshot] is not supported")),
         Some(other) => return Err(Error::illegal_argument(format!("Invalid storage_type: {other}"))),
     }
+    let strips_write_index = match text(&body, "alias_write_index_policy")?.map(str::to_lowercase).as_deref() {
+        None | Some("preserve") => false,
+        Some("strip_write_index") => true,
+        Some(other) => {
+            let reason = format!("Unknown alias_write_index_policy [{other}]. Valid values are: [PRESERVE, STRIP_WRITE_INDEX]");
+            return Err(Error::illegal_argument(reason));
+        }
+    };
     let rule = |pattern: &str, replacement: &str| -> Result<Option<(String, String)>> {
         Ok(text(&body, pattern)?.map(str::to_owned).zip(text(&body, replacement)?.map(str::to_owned)))
     };
@@ -84,6 +95,7 @@ pub(super) fn restore(call: &Call) -> Result<RestoreRequest> {
         index_settings: settings(&body, "index_settings", "malformed index_settings section")?.with_index_prefix(),
         ignore_index_settings: list(&body, "ignore_index_settings")?,
         include_aliases: flag(&body, "include_aliases", true)?,
+        strips_write_index,
         include_global_state: flag(&body, "include_global_state", false)?,
         partial: flag(&body, "partial", false)?,
         wait_for_completion: call.params.bool("wait_for_completion", false)?,

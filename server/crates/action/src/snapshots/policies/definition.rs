@@ -47,7 +47,10 @@ pub(super) struct Timing {
 
 /// Returns what is stored of a request body, with its defaults filled in, and whether the policy is enabled.
 pub(super) fn normalized(body: &Value, now_millis: i64) -> Result<(Value, bool)> {
-    let mut stored = object(body, "snapshot management policy", &[&STORED_KEYS[..], &DERIVED_KEYS[..]].concat())?.clone();
+    // OpenSearch's parser walks into an object that it does not know, so clients get by with a wrapper.
+    let mut body = ["policy", "sm_policy"].iter().find_map(|key| body.get(key).filter(|inner| inner.is_object())).unwrap_or(body).clone();
+    drop_ignored(&mut body);
+    let mut stored = object(&body, "snapshot management policy", &[&STORED_KEYS[..], &DERIVED_KEYS[..]].concat())?.clone();
     stored.retain(|key, value| STORED_KEYS.contains(&key.as_str()) && !value.is_null());
     for workflow in ["creation", "deletion"] {
         if let Some(Value::Object(interval)) = stored.get_mut(workflow).and_then(|workflow| workflow.pointer_mut("/schedule/interval")) {
@@ -63,7 +66,22 @@ pub(super) fn normalized(body: &Value, now_millis: i64) -> Result<(Value, bool)>
             condition.entry("min_count").or_insert(1.into());
         }
     }
-    Ok((stored.into(), flag(body, "enabled", true)?))
+    Ok((stored.into(), flag(&body, "enabled", true)?))
+}
+
+/// Removes the nulls, and the plain values under unknown keys, which OpenSearch ignores.
+fn drop_ignored(body: &mut Value) {
+    let known: [(&str, &[&str]); 4] = [
+        ("", &["description", "creation", "deletion", "snapshot_config", "notification", "enabled"]),
+        ("/creation", &["schedule", "time_limit"]),
+        ("/deletion", &["schedule", "time_limit", "condition", "snapshot_pattern"]),
+        ("/deletion/condition", &["max_age", "max_count", "min_count"]),
+    ];
+    for (pointer, keys) in known {
+        if let Some(Value::Object(fields)) = body.pointer_mut(pointer) {
+            fields.retain(|key, value| !value.is_null() && (value.is_object() || keys.contains(&key.as_str())));
+        }
+    }
 }
 
 impl Definition {

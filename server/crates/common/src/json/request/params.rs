@@ -120,6 +120,16 @@ impl<'n> Params<'n> {
         self.read(key, &["VALUE_STRING"], text_of)
     }
 
+    /// Like [`Params::text`], but treats `null` as absent.
+    pub fn text_or_null(&self, key: &'static str) -> Result<Option<String>> {
+        if self.get(key)?.is_some_and(Node::is_null) { Ok(None) } else { self.text(key) }
+    }
+
+    /// Reads the name of a constant, in lower case. Java clients write it in capitals.
+    pub fn constant(&self, key: &'static str) -> Result<Option<String>> {
+        Ok(self.text(key)?.map(|name| name.trim().to_lowercase()))
+    }
+
     /// Reads a string or a number, as a string.
     pub fn text_or_number(&self, key: &'static str) -> Result<Option<String>> {
         self.read(key, NUMBER, text_of)

@@ -75,7 +75,7 @@ impl AutoDateHistogramAggregation {
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let buckets = whole(&params, "buckets", |count| (count <= 0).then(|| format!("buckets must be greater than 0 for [{name}]")))?;
-        let finest = match params.text("minimum_interval")? {
+        let finest = match params.text_or_null("minimum_interval")? {
             None => 0,
             Some(wanted) => UNITS.iter().position(|unit| unit.name == wanted).ok_or_else(|| {
                 let reason = "minimum_interval must be one of [[hour, year, minute, day, month, second]]";

@@ -166,7 +166,7 @@ impl Source {
             Some(other) => return Err(params.refused("order", Error::illegal_argument(format!("Unknown sort order [{other}]")))),
         };
         let missing_bucket = params.flag("missing_bucket")?.unwrap_or(false);
-        let missing_order = match params.text("missing_order")?.as_deref() {
+        let missing_order = match params.constant("missing_order")?.as_deref() {
             None | Some("default") => MissingOrder::Default,
             Some("first") => MissingOrder::First,
             Some("last") => MissingOrder::Last,

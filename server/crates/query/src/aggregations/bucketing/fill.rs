@@ -27,6 +27,12 @@ impl Bounds {
         read().map_err(|cause| params.failed(key, node, cause))?;
         Ok(Some(bounds))
     }
+
+    /// Turns the ends that are numbers in quotes into numbers.
+    pub(super) fn unquoted(self) -> Self {
+        let number = |end: Value| end.as_str().and_then(|text| text.parse::<serde_json::Number>().ok()).map_or(end, Value::Number);
+        Bounds { min: self.min.map(number), max: self.max.map(number) }
+    }
 }
 
 /// The error for extended bounds that exceed the hard bounds.

@@ -53,7 +53,8 @@ impl HistogramAggregation {
             let number = |value: &Option<Value>, without: f64| value.as_ref().and_then(Value::as_f64).unwrap_or(without);
             (number(&bounds.min, f64::INFINITY), number(&bounds.max, f64::NEG_INFINITY))
         };
-        let given = (Bounds::read(&params, "extended_bounds")?, Bounds::read(&params, "hard_bounds")?);
+        let read = |key| Bounds::read(&params, key).map(|bounds| bounds.map(Bounds::unquoted));
+        let given = (read("extended_bounds")?, read("hard_bounds")?);
         for (key, bounds) in [("extended_bounds", &given.0), ("hard_bounds", &given.1)] {
             for end in bounds.iter().flat_map(|bounds| [&bounds.min, &bounds.max]).flatten() {
                 if end.as_f64().is_none() {

@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::HashSet;
 use std::sync::Arc;
 use tandem_common::hash::{mix64, murmur3_32};
-use tandem_common::json::{Node, NodeValue, Params, text_of};
+use tandem_common::json::{Node, NodeValue, Params, long_of, text_of};
 use tandem_common::{Error, Result};
 
 /// The seed of the hash that assigns strings and IP addresses to partitions.
@@ -109,8 +109,8 @@ fn read(params: &Params<'_>, key: &'static str, node: &Node<'_>) -> Result<Choic
         for field in node.fields() {
             let (name, value) = field?;
             match name {
-                "partition" => partition = value.to_value()?.as_i64(),
-                "num_partitions" => partitions = value.to_value()?.as_i64(),
+                "partition" => partition = long_of(value).ok(),
+                "num_partitions" => partitions = long_of(value).ok(),
                 _ => {
                     let reason = format!("Unknown parameter in Include/Exclude clause: {name}");
                     return Err(params.failed(key, value, Error::parse(reason)));

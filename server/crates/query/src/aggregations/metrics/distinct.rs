@@ -271,7 +271,7 @@ impl CardinalityAggregation {
         let values = ValuesParams::read(&params)?;
         let threshold = params.long("precision_threshold")?;
         // The hint has no effect on the result.
-        let hint = params.text("execution_hint")?;
+        let hint = params.constant("execution_hint")?;
         params.value("rehash")?;
         if let Some(threshold) = threshold.filter(|threshold| *threshold < 0) {
             let reason = format!("[precisionThreshold] must be greater than or equal to 0. Found [{threshold}] in [{name}]");

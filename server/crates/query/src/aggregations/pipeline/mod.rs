@@ -60,7 +60,7 @@ impl GapPolicy {
     /// # Errors
     /// An unknown policy.
     pub(super) fn read(params: &Params<'_>) -> Result<Self> {
-        match params.text("gap_policy")?.as_deref() {
+        match params.constant("gap_policy")?.as_deref() {
             None | Some("skip") => Ok(GapPolicy::Skip),
             Some("insert_zeros") => Ok(GapPolicy::InsertZeros),
             Some(other) => Err(Error::parsing(format!("Invalid gap policy: [{other}], accepted values: [insert_zeros, skip]"))),
