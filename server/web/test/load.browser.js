@@ -11,7 +11,7 @@ import { api, browserTest, checkLooks, MARKUP, open } from "./harness.js";
 browserTest("a dropped file shows its mapping, asks about its dates, and is loaded", async (/** @type {Page} */ page) => {
   await api.delete("/load-orders?ignore_unavailable");
   const rows = Array.from({ length: 3000 }, (_, n) => `${"Zoë ".repeat(100)};${n},5;01/02/2024`);
-  const file = gzipSync(Buffer.from(["name;total;day", ...rows, `x;${MARKUP};01/02/2024`].join("\r\n"), "latin1"));
+  const file = gzipSync(Buffer.from(["name;total;day", ...rows, `x;1;01/02/2024;${MARKUP}`].join("\r\n"), "latin1"));
   await open(page, "load");
   const dataTransfer = await page.evaluateHandle(
     (bytes) => {

@@ -14,7 +14,7 @@ fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     let path = |name: &str| folder.path().join(name).display().to_string();
     let rows: String = (0..50).map(|n| format!("{n};{n},5;01/02/2024;10.0.0.{n}\r\n")).collect();
     let mut packer = GzEncoder::new(Vec::new(), Compression::fast());
-    write!(packer, "n;total;day;from\r\n{rows}50;1;01/02/2024;nowhere\r\n51;1\r\n").unwrap();
+    write!(packer, "n;total;day;from\r\n{rows}50;1;01/02/2024;10.0.0.1;nowhere\r\n51;1\r\n51;n.a.\r\nSource: us\r\n").unwrap();
     fs::write(path("a.csv.gz"), packer.finish().unwrap()).unwrap();
     fs::write(path("b.json"), r#"[{"n": 60, "total": 2, "day": "2024-05-06", "note": "x"}]"#).unwrap();
     let load = format!("load orders {} {} --id n --refused {}", path("a.csv.gz"), path("b.json"), path("refused"));
@@ -23,13 +23,22 @@ fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     at(&node, &format!("{load} --date-format dd/MM/yyyy --dry-run")).ends_with(0).says(&["CSV with semicolons", "double"]);
     node.must(404, "GET", "/orders", None);
     let result = at(&node, &format!("{load} --date-format dd/MM/yyyy --json")).ends_with(1).json();
-    assert_eq!((&result["loaded"], &result["refused"]), (&json!(51), &json!(2)));
+    assert_eq!(["loaded", "refused", "replaced", "skipped"].map(|count| result[count].as_u64()), [52, 1, 1, 2].map(Some));
     assert_eq!(node.must(200, "GET", "/orders/_source/7", None), json!({"n": 7, "total": 7.5, "day": "2024-02-01", "from": "10.0.0.7"}));
     assert_eq!(node.must(200, "GET", "/orders/_count?q=from:10.0.0.9", None)["count"], 1);
     let refused: Vec<Value> =
         fs::read_to_string(path("refused")).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-    assert_eq!((&refused[0]["line"], &refused[1]["line"], &refused[1]["row"]), (&json!(52), &json!(53), &json!("51;1")));
-    assert!(refused[0]["reason"].as_str().unwrap().contains("nowhere"), "{refused:?}");
+    assert_eq!((&refused[0]["line"], &refused[0]["row"]), (&json!(52), &json!("50;1;01/02/2024;10.0.0.1;nowhere")));
+
+    // The index settles what a new one would be asked.
+    fs::write(path("d.csv"), "n;total\n1.234;5\n").unwrap();
+    at(&node, &format!("load orders {} --id n", path("d.csv"))).ends_with(0).says(&["1 row loaded", "1 header skipped"]);
+    assert_eq!(node.must(200, "GET", "/orders/_source/1.234", None), json!({"n": 1234, "total": 5}));
+
+    let place = json!({"_id": "a", "_routing": "r", "geometry": {"type": "Point", "coordinates": [13.4, 52.5]}, "mixed": 1});
+    fs::write(path("e.json"), json!({"features": [place, {"mixed": {"a": 1}}]}).to_string()).unwrap();
+    at(&node, &format!("load places {}", path("e.json"))).ends_with(0).says(&["geo_shape", "2 rows loaded"]);
+    assert_eq!(node.must(200, "GET", "/places/_doc/a?routing=r", None)["_routing"], "r");
 
     // The second action would have its whole bulk request refused.
     fs::write(path("c"), "{\"delete\":{\"_index\":\"old\",\"_id\":\"7\"}}\n{\"index\":{\"x\":1}}\n{}\n{\"index\":{}}\n{\"n\":70}").unwrap();

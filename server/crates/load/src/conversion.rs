@@ -1,18 +1,17 @@
 //! The second reading of a file, which turns its rows into the lines of bulk requests.
 
-use super::dates::{self, Order};
+use super::converter::Converter;
+use super::dates::Order;
 use super::decoder::MALFORMED;
-use super::numbers::{self, DecimalMark};
+use super::document::Document;
+use super::numbers::DecimalMark;
 use super::reader::{Content, Reader};
-use super::survey::{is_missing, read_boolean, source_of, visit_leaves};
-use super::{Options, shown};
+use super::survey::{FirstRow, Parts, Survey};
+use super::{Options, bulk};
 use indexmap::IndexMap;
-use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
 use std::borrow::Cow;
-use tandem_common::{Result, budget};
-use tandem_mapping::field_types::{DateFormat, Rounding, parse_zone};
+use tandem_common::Result;
 
 /// The date format for the day numbers of spreadsheets.
 pub(crate) const SERIAL: &str = "serial";
@@ -21,7 +20,11 @@ pub(crate) const SERIAL: &str = "serial";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Reading {
     Text,
-    Address,
+    /// As text, but without the marks for missing values.
+    #[serde(alias = "Address")]
+    Verbatim,
+    /// Not a part of the document.
+    Metadata,
     Boolean,
     Whole(DecimalMark),
     Number(DecimalMark),
@@ -36,7 +39,9 @@ pub(crate) enum Reading {
 pub struct Conversion {
     reader: Reader,
     /// For CSV, in the order of the columns.
-    readings: IndexMap<String, Reading>,
+    pub(crate) readings: IndexMap<String, Reading>,
+    /// The formats of the date fields that do not take ISO 8601.
+    pub(crate) stored_formats: IndexMap<String, String>,
 }
 
 /// The rows of a chunk.
@@ -57,6 +62,8 @@ pub struct Item {
     pub row: String,
     /// Its lines in a bulk request.
     pub bulk: String,
+    /// The id under which it takes the place of any other document.
+    pub id: Option<String>,
 }
 
 /// A row that is not loaded.
@@ -70,162 +77,67 @@ pub struct Refusal {
     pub row: String,
 }
 
+/// One of the first rows of a file.
+#[derive(Debug, Serialize)]
+pub struct Preview {
+    /// The line at which the row begins.
+    pub line: u64,
+    /// The row as it was read.
+    pub row: String,
+    /// Its cells that are not empty, each with the name of its field; none for JSON.
+    pub cells: Vec<(String, String)>,
+    /// The id, unless it is generated.
+    pub id: Option<String>,
+    /// The JSON that will be stored; `None` if the row is refused, or deletes a document.
+    pub stored: Option<String>,
+    /// Why the row is refused.
+    pub refusal: Option<String>,
+}
+
 impl Conversion {
-    pub(crate) fn new(readings: IndexMap<String, Reading>, options: &Options) -> Result<Self> {
-        Converter::new(&readings, options)?;
-        Ok(Self { reader: Reader::default(), readings })
+    pub(crate) fn new(survey: &Survey) -> Self {
+        Self { reader: Reader::new(survey.reader.known.clone()), ..Self::default() }
     }
 
-    /// Converts the rows that end in the next chunk of the file.
+    /// Converts the rows that end in the next chunk of the file. All rows of a workbook come with its last chunk.
     ///
     /// # Errors
     /// The file is no longer the one that was surveyed.
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<Batch> {
-        let (converter, mut batch) = (Converter::new(&self.readings, options)?, Batch::default());
+        let (converter, mut batch) = (Converter::new(&self.readings, &self.stored_formats, options)?, Batch::default());
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
-            match row.content.and_then(|content| converter.bulk(content, row.text)) {
-                Ok(bulk) => batch.items.push(Item { line, row: row.text.to_owned(), bulk }),
+            match row.content.and_then(|content| converter.convert(content)) {
+                Ok(Some((id, bulk))) => batch.items.push(Item { line, row: row.text.to_owned(), bulk, id }),
+                Ok(None) => {}
                 Err(reason) => batch.refusals.push(Refusal { line, reason, row: row.text.replace(MALFORMED, "\u{fffd}") }),
             }
         })?;
         Ok(batch)
     }
-}
 
-struct Converter<'a> {
-    fields: IndexMap<&'a str, Field<'a>>,
-    id: Option<&'a str>,
-    zone: Option<TimeZone>,
-}
-
-struct Field<'a> {
-    /// The name as JSON, and a colon.
-    key: String,
-    reading: &'a Reading,
-    format: Option<DateFormat>,
-}
-
-impl<'a> Converter<'a> {
-    fn new(readings: &'a IndexMap<String, Reading>, options: &'a Options) -> Result<Self> {
-        let field = |(name, reading): (&'a String, &'a Reading)| {
-            budget::spend(8);
-            let format = if let Reading::Date(_, Some(format)) = reading { Some(DateFormat::new(format)?) } else { None };
-            Ok((name.as_str(), Field { key: format!("{}:", json!(name)), reading, format }))
+    /// Converts the rows that a survey has kept.
+    pub(crate) fn preview(&self, survey: &Survey, options: &Options) -> Result<Vec<Preview>> {
+        let converter = Converter::new(&self.readings, &self.stored_formats, options)?;
+        let preview = |FirstRow { line, text, parts }: &FirstRow| {
+            let cells: Vec<Cow<'_, str>> = if let Parts::Cells(cells) = parts { cells.iter().map(Cow::from).collect() } else { Vec::new() };
+            let content = match parts {
+                Parts::Cells(_) => Ok(Content::Cells(&[], &cells)),
+                Parts::Document { source, id, routing } => Ok(Content::Document(Document {
+                    source: source.into(),
+                    id: id.clone(),
+                    routing: routing.clone(),
+                    ..Document::default()
+                })),
+                Parts::Action => bulk::action(text, true)?.1?,
+            };
+            let (converted, refusal) =
+                content.and_then(|content| converter.convert(content)).map_or_else(|why| (None, Some(why)), |to| (to, None));
+            let (id, stored) = converted.map_or((None, None), |(id, bulk)| (id, bulk.lines().nth(1).map(str::to_owned)));
+            let named = self.readings.keys().zip(&cells).filter(|(_, cell)| !cell.is_empty());
+            let cells = named.map(|(name, cell)| (name.clone(), cell.to_string())).collect();
+            Some(Preview { line: *line, row: text.clone(), cells, id, stored, refusal })
         };
-        let zone = options.time_zone.as_deref().map(parse_zone).transpose()?;
-        Ok(Self { fields: readings.iter().map(field).collect::<Result<_>>()?, id: options.id.as_deref(), zone })
+        Ok(survey.first_rows.iter().filter_map(preview).collect())
     }
-
-    fn bulk(&self, content: Content<'_>, text: &str) -> Result<String, String> {
-        match content {
-            Content::Cells(_, cells) => self.of_cells(cells),
-            Content::Document(mut fields) => {
-                let is_wrapped = fields.contains_key("_id") || fields.contains_key("_source");
-                let mut source = Value::Object(source_of(&mut fields));
-                let named = |name: &str| source.get(name).unwrap_or_else(|| name.split('.').fold(&source, |parent, part| &parent[part]));
-                // MongoDB exports an id as `{"$oid": …}`.
-                let own = fields.get("_id").map(|id| id.get("$oid").unwrap_or(id));
-                let id = self.id.filter(|name| *name != "_id").map(named).or(own).filter(|id| id.is_string() || id.is_number());
-                let action = self.action(id.map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned)).as_deref())?;
-                Ok(match self.rewrite_dates(&mut source)? || is_wrapped {
-                    true => format!("{action}{source}\n"),
-                    false => format!("{action}{}\n", text.trim_start_matches('\u{feff}').replace(['\n', '\r'], " ")),
-                })
-            }
-            Content::Action(action, mut metadata, source) => {
-                metadata.retain(|key, _| key != "_index" && key != "_type");
-                let is_update = action == "update";
-                let action = Value::Object(Map::from_iter([(action, Value::Object(metadata))]));
-                let Some((text, mut source)) = source.map(|(text, fields)| (text, Value::Object(fields))) else {
-                    return Ok(format!("{action}\n"));
-                };
-                Ok(if !is_update && self.rewrite_dates(&mut source)? {
-                    format!("{action}\n{source}\n")
-                } else {
-                    format!("{action}\n{text}\n")
-                })
-            }
-        }
-    }
-
-    /// Data streams take only `create`.
-    fn action(&self, id: Option<&str>) -> Result<Cow<'static, str>, String> {
-        match (id.filter(|id| !id.is_empty()), self.id) {
-            (Some(id), _) => Ok(Cow::Owned(format!("{}\n", json!({"index": {"_id": id}})))),
-            (None, Some(name)) => Err(format!("{} is missing, which is the id", shown(name))),
-            (None, None) => Ok(Cow::Borrowed("{\"create\":{}}\n")),
-        }
-    }
-
-    fn of_cells(&self, cells: &[Cow<'_, str>]) -> Result<String, String> {
-        let id = self.fields.get_index_of(self.id.unwrap_or("_id")).and_then(|column| cells.get(column));
-        let mut bulk = Vec::with_capacity(256);
-        bulk.extend_from_slice(self.action(id.map(AsRef::as_ref))?.as_bytes());
-        bulk.push(b'{');
-        for ((name, field), cell) in self.fields.iter().zip(cells) {
-            if cell.is_empty() || *name == "_id" || (*field.reading != Reading::Text && is_missing(cell)) {
-                continue;
-            }
-            bulk.extend((bulk.last() != Some(&b'{')).then_some(b','));
-            bulk.extend_from_slice(field.key.as_bytes());
-            let not = |what: &str| format!("{} in {} is not {what}", shown(cell), shown(name));
-            let json = match field.reading {
-                Reading::Text | Reading::Address => {
-                    serde_json::to_writer(&mut bulk, cell.as_ref()).map_err(|error| error.to_string())?;
-                    continue;
-                }
-                Reading::Boolean => Cow::Borrowed(if read_boolean(cell).ok_or_else(|| not("true or false"))? { "true" } else { "false" }),
-                Reading::Whole(mark) => {
-                    numbers::read(cell, *mark).filter(|number| number.is_whole).ok_or_else(|| not("a whole number"))?.json
-                }
-                Reading::Number(mark) => numbers::read(cell, *mark).ok_or_else(|| not("a number"))?.json,
-                Reading::Date(..) | Reading::Serial(_) => {
-                    Cow::Owned(format!("\"{}\"", self.date(field, cell).ok_or_else(|| not("a date"))?))
-                }
-            };
-            bulk.extend_from_slice(json.as_bytes());
-        }
-        bulk.extend_from_slice(b"}\n");
-        String::from_utf8(bulk).map_err(|error| error.to_string())
-    }
-
-    fn date(&self, field: &Field<'_>, text: &str) -> Option<String> {
-        let zone = self.zone.as_ref();
-        match field.reading {
-            Reading::Serial(mark) => dates::read_serial(numbers::read(text, *mark)?.json.parse().ok()?)?.iso(Order::Year, zone),
-            Reading::Date(order, _) => dates::read(text).and_then(|spelling| spelling.iso(*order, zone)).or_else(|| {
-                let millis = field.format.as_ref()?.parse(text, Rounding::Down, zone).ok()?;
-                Some(jiff::Timestamp::from_millisecond(millis).ok()?.to_string())
-            }),
-            _ => None,
-        }
-    }
-
-    /// Rewrites the dates of a JSON document that the server would not read, and returns whether there were any.
-    fn rewrite_dates(&self, source: &mut Value) -> Result<bool, String> {
-        let mut outcome = Ok(false);
-        visit_leaves(source, &mut String::new(), &mut |path, value| {
-            let Some(field) = self.fields.get(path).filter(|field| matches!(field.reading, Reading::Date(..) | Reading::Serial(_))) else {
-                return;
-            };
-            let text = match &*value {
-                Value::String(text) if self.zone.is_none() && is_iso(text) => return,
-                Value::String(text) => text.clone(),
-                Value::Number(number) if field.format.is_some() || matches!(field.reading, Reading::Serial(_)) => number.to_string(),
-                _ => return,
-            };
-            let date = self.date(field, &text);
-            if date.is_none() && !text.is_empty() {
-                outcome = Err(format!("{} in {} is not a date", shown(&text), shown(path)));
-            } else if outcome.is_ok() {
-                (*value, outcome) = (json!(date), Ok(true));
-            }
-        });
-        outcome
-    }
-}
-
-fn is_iso(text: &str) -> bool {
-    matches!(text.as_bytes(), [_, _, _, _, b'-', _, _, b'-', _, _] | [_, _, _, _, b'-', _, _, b'-', _, _, b'T', ..])
 }

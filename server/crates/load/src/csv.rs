@@ -6,6 +6,9 @@ use tandem_common::budget;
 
 /// A quote that is not closed within this length counts as never closed.
 const CELL_BYTES_MAX: usize = 8 << 20;
+/// The delimiters of a file with one column, and of one whose columns are aligned with spaces. No text has these characters.
+pub(crate) const NO_DELIMITER: u8 = 0x1f;
+pub(crate) const SPACES: u8 = 0x1e;
 
 /// What stands at the beginning of a text. Lengths include the line end.
 #[derive(Debug, PartialEq, Eq)]
@@ -35,9 +38,11 @@ pub(crate) fn count_lines(text: &str) -> u64 {
 /// Reads the first row of `text` into `cells`, trimmed. The delimiter is ASCII.
 pub(crate) fn split<'a>(text: &'a str, delimiter: u8, is_last: bool, cells: &mut Vec<Cow<'a, str>>) -> Split {
     cells.clear();
-    let mut rest = text;
+    let (mut rest, is_aligned) = (text, delimiter == SPACES);
+    let delimiter = if is_aligned { b' ' } else { delimiter };
     loop {
         budget::tick();
+        rest = if is_aligned { rest.trim_start_matches(' ') } else { rest };
         let opened = after_blanks(rest, delimiter).strip_prefix('"');
         let (cell, after) = match opened.map(|inside| quoted(inside, delimiter, is_last)) {
             Some(Quoted::Cell(cell, after)) => (cell, after),

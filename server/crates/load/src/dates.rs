@@ -20,14 +20,13 @@ pub(crate) enum Order {
 impl Order {
     pub(crate) const ALL: [Order; 3] = [Order::Day, Order::Month, Order::Year];
 
-    /// The order of a date format, by its first letter.
+    /// The order of a date format; `None` for one that has a name, or another order.
     pub(crate) fn of_format(format: &str) -> Option<Order> {
-        match format.chars().next()?.to_ascii_lowercase() {
-            'd' => Some(Order::Day),
-            'm' => Some(Order::Month),
-            'y' | 'u' => Some(Order::Year),
-            _ => None,
-        }
+        let mut letters: Vec<u8> = format.to_ascii_lowercase().replace('u', "y").into_bytes();
+        letters.retain(|letter| b"dmy".contains(letter));
+        letters.dedup();
+        let position = [b"dmy", b"mdy", b"ymd"].iter().position(|order| letters.starts_with(*order) && !format.contains('_'));
+        position.map(|position| Order::ALL[position])
     }
 
     pub(crate) fn format(self) -> &'static str {
@@ -36,21 +35,32 @@ impl Order {
 }
 
 /// What a cell may mean.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Spelling {
     /// The date in each order in which there is one.
     dates: [Option<Date>; 3],
     time: Option<Time>,
     offset: Option<Offset>,
+    /// Whether versions and codes are written so too, as `20.10.17`, `2024.1.15` and `31-10-45`.
+    pub(crate) may_be_code: bool,
+    /// Where dots are usual, the day comes first.
+    pub(crate) has_dots: bool,
+    /// Whether the year may come first without the user saying so.
+    may_begin_with_year: bool,
 }
 
 impl Spelling {
+    fn usual(&self, order: Order) -> Option<Date> {
+        self.dates[order as usize].filter(|_| order != Order::Year || self.may_begin_with_year)
+    }
+
     pub(crate) fn fits(&self, order: Order) -> bool {
-        self.dates[order as usize].is_some()
+        self.usual(order).is_some()
     }
 
     pub(crate) fn is_ambiguous(&self) -> bool {
-        self.dates.iter().flatten().min() != self.dates.iter().flatten().max()
+        let dates = Order::ALL.map(|order| self.usual(order));
+        dates.iter().flatten().min() != dates.iter().flatten().max()
     }
 
     /// Writes it as ISO 8601; in UTC if its offset is known.
@@ -69,7 +79,8 @@ impl Spelling {
 pub(crate) fn read_serial(days: f64) -> Option<Spelling> {
     let seconds = Some((days * 86_400.0).round() as i64).filter(|_| (61.0..2_958_466.0).contains(&days))?;
     let local = jiff::civil::date(1899, 12, 30).at(0, 0, 0, 0).checked_add(SignedDuration::from_secs(seconds)).ok()?;
-    Some(Spelling { dates: [Some(local.date()); 3], time: (seconds % 86_400 != 0).then(|| local.time()), offset: None })
+    let time = (seconds % 86_400 != 0).then(|| local.time());
+    Some(Spelling { dates: [Some(local.date()); 3], time, may_begin_with_year: true, ..Spelling::default() })
 }
 
 pub(crate) fn read(cell: &str) -> Option<Spelling> {
@@ -90,22 +101,26 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
         [_, Some(month)] => [date(third, month, first); 3],
         _ if !is_regular => return None,
         _ if first.len() == 4 => [date(first, small(second)?, third); 3],
-        // Nobody puts the month first with dots, and `1.2.10` is a version.
-        _ if one.starts_with('.') => {
-            [date(third, small(second)?, first).filter(|_| third.len() == 4 || first.len() + second.len() == 4); 3]
-        }
-        _ => [
-            date(third, small(second)?, first),
-            date(third, small(first)?, second),
-            date(first, small(second)?, third).filter(|_| one == "-" && third.len() == 2),
-        ],
+        _ => [date(third, small(second)?, first), date(third, small(first)?, second), date(first, small(second)?, third)],
     };
     dates.iter().flatten().next()?;
     let (time, offset) = match rest.trim_start_matches('日') {
         "" => (None, None),
-        time => read_time(time.strip_prefix(['T', ' ', ',', ':'])?.trim_start()).map(|(time, offset)| (Some(time), offset))?,
+        time => {
+            read_time(time.strip_prefix(['T', ' ', ',', ':'])?.trim_start_matches([' ', '@'])).map(|(time, offset)| (Some(time), offset))?
+        }
     };
-    Some(Spelling { dates, time, offset })
+    let (is_numeric, has_dots) = (small(second).is_some() && first.parse::<u16>().is_ok(), one.starts_with('.'));
+    let is_short = first.len() < 4 && third.len() < 4;
+    let is_unpadded = first.len() == 4 && second.len() + third.len() < 4;
+    let may_be_code = is_numeric && time.is_none() && ((is_short && one != "/") || (is_unpadded && one == "."));
+    let may_begin_with_year = !is_numeric || first.len() == 4 || one == "-";
+    Some(Spelling { dates, time, offset, may_be_code, has_dots, may_begin_with_year })
+}
+
+/// Whether a cell is a time of day.
+pub(crate) fn is_time(cell: &str) -> bool {
+    read_time(cell).is_some()
 }
 
 fn take<'a>(rest: &mut &'a str, is_part: impl Fn(char) -> bool) -> Option<&'a str> {

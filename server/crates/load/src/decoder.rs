@@ -1,15 +1,16 @@
 //! Decodes the chunks of a file.
 
-use encoding_rs::{DecoderResult, Encoding, UTF_8, UTF_16LE};
+use super::Question;
+use super::encoding::{self, by_label};
+use encoding_rs::{DecoderResult, Encoding, UTF_16LE};
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result, charset};
 
 /// Stands for bytes that are not valid in the encoding. Unicode keeps this code point for such uses, so no text has it.
 pub(crate) const MALFORMED: char = '\u{ffff}';
 /// The first bytes of files that people mistake for text, and what to say about them.
-const NOT_TEXT: [(&[u8], &str); 7] = [
-    (b"PK\x03\x04", "a workbook or a ZIP archive; save it as CSV, or unpack it"),
-    (b"\xd0\xcf\x11\xe0", "an Excel workbook; save it as CSV"),
+const NOT_TEXT: [(&[u8], &str); 6] = [
+    (b"%PDF-", "a PDF document"),
     (b"PAR1", "a Parquet file; export it as CSV or JSON lines"),
     (b"\x28\xb5\x2f\xfd", "compressed with zstd; only gzip is unpacked"),
     (b"BZh9", "compressed with bzip2; only gzip is unpacked"),
@@ -25,6 +26,8 @@ pub(crate) struct Decoder {
     has_begun: bool,
     /// The end of the last chunk, which may be a part of a character.
     rest: Vec<u8>,
+    /// Set if the encoding is a guess.
+    pub(crate) question: Option<Question>,
 }
 
 impl Decoder {
@@ -43,9 +46,12 @@ impl Decoder {
         if !std::mem::replace(&mut self.has_begun, true) {
             self.begin(&mut bytes, named)?;
         }
-        let known = self.encoding.as_deref().map(by_label).transpose()?.or_else(|| charset::guess(&bytes));
-        self.encoding = known.map(|encoding| encoding.name().to_owned());
-        let encoding = known.unwrap_or(UTF_8);
+        if self.encoding.is_none()
+            && let Some((name, question)) = encoding::guess(&bytes)
+        {
+            (self.encoding, self.question) = (Some(name.to_owned()), question);
+        }
+        let ((name, encoding), start) = (by_label(self.encoding())?, text.len());
         if !is_last {
             self.rest = bytes.split_off(whole_characters(&bytes, encoding));
         }
@@ -56,31 +62,28 @@ impl Decoder {
             unread = &unread[read..];
             tandem_common::budget::tick();
             match result {
-                DecoderResult::InputEmpty => return Ok(()),
+                DecoderResult::InputEmpty => break,
                 DecoderResult::OutputFull => {}
                 DecoderResult::Malformed(..) => text.push(MALFORMED),
             }
         }
+        encoding::finish(name, text, start);
+        Ok(())
     }
 
     fn begin(&mut self, bytes: &mut Vec<u8>, named: Option<&str>) -> Result<()> {
         if let Some((_, what)) = NOT_TEXT.iter().find(|(magic, _)| bytes.starts_with(magic)) {
             return Err(Error::illegal_argument(format!("the file is {what}")));
         }
-        let encoding = named.map(by_label).transpose()?.or_else(|| charset::of_head(bytes));
+        let encoding = named.map(by_label).transpose()?.map(|(name, _)| name).or_else(|| charset::of_head(bytes).map(Encoding::name));
         if encoding.is_none() && charset::is_binary(bytes) {
             return Err(Error::illegal_argument("the file is not text"));
         }
         let marked = Encoding::for_bom(bytes);
         bytes.drain(..marked.map_or(0, |(_, length)| length));
-        self.encoding = marked.map(|(encoding, _)| encoding).or(encoding).map(|encoding| encoding.name().to_owned());
+        self.encoding = marked.map(|(encoding, _)| encoding.name()).or(encoding).map(str::to_owned);
         Ok(())
     }
-}
-
-fn by_label(label: &str) -> Result<&'static Encoding> {
-    let usable = Encoding::for_label_no_replacement(label.as_bytes()).filter(|encoding| *encoding != encoding_rs::ISO_2022_JP);
-    usable.ok_or_else(|| Error::illegal_argument(format!("the encoding {} is not supported", super::shown(label))))
 }
 
 /// Returns a length at which `bytes` can be cut between two characters.

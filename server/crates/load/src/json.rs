@@ -1,4 +1,4 @@
-//! Finds the end of a JSON value without parsing it, so that a damaged value costs no more than itself.
+//! Finds the parts of JSON without parsing them, so that a damaged value costs no more than itself.
 
 /// Returns the length of the value at the beginning of `text`; `None` if it may go on.
 pub(crate) fn value_length(text: &str, is_last: bool) -> Option<usize> {
@@ -20,4 +20,16 @@ pub(crate) fn value_length(text: &str, is_last: bool) -> Option<usize> {
         }
     }
     is_last.then_some(text.len())
+}
+
+/// Returns the name of the member at the beginning of `text`, and the text from its value on.
+pub(crate) fn member(text: &str) -> Option<(String, &str)> {
+    let mut names = serde_json::Deserializer::from_str(text).into_iter::<String>();
+    let name = names.next()?.ok()?;
+    let value = text[names.byte_offset()..].trim_start().strip_prefix(':')?.trim_start();
+    (!value.is_empty()).then_some((name, value))
+}
+
+pub(crate) fn after_commas(text: &str) -> &str {
+    text.trim_start_matches(|letter: char| letter.is_whitespace() || letter == ',' || letter == '\u{feff}')
 }

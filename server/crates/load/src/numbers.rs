@@ -8,7 +8,7 @@ const MINUS: [char; 2] = ['-', '−'];
 const BYTES_MAX: usize = 64;
 
 /// What stands before the fraction of a number. The other mark may group its thousands.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum DecimalMark {
     /// 1,234.5
@@ -19,6 +19,14 @@ pub(crate) enum DecimalMark {
 
 impl DecimalMark {
     pub(crate) const ALL: [DecimalMark; 2] = [DecimalMark::Point, DecimalMark::Comma];
+
+    pub(crate) fn word(self) -> &'static str {
+        ["point", "comma"][self as usize]
+    }
+
+    pub(crate) fn other(self) -> DecimalMark {
+        Self::ALL[1 - self as usize]
+    }
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -26,6 +34,8 @@ pub(crate) struct Number<'a> {
     /// The shortest JSON for it, so that `12.0` and `12` give the same document.
     pub(crate) json: Cow<'a, str>,
     pub(crate) is_whole: bool,
+    /// Whether it is written as numbers with fractions are, as `12.00`, `$12` and `100%`.
+    pub(crate) may_have_fraction: bool,
     pub(crate) currency: Option<char>,
 }
 
@@ -33,16 +43,17 @@ fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Whether a cell has digits that would be lost in a number, as a postal code or a phone number has.
+/// Whether a cell has digits that would be lost in a number, as `01234`, `01.10`, the ordinal `1.` and a phone number have.
 pub(crate) fn is_code(cell: &str) -> bool {
     let is_phone = cell.strip_prefix('+').is_some_and(|digits| digits.len() > 8 && is_digits(digits));
-    is_phone || (cell.len() > 1 && is_digits(cell) && (cell.starts_with('0') || cell.parse::<i64>().is_err()))
+    let has_leading_zero = matches!(cell.trim_start_matches(['+', '-']).as_bytes(), [b'0', b'0'..=b'9', ..]);
+    is_phone || has_leading_zero || cell.ends_with('.') || (is_digits(cell) && cell.parse::<i64>().is_err())
 }
 
 pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     let digits = cell.strip_prefix('-').unwrap_or(cell);
     if (1..19).contains(&digits.len()) && is_digits(digits) && !digits.starts_with('0') {
-        return Some(Number { json: Cow::Borrowed(cell), is_whole: true, currency: None });
+        return Some(Number { json: Cow::Borrowed(cell), is_whole: true, may_have_fraction: false, currency: None });
     }
     if cell.len() > BYTES_MAX || cell.starts_with(char::is_alphabetic) {
         return None;
@@ -83,7 +94,8 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
         json = format!("{json}e{exponent}").parse::<f64>().ok().filter(|number| number.is_finite())?.to_string();
     }
     let is_whole = json.parse::<i64>().is_ok();
-    Some(Number { json: if json == "-0" { Cow::Borrowed("0") } else { Cow::Owned(json) }, is_whole, currency })
+    let may_have_fraction = !is_whole || text.contains(point) || currency.is_some() || shift != 0;
+    Some(Number { json: if json == "-0" { Cow::Borrowed("0") } else { Cow::Owned(json) }, is_whole, may_have_fraction, currency })
 }
 
 /// The forms of digits and marks that East Asian keyboards type.

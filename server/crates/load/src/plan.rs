@@ -1,21 +1,30 @@
 //! Chooses the type of each field from the surveys of all files, and how each file's values are read.
 
-use super::conversion::{Conversion, Reading, SERIAL};
+use super::account::Skipped;
+use super::column::{Column, Evidence};
+use super::conversion::{Conversion, Preview, Reading, SERIAL};
 use super::dates::Order;
-use super::numbers::DecimalMark;
-use super::survey::{Count, Survey, Tally};
-use super::{Options, shown};
+use super::mapping::{UNINDEXED, define, definition_of, is_object, prefixes};
+use super::metadata::{self, ID, INDEX, ROUTING};
+use super::options::by_field;
+use super::survey::Survey;
+use super::{Options, Question, shown, types};
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 use serde_json::{Value, json};
 use tandem_common::{Error, Result, budget};
 
-/// The share of a field's values that must have a type for the field to get it. The rows of the others are refused.
-const PERCENT_MIN: u128 = 95;
 const WHOLE_TYPES: [&str; 4] = ["long", "integer", "short", "byte"];
 const FRACTION_TYPES: [&str; 4] = ["double", "float", "half_float", "scaled_float"];
-/// `index.mapping.depth.limit`.
-const DEPTH_MAX: usize = 20;
+
+/// The index that is loaded into.
+#[derive(Clone, Copy, Debug)]
+pub struct Destination<'a> {
+    /// The mapping that it has, or would get from templates.
+    pub mapping: &'a Value,
+    /// Scripts load into an index that exists, so doubts are warnings then, and the likeliest reading is taken.
+    pub exists: bool,
+}
 
 /// What loading some files would do.
 #[derive(Debug, Default, Serialize)]
@@ -28,15 +37,27 @@ pub struct Plan {
     pub mappings: Value,
     /// Nothing can be loaded while there are any.
     pub questions: Vec<Question>,
+    /// What is loaded although it is not certain or not whole, each with the options that change it, if any.
+    pub warnings: Vec<Question>,
     /// The conversion of each file.
     pub conversions: Vec<Conversion>,
 }
 
+/// How a file is read.
 #[derive(Debug, Serialize)]
 pub struct FilePlan {
+    /// As given to its survey.
     pub name: String,
+    /// The rows that will be loaded, replaced or refused.
     pub rows: u64,
+    /// Its format, layout and encoding.
     pub read_as: String,
+    /// All other lines.
+    pub skipped: Vec<Skipped>,
+    /// The same in words.
+    pub skipped_in_words: Vec<String>,
+    /// Its first rows; none while there are questions about its values.
+    pub preview: Vec<Preview>,
 }
 
 #[derive(Debug, Serialize)]
@@ -47,247 +68,216 @@ pub struct FieldPlan {
     pub note: String,
 }
 
-/// Something that only the user knows.
-#[derive(Debug, Serialize)]
-pub struct Question {
-    /// The question, as it is shown.
-    pub text: String,
-    /// The answers, each an option and its value.
-    pub choices: Vec<(&'static str, String)>,
-}
-
 impl Plan {
-    /// `existing` is the mapping that the index has, or would get from templates.
-    ///
     /// # Errors
     /// An option names a field that no file has, or is malformed.
-    pub fn new(surveys: &[Survey], options: &Options, existing: &Value) -> Result<Plan> {
-        let mut tallies: IndexMap<&str, Vec<&Tally>> = IndexMap::new();
-        for (name, tally) in surveys.iter().flat_map(|survey| &survey.fields).filter(|(name, _)| *name != "_id") {
-            budget::tick();
-            tallies.entry(name).or_default().push(tally);
-        }
-        let (types, formats) = (by_field(&options.types), by_field(&options.date_formats));
-        if let Some(bare) = options.types.iter().find(|pair| !pair.contains('=')) {
-            return Err(Error::illegal_argument(format!("the type {} must be given as FIELD=TYPE", shown(bare))));
-        }
-        let paths: IndexSet<&str> = tallies.keys().flat_map(|name| prefixes(name)).chain(["_id"]).collect();
-        if let Some(name) = types.keys().chain(formats.keys()).copied().chain(options.id.as_deref()).find(|name| !paths.contains(name)) {
-            return Err(Error::illegal_argument(format!("no file has a field {}", shown(name))));
-        }
+    pub fn new(surveys: &[Survey], options: &Options, destination: Destination<'_>) -> Result<Plan> {
+        let (columns, given) = (columns_of(surveys, options)?, by_field(&options.types));
+        options.check(&columns.keys().flat_map(|name| prefixes(name)).chain([ID]).collect())?;
+        let parents: IndexSet<&str> = columns.keys().flat_map(|name| prefixes(name).filter(move |parent| parent != name)).collect();
         let mut plan = Plan { mappings: json!({"properties": {}}), ..Plan::default() };
-        let is_open = matches!(existing["dynamic"].as_str(), None | Some("true")) && existing["dynamic_templates"][0].is_null();
-        let mut chosen = IndexMap::new();
-        for name in tallies.keys().copied().chain(types.keys().copied().filter(|name| !tallies.contains_key(name))) {
-            budget::spend(16);
-            let (known, tallies) = (definition_of(existing, name), tallies.get(name).map_or(&[][..], Vec::as_slice));
-            let given = types.get(name).copied().or(formats.get(name).map(|_| "date"));
-            let (field_type, note) = match (known["type"].as_str(), given) {
-                (Some(known), _) => (known, "as in the index".to_owned()),
-                (None, _) if prefixes(name).any(|parent| parent != name && types.contains_key(parent) && !is_object(types[parent])) => {
-                    continue;
-                }
-                (None, Some(given)) => (given, "as given".to_owned()),
-                (None, None) if tallies.iter().all(|tally| tally.values.0 == 0) => continue,
-                (None, None) => choose_type(tallies),
-            };
-            if known.is_null() && (is_open || given.is_some()) {
-                define(&mut plan.mappings, name, field_type);
-            }
-            if given.is_none() && known.is_null() && is_serial(name, tallies) {
-                let choices = vec![("date-format", format!("{name}={SERIAL}")), ("type", format!("{name}={field_type}"))];
-                plan.questions.push(Question { text: format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices });
-            }
-            // A date field with a format of its own gets the values as they are.
-            let takes_iso = known["format"].as_str().is_none_or(|format| format.contains("date_optional_time"));
-            chosen.insert(name, if takes_iso { field_type } else { "text" });
-            plan.fields.push(FieldPlan { name: name.to_owned(), field_type: field_type.to_owned(), note });
-        }
-        let everywhere = Evidence::of(surveys, &chosen);
         for survey in surveys {
-            let evidence = Evidence::of(std::slice::from_ref(survey), &chosen).or(everywhere);
-            let mut readings = IndexMap::new();
-            for (name, tally) in &survey.fields {
-                budget::tick();
-                let field = Field { survey, name, tally, options, format: formats.get(name.as_str()).copied(), evidence };
-                match field.reading(chosen.get(name.as_str()).copied().unwrap_or("text")) {
-                    Ok(reading) => drop(readings.insert(name.clone(), reading)),
-                    Err(question) => plan.questions.push(question),
-                }
-            }
-            plan.conversions.push(Conversion::new(readings, options)?);
-            plan.files.push(FilePlan { name: survey.name.clone(), rows: survey.rows.0, read_as: survey.reader.describe() });
+            let doubts =
+                survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
+            plan.doubts(destination).extend(doubts);
+        }
+        // An answer about the layout changes the columns, so nothing is asked about them before.
+        let layout_questions = plan.questions.len();
+        let mut planner = Planner { plan, options, destination, given, parents, columns: &columns };
+        let mut chosen = IndexMap::new();
+        let only_given: Vec<&str> = planner.given.keys().copied().filter(|name| !columns.contains_key(name)).collect();
+        for name in columns.keys().copied().chain(only_given) {
+            budget::spend(16);
+            chosen.extend(planner.add_field(name).map(|field_type| (name, field_type)));
+        }
+        for survey in surveys {
+            planner.add_file(survey, &chosen)?;
+        }
+        let mut plan = planner.plan;
+        if layout_questions > 0 {
+            plan.questions.truncate(layout_questions);
         }
         Ok(plan)
     }
-}
 
-fn by_field(pairs: &[String]) -> IndexMap<&str, &str> {
-    pairs.iter().filter_map(|pair| pair.rsplit_once('=')).collect()
-}
-
-/// The paths of a field's parents, and its own.
-fn prefixes(name: &str) -> impl Iterator<Item = &str> {
-    name.match_indices('.').take(DEPTH_MAX).map(|(at, _)| &name[..at]).chain([name])
-}
-
-fn is_object(field_type: &str) -> bool {
-    matches!(field_type, "object" | "nested")
-}
-
-/// Returns the definition of a field, or that of a parent which takes all that is below it, such as a `geo_point`.
-fn definition_of<'a>(mapping: &'a Value, name: &str) -> &'a Value {
-    let is_leaf = |definition: &Value| definition["type"].as_str().is_some_and(|known| !is_object(known)) || definition["enabled"] == false;
-    name.split('.').fold(mapping, |parent, part| if is_leaf(parent) { parent } else { &parent["properties"][part] })
-}
-
-/// Adds a field, unless its name is invalid or it contradicts an earlier one. The server then refuses the rows that have it.
-fn define(mapping: &mut Value, name: &str, field_type: &str) {
-    if name.split('.').enumerate().any(|(depth, part)| depth == DEPTH_MAX || part.trim().is_empty()) {
-        return;
+    fn doubts(&mut self, destination: Destination<'_>) -> &mut Vec<Question> {
+        if destination.exists { &mut self.warnings } else { &mut self.questions }
     }
-    let mut definition = mapping;
-    for part in name.split('.') {
-        if definition["type"].as_str().is_some_and(|known| !is_object(known)) {
-            return;
-        }
-        definition = &mut definition["properties"][part];
-    }
-    if definition.is_null() || is_object(field_type) {
-        definition["type"] = json!(field_type);
-        if field_type == "text" {
-            definition["fields"] = json!({"keyword": {"type": "keyword", "ignore_above": 256}});
+}
+
+/// Whether a column of a table holds metadata.
+fn is_metadata(survey: &Survey, name: &str) -> bool {
+    name == ID || name == ROUTING || metadata::is_left_out(name, survey.fields.contains_key(INDEX))
+}
+
+fn columns_of<'a>(surveys: &'a [Survey], options: &'a Options) -> Result<IndexMap<&'a str, Vec<Column<'a>>>> {
+    let (everywhere, mut columns) = (Evidence::of(surveys), IndexMap::<_, Vec<_>>::new());
+    for survey in surveys {
+        let evidence = Evidence::of(std::slice::from_ref(survey)).or(everywhere);
+        for (name, tally) in survey.fields.iter().filter(|(name, _)| !is_metadata(survey, name)) {
+            budget::tick();
+            let given_mark = options.decimal_for(Some(name))?;
+            if survey.reader.is_workbook() && given_mark != options.decimal_for(None)? {
+                return Err(Error::illegal_argument(format!("{}: a workbook takes one decimal mark for all fields", survey.name)));
+            }
+            let column = Column { survey, name, tally, evidence, given_mark, given_format: options.date_format_for(name) };
+            columns.entry(name.as_str()).or_default().push(column);
         }
     }
+    Ok(columns)
 }
 
-fn choose_type(tallies: &[&Tally]) -> (&'static str, String) {
-    let total = |count: fn(&Tally) -> Count| u128::from(tallies.iter().map(|tally| count(tally)).fold(Count::default(), |a, b| a + b).0);
-    let has_fractions = tallies.iter().any(|tally| fitting(DecimalMark::ALL, tally.numbers).any(|mark| tally.has_fractions[mark as usize]));
-    let has_codes = tallies.iter().any(|tally| tally.has_codes);
-    let kinds = [
-        (
-            if has_fractions { "double" } else { "long" },
-            "numbers",
-            if has_codes { 0 } else { total(|tally| tally.numbers[0].max(tally.numbers[1])) },
-        ),
-        ("boolean", "true or false", total(|tally| tally.booleans)),
-        ("date", "dates", total(|tally| tally.dates)),
-        ("ip", "IP addresses", total(|tally| tally.addresses)),
-    ];
-    let values = total(|tally| tally.values);
-    let (field_type, what, count) = kinds.into_iter().max_by_key(|(.., count)| *count).unwrap_or(("text", "", 0));
-    let example = tallies.iter().find_map(|tally| tally.text.as_ref()).map_or(String::new(), |text| format!(", such as {text}"));
-    let others = format!("{} of {values} values are not {what}{example}", values.saturating_sub(count));
-    match count {
-        _ if total(|tally| tally.serials) >= values => {
-            (field_type, format!("if these are a spreadsheet's dates, give the field the date format [{SERIAL}]"))
-        }
-        _ if count >= values => (field_type, String::new()),
-        _ if 100 * count >= PERCENT_MIN * values => (field_type, format!("{others}; their rows are refused")),
-        _ if 2 * count >= values => ("text", others),
-        _ => ("text", String::new()),
-    }
-}
-
-fn is_serial(name: &str, tallies: &[&Tally]) -> bool {
-    let is_named = name.to_lowercase().split(|letter: char| !letter.is_alphabetic()).any(|word| matches!(word, "date" | "datum" | "fecha"));
-    is_named && tallies.iter().all(|tally| tally.serials == tally.values)
-}
-
-/// The ways of reading that fit the most values.
-fn fitting<T, const N: usize>(ways: [T; N], counts: [Count; N]) -> impl Iterator<Item = T> {
-    let most = counts.into_iter().max();
-    ways.into_iter().zip(counts).filter(move |(_, count)| Some(*count) == most).map(|(way, _)| way)
-}
-
-/// The one item that all are equal to.
-fn only<T: PartialEq>(mut items: impl Iterator<Item = T>) -> Option<T> {
-    items.next().filter(|first| items.all(|item| item == *first))
-}
-
-/// What the fields that can be read in one way only say about the others.
-#[derive(Clone, Copy)]
-struct Evidence {
-    mark: Option<DecimalMark>,
-    order: Option<Order>,
-}
-
-impl Evidence {
-    fn of(surveys: &[Survey], types: &IndexMap<&str, &str>) -> Self {
-        let tallies = |wanted: fn(&str) -> bool| {
-            let fields = surveys.iter().flat_map(|survey| &survey.fields);
-            fields.filter(move |(name, _)| types.get(name.as_str()).is_some_and(|known| wanted(known))).map(|(_, tally)| tally)
-        };
-        let numbers = tallies(|known| WHOLE_TYPES.contains(&known) || FRACTION_TYPES.contains(&known));
-        Evidence {
-            mark: only(numbers.filter_map(|tally| only(fitting(DecimalMark::ALL, tally.numbers)))),
-            order: only(tallies(|known| known.starts_with("date")).filter_map(|tally| only(fitting(Order::ALL, tally.orders)))),
-        }
-    }
-
-    fn or(self, other: Self) -> Self {
-        Evidence { mark: self.mark.or(other.mark), order: self.order.or(other.order) }
-    }
-}
-
-/// A field in one file.
-struct Field<'a> {
-    survey: &'a Survey,
-    name: &'a str,
-    tally: &'a Tally,
+struct Planner<'a> {
+    plan: Plan,
     options: &'a Options,
-    format: Option<&'a str>,
-    evidence: Evidence,
+    destination: Destination<'a>,
+    /// The types that the user has given.
+    given: IndexMap<&'a str, &'a str>,
+    /// The fields that have others below them.
+    parents: IndexSet<&'a str>,
+    columns: &'a IndexMap<&'a str, Vec<Column<'a>>>,
 }
 
-impl Field<'_> {
-    fn reading(&self, field_type: &str) -> Result<Reading, Question> {
-        Ok(match field_type {
+impl<'a> Planner<'a> {
+    fn columns(&self, name: &str) -> &'a [Column<'a>] {
+        self.columns.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    fn has_values(&self, name: &str) -> bool {
+        self.columns(name).iter().any(|column| column.tally.values.0 > 0)
+    }
+
+    fn warn(&mut self, text: String) {
+        self.plan.warnings.push(Question { text, choices: Vec::new() });
+    }
+
+    /// Returns the type of a field; `None` if it has no values, or a parent takes them.
+    fn add_field(&mut self, name: &'a str) -> Option<&'a str> {
+        let (existing, columns) = (self.destination.mapping, self.columns(name));
+        let known = definition_of(existing, name);
+        let given = self.given.get(name).copied().or(self.options.has_date_format(name).then_some("date"));
+        let takes_all = |parent: &str| self.given.get(parent).map_or_else(|| self.has_values(parent), |given| !is_object(given));
+        let (field_type, note) = match (known["type"].as_str(), given) {
+            (Some(known), Some(given)) if known != given && !(given == "date" && known == "date_nanos") => {
+                self.warn(format!("{} is {known} in the index, which cannot be changed to {given}", shown(name)));
+                (known, "as in the index".to_owned())
+            }
+            (Some(known), _) => (known, "as in the index".to_owned()),
+            (None, _) if prefixes(name).any(|parent| parent != name && takes_all(parent)) => return None,
+            (None, Some(given)) => (given, "as given".to_owned()),
+            (None, None) if !self.has_values(name) => return None,
+            (None, None) if self.parents.contains(name) || has_some_shapes(columns) => {
+                (UNINDEXED, "it has both objects and other values, so it is stored, but cannot be searched".to_owned())
+            }
+            (None, None) => self.choose(name),
+        };
+        let is_open = matches!(existing["dynamic"].as_str(), None | Some("true")) && existing["dynamic_templates"][0].is_null();
+        if known.is_null() && (is_open || given.is_some()) {
+            define(&mut self.plan.mappings, name, field_type);
+        }
+        self.plan.fields.push(FieldPlan { name: name.to_owned(), field_type: field_type.to_owned(), note });
+        Some(field_type)
+    }
+
+    fn choose(&mut self, name: &str) -> (&'static str, String) {
+        let columns = self.columns(name);
+        let (field_type, note) = types::choose(name, columns);
+        if types::is_serial(name, columns) {
+            let choices = [("date-format", format!("{name}={SERIAL}")), ("type", format!("{name}={field_type}"))];
+            let doubt = Question::new(format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices);
+            self.plan.doubts(self.destination).push(doubt);
+        }
+        let doubt = columns.iter().find_map(|column| match field_type {
+            "long" | "double" => column.mark().1,
+            "date" => column.order().err(),
+            _ => None,
+        });
+        match doubt {
+            Some(doubt) if self.destination.exists => {
+                self.plan.warnings.push(doubt);
+                ("text", "its values can be read in several ways".to_owned())
+            }
+            _ => (field_type, note),
+        }
+    }
+
+    fn add_file(&mut self, survey: &Survey, chosen: &IndexMap<&str, &str>) -> Result<()> {
+        let (questions, mut conversion) = (self.plan.questions.len(), Conversion::new(survey));
+        for name in survey.fields.keys() {
+            budget::tick();
+            let column = self.columns(name).iter().find(|column| std::ptr::eq(column.survey, survey));
+            let reading = match (column, chosen.get(name.as_str())) {
+                (None, _) => Reading::Metadata,
+                (Some(_), None) => Reading::Text,
+                (Some(column), Some(field_type)) => self.reading(column, field_type, &mut conversion),
+            };
+            conversion.readings.insert(name.clone(), reading);
+        }
+        let is_id_unused = self.options.id.as_deref().is_some_and(|id| id != ID);
+        let names = survey.fields.keys().filter(|name| is_metadata(survey, name)).chain(&survey.metadata);
+        let left_out: Vec<String> =
+            names.filter(|name| *name != ROUTING && (*name != ID || is_id_unused)).map(|name| shown(name)).collect();
+        if !left_out.is_empty() {
+            self.warn(format!("{}: the metadata {} is left out", survey.name, left_out.join(", ")));
+        }
+        let preview = conversion.preview(survey, self.options)?;
+        self.plan.files.push(FilePlan {
+            name: survey.name.clone(),
+            rows: survey.rows.0,
+            read_as: survey.reader.describe(),
+            skipped: survey.skipped.clone(),
+            skipped_in_words: survey.skipped.iter().map(Skipped::describe).collect(),
+            preview: if self.plan.questions.len() == questions { preview } else { Vec::new() },
+        });
+        self.plan.conversions.push(conversion);
+        Ok(())
+    }
+
+    fn reading(&mut self, column: &Column<'_>, field_type: &str, conversion: &mut Conversion) -> Reading {
+        let (name, is_whole) = (column.name, WHOLE_TYPES.contains(&field_type));
+        let known = definition_of(self.destination.mapping, name);
+        if is_whole || FRACTION_TYPES.contains(&field_type) {
+            let is_imposed = !known.is_null() || self.given.contains_key(name);
+            if let Some(code) = column.tally.code.as_ref().filter(|_| !known.is_null()) {
+                self.warn(format!(
+                    "{}: {code} is stored as a number, since {} is {field_type} in the index",
+                    column.survey.name,
+                    shown(name)
+                ));
+            }
+            let (mut mark, doubt) = column.mark();
+            match doubt {
+                // A whole number has no fraction.
+                Some(_) if is_whole && is_imposed => mark = column.written_mark().other(),
+                Some(doubt) if self.destination.exists => {
+                    self.plan
+                        .warnings
+                        .push(Question { text: format!("{}, and is read with a decimal {}", doubt.text, mark.word()), ..doubt });
+                }
+                doubt => self.plan.questions.extend(doubt),
+            }
+            return if is_whole { Reading::Whole(mark) } else { Reading::Number(mark) };
+        }
+        // A date field with a format of its own gets the values as they are, unless the user says that they have another.
+        let own_format = known["format"].as_str().filter(|format| !format.contains("date_optional_time"));
+        let is_given = self.options.has_date_format(name);
+        match field_type {
             "boolean" => Reading::Boolean,
-            "ip" => Reading::Address,
-            "date" | "date_nanos" if self.format == Some(SERIAL) => Reading::Serial(self.mark()?),
-            "date" | "date_nanos" if self.format.is_some() || self.tally.dates.0 > 0 => {
-                Reading::Date(self.order()?, self.format.map(str::to_owned))
+            "date" | "date_nanos" if is_given || (column.tally.dates.0 > 0 && (own_format.is_none() || column.given_format.is_some())) => {
+                conversion.stored_formats.extend(own_format.map(|format| (name.to_owned(), format.to_owned())));
+                if is_given && column.given_format == Some(SERIAL) {
+                    return Reading::Serial(column.mark().0);
+                }
+                let order = column.order().map_err(|question| self.plan.questions.push(question)).unwrap_or(Order::Year);
+                let format = column.given_format.filter(|format| is_given || (*format != SERIAL && Order::of_format(format).is_none()));
+                Reading::Date(order, format.map(str::to_owned))
             }
-            _ if WHOLE_TYPES.contains(&field_type) => Reading::Whole(self.mark()?),
-            _ if FRACTION_TYPES.contains(&field_type) => Reading::Number(self.mark()?),
+            "ip" | "date" | "date_nanos" | "geo_point" | "geo_shape" | "unsigned_long" => Reading::Verbatim,
             _ => Reading::Text,
-        })
-    }
-
-    fn question(&self, what: &str, choices: Vec<(&'static str, String)>) -> Question {
-        Question { text: format!("{}: {} has {what}", self.survey.name, shown(self.name)), choices }
-    }
-
-    fn mark(&self) -> Result<DecimalMark, Question> {
-        let known = self.options.decimal.or_else(|| only(fitting(DecimalMark::ALL, self.tally.numbers))).or(self.evidence.mark);
-        match (known, &self.tally.ambiguous_number, self.survey.reader.delimiter()) {
-            (Some(mark), ..) => Ok(mark),
-            // Where the comma is the decimal mark, it does not separate cells.
-            (None, Some(example), Some(delimiter)) if delimiter == b';' || (delimiter != b',' && example.contains(',')) => {
-                let choices = vec![("decimal", "point".to_owned()), ("decimal", "comma".to_owned())];
-                Err(self.question(&format!("{example}, whose mark may begin a fraction or group thousands"), choices))
-            }
-            _ => Ok(DecimalMark::Point),
         }
     }
+}
 
-    fn order(&self) -> Result<Order, Question> {
-        let general = self.options.date_formats.iter().rfind(|format| !format.contains('=')).map(String::as_str);
-        if let Some(order) = self.format.or(general).and_then(Order::of_format) {
-            return Ok(order);
-        }
-        let tally = self.tally;
-        let fit: Vec<Order> = Order::ALL.into_iter().filter(|order| tally.orders[*order as usize] == tally.dates).collect();
-        let choices = |orders: &[Order]| orders.iter().map(|order| ("date-format", order.format().to_owned())).collect();
-        match (fit.as_slice(), &tally.ambiguous_date) {
-            ([order], _) | ([order, ..], None) => Ok(*order),
-            ([], _) => Err(self.question("dates with the day first and dates with the month first", choices(&Order::ALL[..2]))),
-            (_, Some(example)) => {
-                let known = self.evidence.order.filter(|order| fit.contains(order));
-                known.ok_or_else(|| self.question(&format!("the ambiguous date {example}"), choices(&fit)))
-            }
-        }
-    }
+fn has_some_shapes(columns: &[Column<'_>]) -> bool {
+    columns.iter().any(|column| column.tally.shapes.0 > 0) && columns.iter().any(|column| column.tally.shapes != column.tally.values)
 }

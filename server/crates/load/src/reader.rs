@@ -1,10 +1,14 @@
 //! Finds the format of a file, and cuts its chunks into rows.
 
+use super::account::Skip;
+use super::body::{Body, Candidate};
 use super::csv::{self, Split};
 use super::decoder::{Decoder, MALFORMED};
-use super::numbers::{self, DecimalMark};
+use super::document::{Document, object};
+use super::envelope::Records;
+use super::sample::Head;
 use super::table::Table;
-use super::{Options, json};
+use super::{Options, Question, bulk, delimiter, logs, shown, workbook};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -14,12 +18,10 @@ use tandem_common::{Error, Result, budget};
 const HEAD_BYTES: usize = 256 << 10;
 /// The default of `http.max_content_length`.
 const ROW_BYTES_MAX: usize = 100 << 20;
-const ACTIONS: [&str; 4] = ["create", "delete", "index", "update"];
-const TOTALS: [&str; 8] = ["total", "totals", "grand total", "sum", "summe", "gesamt", "totale", "totaal"];
 
 /// The kinds of files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Format {
     /// Cells with commas, semicolons, tabs or bars between them
     Csv,
@@ -29,9 +31,13 @@ pub(crate) enum Format {
     Ndjson,
     /// The body of a bulk request
     Bulk,
+    /// The log of a web server, in the common or the combined format
+    AccessLog,
+    /// Any text; each line becomes the field message
+    Lines,
 }
 
-/// A row with data.
+/// A part of a file that the account must have.
 pub(crate) struct Row<'a> {
     pub(crate) line: u64,
     /// As it stands in the file.
@@ -41,37 +47,69 @@ pub(crate) struct Row<'a> {
 }
 
 pub(crate) enum Content<'a> {
-    /// The names of the columns, and the cells.
+    /// The names of the columns, and the cells, which may be fewer.
     Cells(&'a [String], &'a [Cow<'a, str>]),
-    Document(Map<String, Value>),
+    Document(Document<'a>),
     /// An action with its metadata, and the line after it, as text and parsed.
     Action(String, Map<String, Value>, Option<(&'a str, Map<String, Value>)>),
+    Skipped(Skip),
 }
+
+/// The length of the next part of a text, and its content unless it is punctuation. `None` if it goes on in the next chunk.
+pub(crate) type Step<'a> = Option<(usize, Option<Result<Content<'a>, String>>)>;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Reader {
+    /// The fields of the index, which settle how a file is read.
+    pub(crate) known: Vec<String>,
     decoder: Decoder,
+    has_begun: bool,
+    /// The bytes of a workbook so far.
+    workbook: Vec<u8>,
+    sheet: Option<String>,
     /// The text that is not yet cut into rows.
     text: String,
     lines_read: u64,
     format: Option<Format>,
     table: Table,
-    is_in_array: bool,
+    body: Body,
+    records: Records,
+    /// Set if the layout is a guess.
+    question: Option<Question>,
 }
 
 impl Reader {
+    pub(crate) fn new(known: Vec<String>) -> Self {
+        Self { known, ..Self::default() }
+    }
+
     pub(crate) fn delimiter(&self) -> Option<u8> {
         (self.format == Some(Format::Csv)).then(|| self.table.delimiter())
     }
 
+    pub(crate) fn is_workbook(&self) -> bool {
+        self.sheet.is_some()
+    }
+
+    /// What is not certain about the way in which the file is read.
+    pub(crate) fn questions(&self) -> impl Iterator<Item = &Question> {
+        self.decoder.question.iter().chain(&self.question)
+    }
+
     /// Says how the file is read.
     pub(crate) fn describe(&self) -> String {
+        if let Some(sheet) = &self.sheet {
+            return format!("the sheet {} of a workbook, {}", shown(sheet), self.table.describe());
+        }
         let format = match self.format {
-            Some(Format::Csv) => self.table.describe(),
+            Some(Format::Csv) => format!("CSV with {}, {}", delimiter::describe(self.table.delimiter()), self.table.describe()),
+            Some(Format::Json) if !self.records.path.is_empty() => format!("JSON with records in {}", shown(&self.records.path)),
             Some(Format::Json) => "JSON".to_owned(),
             Some(Format::Ndjson) => "JSON lines".to_owned(),
             Some(Format::Bulk) => "a bulk file".to_owned(),
+            Some(Format::AccessLog) => "an access log".to_owned(),
+            Some(Format::Lines) => "lines of text".to_owned(),
             None => "empty".to_owned(),
         };
         format!("{format}, {}", self.decoder.encoding())
@@ -79,40 +117,38 @@ impl Reader {
 
     /// Passes the rows that end in this chunk to `take`.
     pub(crate) fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options, take: &mut dyn FnMut(Row<'_>)) -> Result<()> {
-        let mut text = std::mem::take(&mut self.text);
-        self.decoder.decode(chunk, is_last, options.encoding.as_deref(), &mut text)?;
+        let text = self.text_of(chunk, is_last, options)?;
         if self.format.is_none() && (is_last || (text.len() >= HEAD_BYTES && text.contains(['\n', '\r', '{']))) {
-            if text.trim().is_empty() && is_last {
-                return Err(Error::illegal_argument("the file is empty"));
-            }
-            let format = options.format.unwrap_or_else(|| format_of(&text));
-            if format == Format::Csv {
-                self.table = Table::detect(&text, is_last, options)?;
-            }
-            self.format = Some(format);
+            self.detect(Head { text: &text, is_whole: is_last, is_sheet: self.is_workbook() }, options)?;
         }
         let (mut rest, mut cells) = (text.as_str(), Vec::new());
         while let Some(format) = self.format.filter(|_| !rest.is_empty()) {
             budget::spend(8);
             let line = self.lines_read.saturating_add(1);
             let step = match format {
-                Format::Csv => table_row(&self.table, rest, line, is_last, &mut cells),
-                Format::Json => array_item(&mut self.is_in_array, rest, is_last),
-                Format::Ndjson => csv::line_length(rest, is_last).map(|length| (length, line_of(&rest[..length]).map(document))),
-                Format::Bulk => action(rest, is_last),
+                Format::Csv => table_row(&self.table, &mut self.body, rest, (line, is_last), options, &mut cells),
+                Format::Json => self.records.step(rest, is_last),
+                Format::Bulk => bulk::action(rest, is_last),
+                Format::Ndjson | Format::AccessLog | Format::Lines => csv::line_length(rest, is_last)
+                    .map(|length| (length, Some(line_content(format, &self.table, &rest[..length], &mut cells)))),
             };
             let Some((length, content)) = step else { break };
             let (row, after) = rest.split_at(length);
             if let Some(content) = content {
-                let malformed = || format!("it has bytes that are not {}", self.decoder.encoding());
-                let content = if row.contains(MALFORMED) { Err(malformed()) } else { content };
-                take(Row { line, text: row.trim_end_matches(['\r', '\n']), content });
+                let is_malformed = row.contains(MALFORMED) && !matches!(content, Ok(Content::Skipped(_)));
+                let malformed = || format!("it has bytes that are not {}; --encoding names another", self.decoder.encoding());
+                take(Row {
+                    line,
+                    text: row.trim_end_matches(['\r', '\n']),
+                    content: if is_malformed { Err(malformed()) } else { content },
+                });
             }
-            (rest, self.lines_read) = (after, self.lines_read.saturating_add(csv::count_lines(row)));
+            let lines = if self.sheet.is_some() { 1 } else { csv::count_lines(row) };
+            (rest, self.lines_read) = (after, self.lines_read.saturating_add(lines));
         }
         let line = self.lines_read.saturating_add(1);
-        if is_last && self.is_in_array {
-            take(Row { line, text: "", content: Err("the array is not closed, so the file may be cut off".to_owned()) });
+        if let Some(what) = self.records.unclosed().filter(|_| is_last) {
+            take(Row { line, text: "", content: Err(format!("the {what} is not closed, so the file may be cut off")) });
         }
         if rest.len() + self.decoder.waiting_bytes() > ROW_BYTES_MAX {
             return Err(Error::illegal_argument(format!("the row in line {line} has more than [{ROW_BYTES_MAX}] bytes")));
@@ -120,110 +156,115 @@ impl Reader {
         self.text = rest.to_owned();
         Ok(())
     }
+
+    /// Returns the text that waits, with that of the chunk.
+    fn text_of(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<String> {
+        let is_first = !std::mem::replace(&mut self.has_begun, true);
+        if self.workbook.is_empty() && !(is_first && workbook::is_container(chunk)) {
+            let mut text = std::mem::take(&mut self.text);
+            return self.decoder.decode(chunk, is_last, options.encoding.as_deref(), &mut text).map(|()| text);
+        }
+        self.workbook.extend_from_slice(chunk);
+        if self.workbook.len() > workbook::BYTES_MAX {
+            return Err(Error::illegal_argument(format!("a workbook may have [{}] bytes; save it as CSV", workbook::BYTES_MAX)));
+        }
+        if !is_last {
+            return Ok(String::new());
+        }
+        let sheet = workbook::read(&std::mem::take(&mut self.workbook), options, &self.known)?;
+        (self.sheet, self.question) = (Some(sheet.name), sheet.question);
+        Ok(sheet.csv)
+    }
+
+    fn detect(&mut self, head: Head<'_>, options: &Options) -> Result<()> {
+        if head.is_whole && head.text.trim().is_empty() {
+            return Err(Error::illegal_argument("the file is empty"));
+        }
+        let is_laid_out = options.delimiter.is_some() || options.header_line.is_some();
+        let mut format = if head.is_sheet { Format::Csv } else { options.format.unwrap_or_else(|| format_of(head.text, is_laid_out)) };
+        let mut question = None;
+        match format {
+            Format::Csv => (self.table, question) = Table::detect(head, options, &self.known)?,
+            Format::AccessLog => self.table.columns = logs::ACCESS_COLUMNS.map(str::to_owned).into(),
+            Format::Lines => {
+                self.table.columns = vec![logs::LINE_COLUMN.to_owned()];
+                let text = "it is a log of no known format, whose lines can only be loaded whole".to_owned();
+                question = options.format.is_none().then(|| Question::new(text, [("format", "lines"), ("format", "csv")]));
+            }
+            Format::Json | Format::Ndjson => {
+                let given = options.records.as_deref().map(|path| (Records::at(path), None));
+                let found = given.or_else(|| Records::detect(head.text, &self.known).filter(|_| options.format != Some(Format::Ndjson)));
+                if let Some(found) = found {
+                    ((self.records, question), format) = (found, Format::Json);
+                }
+            }
+            Format::Bulk => {}
+        }
+        (self.format, self.question) = (Some(format), self.question.take().or(question));
+        Ok(())
+    }
 }
 
-/// The length of the next part of a text, and its content unless it has no data. `None` if it goes on in the next chunk.
-type Step<'a> = Option<(usize, Option<Result<Content<'a>, String>>)>;
-
-fn format_of(head: &str) -> Format {
+/// `is_laid_out` says whether the user has spoken of delimiters or headers, so that a log is a table too.
+fn format_of(head: &str, is_laid_out: bool) -> Format {
     let head = head.trim_start();
     if head.strip_prefix('[').is_some_and(|inside| inside.trim_start().starts_with(['{', '[', ']', '"'])) {
         return Format::Json;
     }
+    let lines: Vec<&str> = head.split(['\n', '\r']).filter(|line| line_of(line).is_some()).take(20).collect();
+    let share =
+        |fits: fn(&str) -> bool| if is_laid_out { 0 } else { 100 * lines.iter().filter(|line| fits(line)).count() / lines.len().max(1) };
     // The first lines may be a comment, or damaged. Objects that take several lines are indented.
-    let mut lines = head.split(['\n', '\r']).filter(|line| line_of(line).is_some()).take(3).filter(|line| line.starts_with('{'));
-    match lines.find_map(|line| object(line).ok()) {
-        Some(first) if is_action(&first) => Format::Bulk,
-        Some(_) => Format::Ndjson,
-        None if head.starts_with('{') => Format::Json,
-        None => Format::Csv,
+    match lines.iter().take(3).filter(|line| line.starts_with('{')).find_map(|line| object(line).ok()) {
+        Some(first) if bulk::is_action(&first) => Format::Bulk,
+        Some(_) if !lines[0].trim_end().ends_with("},") => Format::Ndjson,
+        _ if head.starts_with('{') => Format::Json,
+        _ if share(|line| logs::access_cells(line).is_some()) >= 50 => Format::AccessLog,
+        _ if share(logs::is_log_line) >= 20 && logs::is_log_line(lines[0]) => Format::Lines,
+        _ => Format::Csv,
     }
-}
-
-fn is_action(line: &Map<String, Value>) -> bool {
-    line.len() == 1 && line.iter().all(|(name, metadata)| ACTIONS.contains(&name.as_str()) && metadata.is_object())
 }
 
 /// Returns a line unless it is blank. Joined files have a byte order mark in the middle.
-fn line_of(text: &str) -> Option<&str> {
+pub(crate) fn line_of(text: &str) -> Option<&str> {
     Some(text.trim_start_matches('\u{feff}').trim()).filter(|line| !line.is_empty())
 }
 
-fn object(text: &str) -> Result<Map<String, Value>, String> {
-    budget::spend(text.len() / 16);
-    match tandem_common::json::parse(text.as_bytes()) {
-        Ok(Value::Object(fields)) => Ok(fields),
-        Ok(_) => Err("it is not a JSON object".to_owned()),
-        Err(error) => Err(format!("it is not valid JSON: {}", error.to_string().lines().next().unwrap_or_default())),
-    }
-}
-
-fn document(text: &str) -> Result<Content<'static>, String> {
-    object(text).map(Content::Document)
-}
-
-fn array_item(is_in_array: &mut bool, text: &str, is_last: bool) -> Step<'static> {
-    let blank = text.len() - text.trim_start_matches(|letter: char| letter.is_whitespace() || letter == ',').len();
-    if blank > 0 {
-        return (blank < text.len() || is_last).then_some((blank, None));
-    }
-    if text.starts_with(if *is_in_array { ']' } else { '[' }) {
-        *is_in_array = !*is_in_array;
-        return Some((1, None));
-    }
-    json::value_length(text, is_last).map(|length| (length, Some(document(&text[..length]))))
-}
-
-fn action(text: &str, is_last: bool) -> Step<'_> {
-    let length = csv::line_length(text, is_last)?;
-    let Some(line) = line_of(&text[..length]) else { return Some((length, None)) };
-    let first = object(line).map(|line| Some(line).filter(is_action).and_then(|line| line.into_iter().next()));
-    let (name, metadata) = match first {
-        Ok(Some((name, Value::Object(metadata)))) => (name, metadata),
-        Ok(_) => return Some((length, Some(Err("it is not an action, and none stands before it".to_owned())))),
-        Err(reason) => return Some((length, Some(Err(reason)))),
+fn line_content<'a: 'b, 'b>(
+    format: Format,
+    table: &'b Table,
+    text: &'a str,
+    cells: &'b mut Vec<Cow<'a, str>>,
+) -> Result<Content<'b>, String> {
+    let Some(line) = line_of(text) else { return Ok(Content::Skipped(Skip::Blank)) };
+    *cells = match format {
+        Format::AccessLog => logs::access_cells(line).ok_or("it is not a line of an access log; --format lines loads any line")?,
+        Format::Lines => vec![Cow::Borrowed(text.trim_end())],
+        _ => return Document::read(line).map(Content::Document),
     };
-    if name == "delete" {
-        return Some((length, Some(Ok(Content::Action(name, metadata, None)))));
-    }
-    let start = text.len() - text[length..].trim_start().len();
-    let end = start + csv::line_length(&text[start..], is_last)?;
-    let source = text[start..end].trim_end();
-    match object(source) {
-        Ok(fields) if !is_action(&fields) => Some((end, Some(Ok(Content::Action(name, metadata, Some((source, fields))))))),
-        Err(reason) if !source.is_empty() => Some((end, Some(Err(reason)))),
-        _ => Some((length, Some(Err("the action has no document".to_owned())))),
-    }
+    Ok(Content::Cells(&table.columns, cells))
 }
 
-fn table_row<'a: 'b, 'b>(table: &'b Table, text: &'a str, line: u64, is_last: bool, cells: &'b mut Vec<Cow<'a, str>>) -> Step<'b> {
+fn table_row<'a: 'b, 'b>(
+    table: &'b Table,
+    body: &mut Body,
+    text: &'a str,
+    (line, is_last): (u64, bool),
+    options: &Options,
+    cells: &'b mut Vec<Cow<'a, str>>,
+) -> Step<'b> {
     let length = match csv::split(text, table.delimiter(), is_last, cells) {
         Split::Incomplete => return None,
-        Split::Row(length) | Split::Unclosed(length) if line < table.first_line => return Some((length, None)),
+        Split::Unclosed(length) if line < table.first_line => return Some((length, Some(Ok(Content::Skipped(Skip::Title))))),
         Split::Unclosed(length) => return Some((length, Some(Err("a quote is not closed".to_owned())))),
         Split::Row(length) => length,
     };
+    let next = text[length..].bytes().find(|byte| *byte != b' ' && *byte != table.delimiter());
+    if next.is_none() && !is_last {
+        return None;
+    }
     let cells: &'b [Cow<'a, str>] = cells;
-    let Some(filled) = cells.iter().rposition(|cell| !cell.is_empty()).map(|last| last + 1) else { return Some((length, None)) };
-    let is_header = cells.iter().map(|cell| cell.trim_start_matches('\u{feff}')).eq(table.header.iter().map(String::as_str));
-    let fits = cells.len() >= table.width && filled <= table.columns.len();
-    if (is_header && table.width > 1) || (text.starts_with("# ") && !fits) || &text[..length] == "\u{1a}" {
-        return Some((length, None));
-    }
-    if !fits {
-        return Some((length, Some(Err(format!("the table has {} columns, but the row {}", table.width, cells.len())))));
-    }
-    let is_padding = |byte: u8| byte.is_ascii_whitespace() || byte == table.delimiter();
-    if is_totals(cells) && text[length..].bytes().all(is_padding) {
-        return is_last.then(|| (length, Some(Err("it is a row of totals".to_owned()))));
-    }
-    Some((length, Some(Ok(Content::Cells(&table.columns, cells)))))
-}
-
-/// Whether a row has a word for a sum, numbers, and nothing else.
-fn is_totals(cells: &[Cow<'_, str>]) -> bool {
-    let mut filled = cells.iter().filter(|cell| !cell.is_empty());
-    let is_number = |cell: &Cow<'_, str>| DecimalMark::ALL.into_iter().any(|mark| numbers::read(cell, mark).is_some());
-    let is_named = filled.next().is_some_and(|first| TOTALS.iter().any(|word| word.eq_ignore_ascii_case(first.trim_end_matches(':'))));
-    is_named && cells.len() > 1 && filled.all(is_number)
+    let row = Candidate { line, cells, is_before_gap: next.is_none_or(|byte| b"\r\n".contains(&byte)) };
+    let verdict = body.judge(table, &row, options.all_rows);
+    Some((length, Some(verdict.map(|skip| skip.map_or(Content::Cells(&table.columns, cells), Content::Skipped)))))
 }

@@ -1,23 +1,22 @@
-//! The first reading of a file, which counts what the values of each field look like.
+//! The first reading of a file, which counts its rows and what the values of each field look like.
 
-use super::dates::{self, Order};
-use super::numbers::{self, DecimalMark};
+use super::account::Skipped;
+use super::metadata::ID;
 use super::reader::{Content, Reader, Row};
+use super::tally::{Count, Tally};
 use super::{Options, shown};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use tandem_common::{Error, Result, budget};
 
 /// Further fields of JSON documents are left to dynamic mapping.
 const FIELDS_MAX: usize = 10_000;
-/// What exports write for a missing value. In a field of text they are text.
-const MISSING: [&str; 9] = ["na", "n/a", "#n/a", "null", "none", "nan", "\\n", "-", "?"];
-
-/// What stands for a calculation that has failed. It says nothing about the type of its field.
-const ERRORS: [&str; 8] = ["#DIV/0!", "#VALUE!", "#REF!", "#NAME?", "#NUM!", "inf", "-inf", "infinity"];
+/// How many rows are kept to be shown, and how long they may be.
+const FIRST_ROWS: usize = 5;
+const FIRST_ROW_BYTES_MAX: usize = 64 << 10;
+const GEOMETRIES: [&str; 6] = ["Point", "MultiPoint", "LineString", "MultiLineString", "Polygon", "MultiPolygon"];
 
 /// What is known about a file.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -27,67 +26,53 @@ pub struct Survey {
     pub(crate) name: String,
     /// Reads the file.
     pub(crate) reader: Reader,
-    /// The rows seen so far.
+    /// The rows seen so far, without those that are skipped.
     pub(crate) rows: Count,
+    pub(crate) skipped: Vec<Skipped>,
+    pub(crate) first_rows: Vec<FirstRow>,
     /// What their values were like, by field.
     pub(crate) fields: IndexMap<String, Tally>,
+    /// The metadata that JSON documents have had.
+    pub(crate) metadata: BTreeSet<String>,
     /// The first indices that the actions of a bulk file name.
     indices: BTreeSet<String>,
 }
 
-pub(crate) type Count = std::num::Saturating<u64>;
-
-/// How many values of a field can be read in each way.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Tally {
-    pub(crate) values: Count,
-    pub(crate) booleans: Count,
-    pub(crate) addresses: Count,
-    /// For each [`DecimalMark`].
-    pub(crate) numbers: [Count; 2],
-    pub(crate) has_fractions: [bool; 2],
-    /// Whether a number would lose something: leading zeros, or which of several currencies it is in.
-    pub(crate) has_codes: bool,
-    currency: Option<char>,
-    /// The numbers that could be recent days in a spreadsheet.
-    pub(crate) serials: Count,
-    pub(crate) dates: Count,
-    /// For each [`Order`].
-    pub(crate) orders: [Count; 3],
-    /// The first value of each kind, with its line.
-    pub(crate) ambiguous_number: Option<String>,
-    pub(crate) ambiguous_date: Option<String>,
-    pub(crate) text: Option<String>,
+/// A row that is kept to be shown.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct FirstRow {
+    pub(crate) line: u64,
+    pub(crate) text: String,
+    pub(crate) parts: Parts,
 }
 
-pub(crate) fn is_missing(cell: &str) -> bool {
-    MISSING.iter().any(|word| word.eq_ignore_ascii_case(cell))
+/// What is needed to convert a row again.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Parts {
+    Cells(Vec<String>),
+    Document {
+        source: String,
+        id: Option<String>,
+        routing: Option<String>,
+    },
+    /// The text has it all.
+    Action,
 }
 
-pub(crate) fn read_boolean(cell: &str) -> Option<bool> {
-    ["false", "true"].iter().position(|word| word.eq_ignore_ascii_case(cell)).map(|position| position == 1)
-}
-
-/// Returns the document in a search hit, as tools export them, or else `fields` itself.
-pub(crate) fn source_of(fields: &mut Map<String, Value>) -> Map<String, Value> {
-    match fields.remove("_source") {
-        Some(Value::Object(source)) => source,
-        other => {
-            let id = fields.shift_remove("_id");
-            let mut source = std::mem::replace(fields, id.map(|id| ("_id".to_owned(), id)).into_iter().collect());
-            source.extend(other.map(|value| ("_source".to_owned(), value)));
-            source
-        }
+fn is_geometry(object: &Map<String, Value>) -> bool {
+    match (object.get("type").and_then(Value::as_str), object.get("geometries")) {
+        (Some("GeometryCollection"), Some(parts)) => parts[0].as_object().is_some_and(is_geometry),
+        (kind, _) => kind.is_some_and(|kind| GEOMETRIES.contains(&kind)) && object.get("coordinates").is_some_and(Value::is_array),
     }
 }
 
-/// Calls `visit` with each value that is neither an object nor an array, and its path. The JSON parser has bounded the depth.
-pub(crate) fn visit_leaves(value: &mut Value, path: &mut String, visit: &mut dyn FnMut(&str, &mut Value)) {
+/// Calls `visit` with each geometry, each other value that is neither an object nor an array, and its path. The JSON parser has bounded
+/// the depth.
+fn visit_leaves(value: &Value, path: &mut String, visit: &mut dyn FnMut(&str, &Value)) {
     budget::tick();
     match value {
-        Value::Array(items) => items.iter_mut().for_each(|item| visit_leaves(item, path, visit)),
-        Value::Object(fields) => {
+        Value::Array(items) => items.iter().for_each(|item| visit_leaves(item, path, visit)),
+        Value::Object(fields) if path.is_empty() || !is_geometry(fields) => {
             let length = path.len();
             for (name, field) in fields {
                 path.extend([if length == 0 { "" } else { "." }, name]);
@@ -100,104 +85,66 @@ pub(crate) fn visit_leaves(value: &mut Value, path: &mut String, visit: &mut dyn
 }
 
 impl Survey {
-    /// Starts the survey of a file.
-    pub fn new(name: String) -> Self {
-        Self { name, ..Self::default() }
+    /// Starts the survey of a file. `mapping` is the one that the index has, or would get from templates.
+    pub fn new(name: String, mapping: &Value) -> Self {
+        let known = mapping["properties"].as_object().into_iter().flat_map(Map::keys).cloned().collect();
+        Self { name, reader: Reader::new(known), ..Self::default() }
     }
 
     /// Reads the next chunk of the file.
     ///
     /// # Errors
-    /// The file is empty, is of no known format, or is for several indices.
+    /// The file is empty, is of no known format, is for several indices, or lacks what an option names.
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<()> {
         let mut reader = std::mem::take(&mut self.reader);
         let read = reader.read(chunk, is_last, options, &mut |row| self.add(row));
         self.reader = reader;
-        let failure = read.err().map(|error| error.to_string()).or_else(|| {
-            let names = self.indices.iter().map(|name| shown(name)).collect::<Vec<_>>();
-            (names.len() > 1).then(|| format!("its actions name several indices, {}; send it to _bulk instead", names.join(" and ")))
-        });
-        failure.map_or(Ok(()), |reason| Err(Error::illegal_argument(format!("{}: {reason}", self.name))))
+        let names = self.indices.iter().map(|name| shown(name)).collect::<Vec<_>>();
+        let reason = match (read, &options.records) {
+            (Err(error), _) => error.to_string(),
+            _ if names.len() > 1 => format!("its actions name several indices, {}; send it to _bulk instead", names.join(" and ")),
+            (_, Some(path)) if is_last && self.rows.0 == 0 => format!("it has no records in {}", shown(path)),
+            _ => return Ok(()),
+        };
+        Err(Error::illegal_argument(format!("{}: {reason}", self.name)))
     }
 
-    fn add(&mut self, row: Row<'_>) {
-        self.rows += 1;
-        let source = match row.content {
+    fn keep(&mut self, line: u64, text: &str, parts: impl FnOnce() -> Parts) {
+        if self.first_rows.len() < FIRST_ROWS && text.len() <= FIRST_ROW_BYTES_MAX {
+            self.first_rows.push(FirstRow { line, text: text.to_owned(), parts: parts() });
+        }
+    }
+
+    fn add(&mut self, Row { line, text, content }: Row<'_>) {
+        self.rows += u64::from(!matches!(content, Ok(Content::Skipped(_))));
+        let source = match content {
             Err(_) => return,
+            Ok(Content::Skipped(kind)) => return Skipped::add(&mut self.skipped, kind, line, text),
             Ok(Content::Cells(columns, cells)) => {
                 if self.fields.is_empty() {
                     self.fields = columns.iter().map(|name| (name.clone(), Tally::default())).collect();
                 }
-                return self.fields.values_mut().zip(cells).for_each(|(tally, cell)| tally.add_cell(cell, row.line));
+                self.keep(line, text, || Parts::Cells(cells.iter().map(|cell| cell.to_string()).collect()));
+                return self.fields.values_mut().zip(cells).for_each(|(tally, cell)| tally.add_cell(cell, line));
             }
-            Ok(Content::Document(mut fields)) => source_of(&mut fields),
+            Ok(Content::Document(document)) => {
+                self.metadata.extend(document.left_out.into_iter().chain(document.id.as_ref().map(|_| ID.to_owned())));
+                let (id, routing) = (document.id, document.routing);
+                self.keep(line, text, || Parts::Document { source: document.source.into_owned(), id, routing });
+                document.fields
+            }
             Ok(Content::Action(action, metadata, source)) => {
                 let index = metadata.get("_index").and_then(Value::as_str).filter(|_| self.indices.len() < 2);
                 self.indices.extend(index.map(str::to_owned));
+                self.keep(line, text, || Parts::Action);
                 source.filter(|_| action != "update").map(|(_, fields)| fields).unwrap_or_default()
             }
         };
-        visit_leaves(&mut Value::Object(source), &mut String::new(), &mut |path, value| {
+        visit_leaves(&Value::Object(source), &mut String::new(), &mut |path, value| {
             if !self.fields.contains_key(path) && self.fields.len() < FIELDS_MAX {
                 self.fields.insert(path.to_owned(), Tally::default());
             }
-            self.fields.get_mut(path).into_iter().for_each(|tally| tally.add_json(value, row.line));
+            self.fields.get_mut(path).into_iter().for_each(|tally| tally.add_json(value, line));
         });
-    }
-}
-
-fn remember(first: &mut Option<String>, value: &str, line: u64) {
-    first.get_or_insert_with(|| format!("{} in line {line}", shown(value)));
-}
-
-impl Tally {
-    fn add_cell(&mut self, cell: &str, line: u64) {
-        if cell.is_empty() || is_missing(cell) || ERRORS.iter().any(|error| error.eq_ignore_ascii_case(cell)) {
-            return;
-        }
-        self.has_codes |= numbers::is_code(cell);
-        let numbers = DecimalMark::ALL.map(|mark| numbers::read(cell, mark));
-        let Some(number) = numbers.iter().flatten().next() else {
-            return if read_boolean(cell).is_some() { self.add_json(&Value::Bool(true), line) } else { self.add_text(cell, line) };
-        };
-        self.values += 1;
-        self.addresses += u64::from(numbers[0].is_none() && cell.parse::<IpAddr>().is_ok());
-        self.serials += u64::from(number.json.parse().is_ok_and(|days: f64| (25_000.0..55_000.0).contains(&days)));
-        self.has_codes |= number.currency.is_some_and(|currency| currency != *self.currency.get_or_insert(currency));
-        for (mark, number) in numbers.iter().enumerate() {
-            self.numbers[mark] += u64::from(number.is_some());
-            self.has_fractions[mark] |= number.as_ref().is_some_and(|number| !number.is_whole);
-        }
-        if matches!(&numbers, [Some(one), Some(other)] if one.json != other.json) {
-            remember(&mut self.ambiguous_number, cell, line);
-        }
-    }
-
-    fn add_json(&mut self, value: &Value, line: u64) {
-        match value {
-            Value::String(text) if !text.is_empty() => return self.add_text(text, line),
-            Value::Bool(_) => self.booleans += 1,
-            Value::Number(number) => {
-                self.numbers.iter_mut().for_each(|count| *count += 1);
-                self.has_fractions.iter_mut().for_each(|has| *has |= !number.is_i64());
-            }
-            _ => return,
-        }
-        self.values += 1;
-    }
-
-    fn add_text(&mut self, text: &str, line: u64) {
-        self.values += 1;
-        if let Some(spelling) = dates::read(text) {
-            self.dates += 1;
-            Order::ALL.into_iter().filter(|order| spelling.fits(*order)).for_each(|order| self.orders[order as usize] += 1);
-            if spelling.is_ambiguous() {
-                remember(&mut self.ambiguous_date, text, line);
-            }
-        } else if text.parse::<IpAddr>().is_ok() {
-            self.addresses += 1;
-        } else {
-            remember(&mut self.text, text, line);
-        }
     }
 }

@@ -4,16 +4,25 @@
 import { ApiError, errorOf, path } from "../lib/api.js";
 
 /** @import { Cluster } from "../lib/api.js" */
-/** @typedef {Record<string, string | number | string[]>} Options the options of `tandem load`, by their names */
-/** @typedef {{line: number, row: string, bulk: string}} Item */
+/** @typedef {Record<string, string | number | boolean | string[]>} Options the options of `tandem load`, by their names */
+/** @typedef {{line: number, row: string, bulk: string, id: string | null}} Item */
 /** @typedef {{line: number, row: string, reason: string}} Refusal */
-/** @typedef {{loaded: number, refused: (Refusal & {file: string})[]}} Outcome */
+/** @typedef {{text: string, choices: [string, string][]}} Question */
+/** @typedef {{mappings: {properties?: object} | undefined, exists: boolean}} Destination */
+/**
+ * @typedef {object} Outcome
+ * @property {number} loaded the rows that no later one has replaced
+ * @property {number} replaced
+ * @property {Set<string>} ids those that are loaded
+ * @property {(Refusal & {file: string})[]} refused
+ */
 /**
  * @typedef {object} Plan
- * @property {{name: string, rows: number, read_as: string}[]} files
+ * @property {{name: string, rows: number, read_as: string, skipped_in_words: string[]}[]} files
  * @property {{name: string, type: string, note: string}[]} fields
  * @property {{properties: object}} mappings
- * @property {{text: string, choices: [string, string][]}[]} questions
+ * @property {Question[]} questions
+ * @property {Question[]} warnings
  * @property {object[]} conversions
  * @property {boolean} exists
  */
@@ -24,6 +33,13 @@ const BUSY_PAUSE_MILLIS = 1000;
 const BUSY_PAUSES_MAX = 60;
 /** The browser holds the refused rows, so a load ends after this many. */
 const REFUSED_MAX = 100_000;
+/** How many ids are remembered to count the rows that are replaced. */
+const IDS_MAX = 5_000_000;
+/** A workbook is converted at once, and is sent in parts of at most this many rows. */
+const REQUEST_ROWS_MAX = 20_000;
+/** How workbooks begin. The node can read them only whole. */
+const WORKBOOKS = ["PK\x03\x04", "\xd0\xcf\x11\xe0"];
+const WORKBOOK_BYTES_MAX = 50 << 20;
 
 /**
  * Yields the chunks of a file as base64, unpacked, each with whether it is the last.
@@ -46,11 +62,12 @@ async function* chunksOf(file, onRead) {
   });
   const reader = (first === 0x1f && second === 0x8b ? raw.pipeThrough(new DecompressionStream("gzip")) : raw).getReader();
   const unreadable = () => Promise.reject(new Error(`${file.name} cannot be read: it is damaged or cut off, or it has been changed`));
-  for (let bytes = "", isLast = false; !isLast; ) {
+  for (let bytes = "", isLast = false, limit = 0; !isLast; ) {
     const { value = [], done } = await reader.read().catch(unreadable);
     for (let at = 0; at < value.length; at += 8192) bytes += String.fromCharCode(...value.subarray(at, at + 8192));
     isLast = done;
-    if (isLast || bytes.length >= CHUNK_BYTES) {
+    if (bytes.length >= 4) limit ||= WORKBOOKS.includes(bytes.slice(0, 4)) ? WORKBOOK_BYTES_MAX + 1 : CHUNK_BYTES;
+    if (isLast || (limit && bytes.length >= limit)) {
       yield { chunk: btoa(bytes), is_last: isLast };
       bytes = "";
     }
@@ -63,11 +80,12 @@ const step = ({ cluster, options, signal }, body) => cluster.post("/_console/loa
 /**
  * Reads the files once, and returns what is known about each.
  * @param {Job} job
+ * @param {string[]} known the fields of the index
  */
-export async function surveyFiles(job) {
+export async function surveyFiles(job, known) {
   const surveys = [];
   for (const file of job.files) {
-    let survey = { name: file.name };
+    let survey = { name: file.name, reader: { known } };
     for await (const chunk of chunksOf(file, job.onProgress)) ({ survey } = await step(job, { survey, ...chunk }));
     surveys.push(survey);
   }
@@ -76,19 +94,23 @@ export async function surveyFiles(job) {
 
 /**
  * @param {Job} job
- * @param {object[]} surveys
  * @param {string} index
- * @returns {Promise<Plan>}
+ * @returns {Promise<Destination>}
  */
-export async function planFor(job, surveys, index) {
-  const { cluster, signal } = job;
+export async function destinationOf({ cluster, signal }, index) {
   const found = await cluster.request("GET", path`/${index}/_mapping`, undefined, { signal });
   if (!found.ok && found.status !== 404) throw errorOf(found);
   const mappings = found.ok
     ? found.json[Object.keys(found.json).sort().at(-1) ?? ""]?.mappings
     : (await cluster.request("POST", path`/_index_template/_simulate_index/${index}`, undefined, { signal })).json?.template?.mappings;
-  return { ...(await step(job, { surveys, mappings })), exists: found.ok };
+  return { mappings, exists: found.ok };
 }
+
+/** @type {(job: Job, surveys: object[], destination: Destination) => Promise<Plan>} */
+export const planFor = async (job, surveys, destination) => ({
+  ...(await step(job, { surveys, ...destination })),
+  exists: destination.exists,
+});
 
 /**
  * Loads the files, and counts in `outcome`, which so also tells how far a failed load has come.
@@ -132,7 +154,8 @@ async function send(job, index, items, outcome) {
   /** @type {Refusal[]} */
   const refusals = [];
   const refuse = (/** @type {Item} */ { line, row }, /** @type {ApiError} */ { message }) => refusals.push({ line, reason: message, row });
-  const parts = [items];
+  const parts = [];
+  for (let at = 0; at < items.length; at += REQUEST_ROWS_MAX) parts.unshift(items.slice(at, at + REQUEST_ROWS_MAX));
   for (let part = parts.pop(), pauses = 0; part?.length; part = parts.pop()) {
     job.signal.throwIfAborted();
     const body = part.map((item) => item.bulk).join("");
@@ -145,11 +168,11 @@ async function send(job, index, items, outcome) {
     }
     const busy = [];
     for (const [position, item] of part.entries()) {
-      const { status, error } = response.ok
+      const { status, error, result } = response.ok
         ? Object.values(response.json.items[position])[0]
         : { ...response.json, status: response.status };
       const failure = () => errorOf({ status, json: { error }, text: "" });
-      if (response.ok && !error) outcome.loaded++;
+      if (response.ok && !error) count(outcome, item, result);
       else if (status === 429) busy.push(item);
       else if ([401, 403, 503].includes(status)) throw failure();
       else refuse(item, failure());
@@ -162,4 +185,16 @@ async function send(job, index, items, outcome) {
     }
   }
   return refusals;
+}
+
+/**
+ * Counts a row that the server has stored.
+ * @param {Outcome} outcome
+ * @param {Item} item
+ * @param {string} result
+ */
+function count(outcome, { id }, result) {
+  if (id && result === "updated" && outcome.ids.has(id)) outcome.replaced++;
+  else outcome.loaded++;
+  if (id && outcome.ids.size < IDS_MAX) outcome.ids.add(id);
 }

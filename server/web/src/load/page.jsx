@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { bytes, count, plural } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { Button, ErrorNote, Field, Icon, Meter, Note, Panel, Scroll } from "../ui/index.js";
-import { loadFiles, planFor, surveyFiles } from "./loader.js";
+import { destinationOf, loadFiles, planFor, surveyFiles } from "./loader.js";
 import "./load.css";
 
 /** @import { Cluster } from "../lib/api.js" */
@@ -13,14 +13,16 @@ import "./load.css";
 
 const TYPES = ["text", "keyword", "long", "double", "boolean", "date", "ip", "geo_point"];
 /** The options that may be given many times. */
-const LISTS = ["type", "date-format"];
+const LISTS = ["type", "date-format", "decimal"];
+/** The options that change how a file is cut into rows; `decimal` does in a workbook. */
+const LAYOUT = ["encoding", "format", "delimiter", "header-line", "all-rows", "sheet", "records", "decimal"];
 const SHOWN_REFUSALS = 20;
 
 /** @param {string} name of a file */
 const indexFor = (name) =>
   name
     .toLowerCase()
-    .replace(/(\.(csv|tsv|txt|json|jsonl|ndjson|gz))+$/, "")
+    .replace(/(\.(csv|tsv|txt|json|jsonl|ndjson|geojson|log|xlsx|xlsb|xlsm|xls|ods|gz))+$/, "")
     .replace(/[^\p{L}\p{N}]+/gu, "-")
     .replace(/^-|-$/g, "");
 
@@ -34,11 +36,7 @@ function Page({ cluster }) {
   const [work, setWork] = useState(/** @type {{label: string, done: number} | null} */ (null));
   const [error, setError] = useState(/** @type {unknown} */ (null));
   const running = useRef(new AbortController());
-  // Only these options change how a file is cut into rows.
-  const surveyed = useMemo(
-    () => ({ surveys: /** @type {object[] | null} */ (null) }),
-    [files, options.encoding, options.delimiter, options["header-line"]],
-  );
+  const surveyed = useMemo(() => ({ key: "", surveys: /** @type {object[]} */ ([]) }), [files]);
 
   /** @type {(label: string, act: (job: Job) => Promise<void>) => Promise<void>} */
   const run = async (label, act) => {
@@ -61,8 +59,11 @@ function Page({ cluster }) {
     setOutcome(null);
     if (!files.length || !index) return;
     run("Reading", async (job) => {
-      surveyed.surveys ??= await surveyFiles(job);
-      const next = await planFor(job, surveyed.surveys, index);
+      const destination = await destinationOf(job, index);
+      const known = Object.keys(destination.mappings?.properties ?? {});
+      const key = JSON.stringify([known, LAYOUT.map((option) => options[option])]);
+      if (surveyed.key !== key) Object.assign(surveyed, { key, surveys: await surveyFiles(job, known) });
+      const next = await planFor(job, surveyed.surveys, destination);
       if (!job.signal.aborted) setPlan(next);
     });
   }, [files, index, options]);
@@ -80,7 +81,7 @@ function Page({ cluster }) {
   };
   const load = (/** @type {Plan} */ chosen) =>
     run("Loading", async (job) => {
-      const counted = { loaded: 0, refused: [] };
+      const counted = { loaded: 0, replaced: 0, ids: new Set(), refused: [] };
       await loadFiles(job, chosen, index, counted).finally(() => setOutcome(counted));
     });
   const isLoading = work?.label === "Loading";
@@ -106,8 +107,18 @@ function Page({ cluster }) {
               {input("id", "Id field", "Otherwise ids are generated")}
               {input("time-zone", "Time zone", "Of times that name none; otherwise UTC")}
               {input("encoding", "Encoding", "Such as windows-1252")}
-              {input("delimiter", "Delimiter", "One character, or tab")}
+              {input("delimiter", "Delimiter", "One character, tab, spaces or none")}
               {input("header-line", "Line of the header", "0 for none")}
+              {input("sheet", "Sheet", "Of a workbook")}
+              {input("records", "Records", "Where a JSON object has them, such as data.items")}
+              <label class="check">
+                <input
+                  type="checkbox"
+                  checked={options["all-rows"] === true}
+                  onChange={(event) => setOptions({ ...options, "all-rows": event.currentTarget.checked })}
+                />
+                Also load totals and notes
+              </label>
             </div>
           </details>
           {plan && !outcome && <Preview plan={plan} onAnswer={answer} onLoad={() => load(plan)} />}
@@ -121,7 +132,7 @@ function Page({ cluster }) {
         </div>
       )}
       <ErrorNote error={error} />
-      {outcome && <Result outcome={outcome} index={index} isWhole={!error && !running.current.signal.aborted} />}
+      {outcome && <Result outcome={outcome} files={plan?.files ?? []} index={index} isWhole={!error && !running.current.signal.aborted} />}
     </div>
   );
 }
@@ -140,7 +151,7 @@ function DropTarget({ onFiles }) {
     <label class={`drop-target ${isOver ? "over" : ""}`} onDragOver={drag} onDragLeave={drag} onDrop={drag}>
       <Icon name="upload" />
       <strong>Drop files here, or choose them</strong>
-      <small>CSV, JSON arrays, JSON lines or bulk files, gzipped or not</small>
+      <small>CSV, workbooks, JSON, bulk files or access logs, gzipped or not</small>
       <input
         type="file"
         multiple
@@ -167,6 +178,7 @@ function Preview({ plan, onAnswer, onLoad }) {
             </li>
           ))}
         </ul>
+        <Skipped files={plan.files} />
         <Scroll label="Fields">
           <table>
             <thead>
@@ -198,13 +210,13 @@ function Preview({ plan, onAnswer, onLoad }) {
           </table>
         </Scroll>
       </Panel>
-      {plan.questions.map(({ text, choices }) => (
+      {[...plan.questions, ...plan.warnings].map(({ text, choices }) => (
         <Note key={text} tone="warn" role="alert">
           <div class="row">
             {text}.
             {choices.map(([option, value]) => (
               <Button key={value} small onClick={() => onAnswer(option, value)}>
-                {option === "decimal" ? `Decimal ${value}` : value}
+                {option === "date-format" ? value : `${option}: ${value}`}
               </Button>
             ))}
           </div>
@@ -219,8 +231,21 @@ function Preview({ plan, onAnswer, onLoad }) {
   );
 }
 
-/** @param {{outcome: Outcome, index: string, isWhole: boolean}} props */
-function Result({ outcome: { loaded, refused }, index, isWhole }) {
+/** @param {{files: Plan["files"]}} props */
+function Skipped({ files }) {
+  const lines = files.flatMap((file) => file.skipped_in_words.map((words) => `${file.name}: ${words}`));
+  if (!lines.length) return null;
+  return (
+    <ul class="entries">
+      {lines.map((line, position) => (
+        <li key={position}>{line}</li>
+      ))}
+    </ul>
+  );
+}
+
+/** @param {{outcome: Outcome, files: Plan["files"], index: string, isWhole: boolean}} props */
+function Result({ outcome: { loaded, replaced, refused }, files, index, isWhole }) {
   const download = () => {
     const url = URL.createObjectURL(new Blob(refused.map((row) => `${JSON.stringify(row)}\n`)));
     Object.assign(document.createElement("a"), { href: url, download: `${index}-refused.ndjson` }).click();
@@ -230,8 +255,10 @@ function Result({ outcome: { loaded, refused }, index, isWhole }) {
     <>
       <Note tone={isWhole ? "ok" : "warn"} role="status">
         {isWhole ? "" : "The load has ended early. "}
-        {plural(loaded, "row")} loaded. <a href={href("search", { index })}>Search {index}</a>
+        {plural(loaded, "row")} loaded. {replaced > 0 && `${plural(replaced, "row")} replaced by a later row with the same id. `}
+        <a href={href("search", { index })}>Search {index}</a>
       </Note>
+      <Skipped files={files} />
       {refused.length > 0 && (
         <Panel title={`${plural(refused.length, "row")} refused`} actions={<Button onClick={download}>Download the refused rows</Button>}>
           <ul class="entries">

@@ -18,14 +18,14 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, blocking};
-use tandem_load::{Batch, Conversion, Options, Plan, Question, Survey};
+use tandem_load::{Batch, Conversion, Destination, Options, Plan, Question, Survey};
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
     /// The index, alias or data stream; it is created if there is none
     #[arg(value_parser = parse_name)]
     index: String,
-    /// CSV, JSON arrays, JSON lines or bulk files, gzipped or not; `-` is standard input
+    /// CSV, workbooks, JSON, bulk files or access logs, gzipped or not; `-` is standard input
     #[arg(value_name = "FILE", required = true)]
     files: Vec<PathBuf>,
     /// Show the mapping and change nothing
@@ -51,15 +51,20 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let sources: Vec<Source> = arguments.files.iter().map(|path| Source::open(path)).collect::<Result<_>>()?;
     let existing = existing_mapping(&api, &index).await?;
     let expected = if existing.is_some() { Value::Null } else { template_mapping(&api, &index).await };
-    let mut plan = Plan::new(&survey(&sources, &arguments.options)?, &arguments.options, existing.as_ref().unwrap_or(&expected))?;
+    let destination = Destination { mapping: existing.as_ref().unwrap_or(&expected), exists: existing.is_some() };
+    let mut plan = Plan::new(&survey(&sources, &arguments.options, destination.mapping)?, &arguments.options, destination)?;
     output.tell(&page_of(&plan));
     if !plan.questions.is_empty() {
         let questions: Vec<String> = plan.questions.iter().map(asked).collect();
         return Err(Error::illegal_argument(format!("nothing was loaded. {}", questions.join("\n"))));
     }
     let mut result = json!({"index": arguments.index, "dry_run": arguments.dry_run, "files": plan.files, "mappings": plan.mappings});
+    result["warnings"] = plan.warnings.iter().map(asked).collect();
     if arguments.dry_run {
-        output.print_line(&result, "This was a dry run: nothing was changed.");
+        let mut page = Page::default();
+        describe_skipped(&plan, &mut page);
+        page.line("This was a dry run: nothing was changed.");
+        output.print(&result, &page);
         return Ok(ExitCode::SUCCESS);
     }
     prepare(&api, &index, existing.as_ref(), &plan.mappings).await?;
@@ -75,9 +80,13 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     // A user who may write but not refresh sees the documents a second later.
     let _ = api.call("POST", &format!("/{index}/_refresh"), None).await;
     let (mut page, took) = (Page::default(), seconds((clock::now() - began).as_secs_f64().ceil()));
-    page.line(&format!("{} loaded into {} in {took}", counted(sender.loaded, "row"), arguments.index));
+    page.line(&format!("{} loaded into {} in {took}", counted(sender.loaded(), "row"), arguments.index));
+    sender.describe_replacements(&mut page);
+    describe_skipped(&plan, &mut page);
     sender.refused.describe(&mut page);
-    (result["loaded"], result["refused"]) = (json!(sender.loaded), json!(sender.refused.count));
+    (result["loaded"], result["refused"]) = (json!(sender.loaded()), json!(sender.refused.count));
+    (result["replaced"], result["overwritten"]) = (sender.replacements.rows.into(), sender.replacements.documents.into());
+    result["skipped"] = plan.files.iter().flat_map(|file| &file.skipped).map(|skipped| skipped.count).sum::<u64>().into();
     result["refused_file"] = json!(sender.refused.path().map(|path| path.display().to_string()));
     output.print(&result, &page);
     Ok(failure_if(sender.refused.count > 0))
@@ -98,11 +107,11 @@ async fn template_mapping(api: &Api, index: &str) -> Value {
     simulated.map(|simulated| simulated["template"]["mappings"].clone()).unwrap_or_default()
 }
 
-fn survey(sources: &[Source], options: &Options) -> Result<Vec<Survey>> {
+fn survey(sources: &[Source], options: &Options, mapping: &Value) -> Result<Vec<Survey>> {
     let (mut progress, total, mut done) = (Progress::new("reading"), sources.iter().map(Source::length).sum(), 0);
     let mut surveys = Vec::new();
     for source in sources {
-        let (mut survey, mut chunks) = (Survey::new(source.name().to_owned()), source.chunks()?);
+        let (mut survey, mut chunks) = (Survey::new(source.name().to_owned(), mapping), source.chunks()?);
         while let Some((chunk, is_last)) = chunks.next_chunk()? {
             survey.read(&chunk, is_last, options)?;
             progress.update(Unit::Bytes, done + chunks.position(), total);
@@ -121,12 +130,19 @@ fn page_of(plan: &Plan) -> Page {
     let fields = plan.fields.iter().map(|field| (Tone::Plain, vec![field.name.clone(), field.field_type.clone(), field.note.clone()]));
     page.table(&["FIELD", "TYPE", "NOTE"], &fields.collect::<Vec<_>>());
     page.gap();
+    plan.warnings.iter().for_each(|warning| page.toned(Tone::Warning, &asked(warning)));
     page
+}
+
+fn describe_skipped(plan: &Plan, page: &mut Page) {
+    for file in &plan.files {
+        file.skipped_in_words.iter().for_each(|words| page.line(&format!("{}: {words}", file.name)));
+    }
 }
 
 fn asked(question: &Question) -> String {
     let choices: Vec<String> = question.choices.iter().map(|(option, value)| format!("--{option} {}", quoted(value))).collect();
-    format!("{}; say {}", question.text, choices.join(" or "))
+    if choices.is_empty() { question.text.clone() } else { format!("{}; say {}", question.text, choices.join(" or ")) }
 }
 
 /// Creates the index, or adds the fields that it lacks.

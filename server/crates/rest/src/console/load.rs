@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tandem_common::{Error, Result};
-use tandem_load::{Conversion, Options, Plan, Survey};
+use tandem_load::{Conversion, Destination, Options, Plan, Survey};
 
 /// It has one of `survey`, `surveys` and `conversion`, which says what to do.
 #[derive(Default, Deserialize)]
@@ -23,6 +23,8 @@ struct Step {
     surveys: Option<Vec<Survey>>,
     /// The mapping of the index, for a plan.
     mappings: Value,
+    /// Whether the index exists, for a plan.
+    exists: bool,
     conversion: Option<Conversion>,
 }
 
@@ -34,7 +36,9 @@ pub(super) async fn step(_app: App, call: Call) -> Result<Response> {
             survey.read(&chunk, step.is_last, &step.options)?;
             Response::ok(&json!({"survey": survey}))
         }
-        (None, Some(surveys), None) => Response::ok(&Plan::new(&surveys, &step.options, &step.mappings)?),
+        (None, Some(surveys), None) => {
+            Response::ok(&Plan::new(&surveys, &step.options, Destination { mapping: &step.mappings, exists: step.exists })?)
+        }
         (None, None, Some(mut conversion)) => {
             let batch = conversion.read(&chunk, step.is_last, &step.options)?;
             Response::ok(&json!({"conversion": conversion, "items": batch.items, "refusals": batch.refusals}))

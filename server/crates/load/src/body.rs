@@ -1,0 +1,185 @@
+//! Tells the rows of a table from what else its file has: titles, totals, notes and further tables.
+
+use super::account::Skip;
+use super::numbers::{self, DecimalMark};
+use super::sample::Kind;
+use super::table::Table;
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
+
+const TOTALS: [&str; 20] = [
+    "total",
+    "totals",
+    "subtotal",
+    "sum",
+    "summe",
+    "gesamt",
+    "insgesamt",
+    "gesamtsumme",
+    "zwischensumme",
+    "totale",
+    "totaal",
+    "totalt",
+    "suma",
+    "razem",
+    "celkem",
+    "итого",
+    "всего",
+    "合計",
+    "合计",
+    "합계",
+];
+const NOTES: [&str; 14] =
+    ["source", "sources", "note", "notes", "quelle", "hinweis", "stand", "fuente", "fonte", "nota", "bron", "źródło", "источник", "出典"];
+/// How many columns are added up to recognise totals.
+const SUMS_MAX: usize = 4;
+
+/// What the rows so far have shown.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Body {
+    /// Whether a blank line or a total stands between the last row and here.
+    is_after_gap: bool,
+    /// How many rows have followed another without a gap, less those with one.
+    density: i64,
+    /// The number of cells of the last row.
+    width: usize,
+    /// The line in which another table has begun.
+    other_table: Option<u64>,
+    sums: Vec<Sum>,
+}
+
+/// The numbers of a column so far, for each [`DecimalMark`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Sum {
+    all: [f64; 2],
+    since_total: [f64; 2],
+}
+
+/// A row of the file.
+pub(crate) struct Candidate<'a> {
+    pub(crate) line: u64,
+    pub(crate) cells: &'a [Cow<'a, str>],
+    /// Whether the file ends after it, or has a blank line.
+    pub(crate) is_before_gap: bool,
+}
+
+fn numbers_of(cell: &str) -> [Option<f64>; 2] {
+    let read = |mark| numbers::read(cell, mark)?.json.parse().ok().filter(|number: &f64| number.abs() < 1e18);
+    if cell.contains(['.', ',']) { DecimalMark::ALL.map(read) } else { [read(DecimalMark::Point); 2] }
+}
+
+/// The cells of the columns that are added up.
+fn summed<'a>(table: &'a Table, cells: &'a [Cow<'a, str>]) -> impl Iterator<Item = &'a str> {
+    let columns = (0..table.kinds.len()).rev().filter(|column| table.kinds[*column] == Kind::Number);
+    columns.take(SUMS_MAX).map(|column| cells.get(column).map_or("", AsRef::as_ref))
+}
+
+impl Body {
+    /// Returns why a row is skipped, `None` for data, or why it is refused. With `takes_all`, nothing below the header is a total or a note.
+    pub(crate) fn judge(&mut self, table: &Table, row: &Candidate<'_>, takes_all: bool) -> Result<Option<Skip>, String> {
+        let cells = row.cells;
+        let Some(last) = cells.iter().rposition(|cell| !cell.is_empty() && cell != "\u{1a}") else {
+            self.is_after_gap = true;
+            return Ok(Some(Skip::Blank));
+        };
+        let names = cells.iter().map(|cell| cell.trim_start_matches('\u{feff}'));
+        if row.line < table.first_line || (table.header.len() > 1 && names.eq(table.header.iter().map(String::as_str))) {
+            (self.is_after_gap, self.other_table) = (false, None);
+            return Ok(Some(match row.line {
+                line if line == table.header_line || line >= table.first_line => Skip::Header,
+                line if table.header_line > 0 && line > table.header_line => Skip::Units,
+                _ => Skip::Title,
+            }));
+        }
+        if !takes_all {
+            if self.other_table.is_none() && self.is_total(table, row)? {
+                self.sums.iter_mut().for_each(|sum| sum.since_total = [0.0; 2]);
+                return Ok(Some(Skip::Total));
+            }
+            if self.is_note(table, cells, last) {
+                return Ok(Some(Skip::Note));
+            }
+            if self.is_after_gap && self.density > 0 && !row.is_before_gap && self.names_columns(table, cells) {
+                self.other_table = Some(row.line);
+            }
+        }
+        if let Some(line) = self.other_table {
+            self.is_after_gap = false;
+            return Err(format!("it belongs to another table, which --header-line {line} loads; --all-rows takes it for the same"));
+        }
+        if last >= table.columns.len() {
+            return Err(format!("the table has {} columns, but the row {}", table.columns.len(), last + 1));
+        }
+        self.density = self.density.saturating_add(if std::mem::take(&mut self.is_after_gap) { -1 } else { 1 });
+        self.width = cells.len();
+        self.sums.resize(SUMS_MAX, Sum::default());
+        for (sum, cell) in self.sums.iter_mut().zip(summed(table, cells)) {
+            for (mark, number) in numbers_of(cell).into_iter().enumerate() {
+                sum.all[mark] += number.unwrap_or(0.0);
+                sum.since_total[mark] += number.unwrap_or(0.0);
+            }
+        }
+        Ok(None)
+    }
+
+    /// A firm may be called Total, so the word alone does not decide.
+    fn is_total(&self, table: &Table, row: &Candidate<'_>) -> Result<bool, String> {
+        let Some(label) = row.cells.iter().position(|cell| !cell.is_empty()).filter(|label| row.cells[*label].len() < 40) else {
+            return Ok(false);
+        };
+        let mut words = row.cells[label].split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty());
+        let is_named = words.any(|word| TOTALS.iter().any(|total| word.chars().flat_map(char::to_lowercase).eq(total.chars())));
+        if !is_named || row.cells[label + 1..].iter().any(|cell| !matches!(Kind::of(cell), Kind::Empty | Kind::Number)) {
+            return Ok(false);
+        }
+        let (mut equal, mut unequal, mut larger) = (0, 0, 0);
+        for (sum, cell) in self.sums.iter().zip(summed(table, row.cells)).filter(|(_, cell)| Kind::of(cell) == Kind::Number) {
+            let pairs = || numbers_of(cell).into_iter().enumerate().filter_map(|(mark, number)| Some((mark, number?)));
+            // The parts may be rounded.
+            let is_near = |number: f64, sum: f64| number != 0.0 && (number - sum).abs() <= 0.001 * sum.abs();
+            if pairs().any(|(mark, number)| is_near(number, sum.all[mark]) || is_near(number, sum.since_total[mark])) {
+                equal += 1;
+            } else {
+                unequal += 1;
+                larger += usize::from(pairs().any(|(mark, number)| number.abs() > 0.9 * sum.all[mark].abs()));
+            }
+        }
+        let is_misplaced = table.kinds.get(label).is_some_and(|kind| kind.is_value());
+        let is_last = row.is_before_gap && row.cells[label].split_whitespace().count() < 3;
+        match (equal > 0 && (self.density > 1 || is_last)) || (is_misplaced && unequal > 0) {
+            false if is_last && larger > 0 => {
+                Err("it looks like totals, but is not the sum of the rows above; --all-rows loads it".to_owned())
+            }
+            is_total => Ok(is_total),
+        }
+    }
+
+    fn is_note(&self, table: &Table, cells: &[Cow<'_, str>], last: usize) -> bool {
+        let first = cells.iter().position(|cell| !cell.is_empty()).unwrap_or(last);
+        let (text, is_short) = (cells[first].as_ref(), cells.len() < table.columns.len());
+        if table.columns.len() < 2 || (first < last && !is_short && !self.is_after_gap && !text.starts_with("# ")) {
+            return false;
+        }
+        let is_misplaced = table.kinds.get(first).is_some_and(|kind| kind.is_value()) && Kind::of(text) == Kind::Text;
+        let is_labelled = text.split_once([':', '：']).is_some_and(|(label, _)| NOTES.contains(&label.trim().to_lowercase().as_str()));
+        let is_marked = is_labelled || ["# ", "* ", "©"].iter().any(|mark| text.starts_with(mark));
+        if first < last {
+            // The punctuation of a note may have split it.
+            return is_marked && (is_misplaced || cells.len() != table.columns.len());
+        }
+        let words = text.split_whitespace().count();
+        is_marked || (is_misplaced && words > 1) || (self.is_after_gap && self.density > 0 && (is_misplaced || words > 2))
+    }
+
+    /// Whether a row is all names, and has them where this table has values, or has another width.
+    fn names_columns(&self, table: &Table, cells: &[Cow<'_, str>]) -> bool {
+        let filled = || cells.iter().enumerate().filter(|(_, cell)| !cell.is_empty());
+        let is_misplaced = |(column, cell): (usize, &Cow<'_, str>)| {
+            table.kinds.get(column).is_none_or(|kind| kind.is_value()) && !cell.starts_with(|first: char| first.is_ascii_digit())
+        };
+        let is_of_other_width = cells.len() != self.width && cells.len() != table.columns.len();
+        filled().count() > 1 && filled().all(|(_, cell)| Kind::of(cell) == Kind::Text) && (is_of_other_width || filled().any(is_misplaced))
+    }
+}

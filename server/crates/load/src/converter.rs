@@ -1,0 +1,183 @@
+//! Writes a row as the lines of a bulk request.
+
+use super::conversion::Reading;
+use super::dates::{self, Order};
+use super::document::visit_texts;
+use super::mapping::prefixes;
+use super::metadata::{ID, ROUTING};
+use super::reader::Content;
+use super::tally::{is_missing, read_boolean};
+use super::{Options, numbers, shown};
+use indexmap::{IndexMap, IndexSet};
+use jiff::tz::TimeZone;
+use serde_json::{Map, Value};
+use std::borrow::Cow;
+use tandem_common::{Result, budget};
+use tandem_mapping::field_types::{DateFormat, Rounding, parse_zone};
+
+pub(crate) struct Converter<'a> {
+    fields: IndexMap<&'a str, Field<'a>>,
+    /// The date fields and their parents.
+    date_paths: IndexSet<&'a str>,
+    id: Option<&'a str>,
+    zone: Option<TimeZone>,
+    iso: DateFormat,
+}
+
+struct Field<'a> {
+    /// The name as JSON, and a colon.
+    key: String,
+    reading: &'a Reading,
+    /// The format that the user has given, and whether it is one of the usual orders.
+    format: Option<(DateFormat, bool)>,
+    stored_format: Option<DateFormat>,
+}
+
+impl Field<'_> {
+    fn is_date(&self) -> bool {
+        matches!(self.reading, Reading::Date(..) | Reading::Serial(_))
+    }
+}
+
+fn action_line(name: &str, metadata: Map<String, Value>) -> String {
+    format!("{{\"{name}\":{}}}\n", Value::Object(metadata))
+}
+
+impl<'a> Converter<'a> {
+    pub(crate) fn new(
+        readings: &'a IndexMap<String, Reading>,
+        stored_formats: &IndexMap<String, String>,
+        options: &'a Options,
+    ) -> Result<Self> {
+        let field = |(name, reading): (&'a String, &'a Reading)| {
+            budget::spend(8);
+            let given = if let Reading::Date(_, format) = reading { format.as_deref() } else { None };
+            let format = given.map(DateFormat::new).transpose()?.zip(given.map(|format| Order::of_format(format).is_some()));
+            let stored_format = stored_formats.get(name).map(|format| DateFormat::new(format)).transpose()?;
+            Ok((name.as_str(), Field { key: format!("{}:", Value::from(name.as_str())), reading, format, stored_format }))
+        };
+        let fields: IndexMap<&str, Field<'_>> = readings.iter().map(field).collect::<Result<_>>()?;
+        let date_paths = fields.iter().filter(|(_, field)| field.is_date()).flat_map(|(name, _)| prefixes(name)).collect();
+        let zone = options.time_zone.as_deref().map(parse_zone).transpose()?;
+        Ok(Self { fields, date_paths, id: options.id.as_deref(), zone, iso: DateFormat::new("strict_date_optional_time")? })
+    }
+
+    /// Returns the id that a row overwrites and its lines; `None` if it has no data; or why it is refused.
+    pub(crate) fn convert(&self, content: Content<'_>) -> Result<Option<(Option<String>, String)>, String> {
+        let (id, routing, source) = match content {
+            Content::Skipped(_) => return Ok(None),
+            Content::Cells(_, cells) => {
+                let cell = |name: &str| Some(cells.get(self.fields.get_index_of(name)?)?.to_string()).filter(|cell| !cell.is_empty());
+                // Dashboards writes a dash for a document without routing.
+                (cell(self.id.unwrap_or(ID)), cell(ROUTING).filter(|routing| routing != "-"), self.of_cells(cells)?)
+            }
+            Content::Document(document) => {
+                let id = self.id.filter(|name| *name != ID).map_or_else(|| document.id.clone(), |name| document.id_in(name));
+                (id, document.routing, self.with_dates(&document.source)?.replace(['\n', '\r'], " "))
+            }
+            Content::Action(action, metadata, source) => {
+                let kept = metadata.into_iter().filter(|(key, _)| key != "_index" && key != "_type");
+                let metadata: Map<_, _> =
+                    kept.map(|(key, value)| (if key == ROUTING { "routing".to_owned() } else { key }, value)).collect();
+                let id = metadata.get(ID).filter(|id| matches!(action.as_str(), "index" | "create") && !id.is_null());
+                let id = id.map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned));
+                let source = match source {
+                    Some((text, _)) if action == "update" => format!("{text}\n"),
+                    Some((text, _)) => format!("{}\n", self.with_dates(text)?),
+                    None => String::new(),
+                };
+                return Ok(Some((id, action_line(&action, metadata) + &source)));
+            }
+        };
+        if let (None, Some(name)) = (&id, self.id) {
+            return Err(format!("{} is missing, which is the id", shown(name)));
+        }
+        let metadata =
+            [(ID, id.clone()), ("routing", routing)].into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.into())));
+        // Data streams take only `create`.
+        let action = action_line(if id.is_some() { "index" } else { "create" }, metadata.collect());
+        Ok(Some((id, format!("{action}{source}\n"))))
+    }
+
+    fn of_cells(&self, cells: &[Cow<'_, str>]) -> Result<String, String> {
+        let mut source = Vec::with_capacity(256);
+        source.push(b'{');
+        for ((name, field), cell) in self.fields.iter().zip(cells) {
+            if cell.is_empty() || *field.reading == Reading::Metadata || (*field.reading != Reading::Text && is_missing(cell)) {
+                continue;
+            }
+            source.extend((source.len() > 1).then_some(b','));
+            source.extend_from_slice(field.key.as_bytes());
+            let not = |what: &str| format!("{} in {} is not {what}", shown(cell), shown(name));
+            let json = match field.reading {
+                Reading::Text | Reading::Verbatim | Reading::Metadata => {
+                    serde_json::to_writer(&mut source, cell.as_ref()).map_err(|error| error.to_string())?;
+                    continue;
+                }
+                Reading::Boolean => Cow::Borrowed(if read_boolean(cell).ok_or_else(|| not("true or false"))? { "true" } else { "false" }),
+                Reading::Whole(mark) => {
+                    numbers::read(cell, *mark).filter(|number| number.is_whole).ok_or_else(|| not("a whole number"))?.json
+                }
+                Reading::Number(mark) => numbers::read(cell, *mark).ok_or_else(|| not("a number"))?.json,
+                Reading::Date(..) | Reading::Serial(_) => {
+                    Cow::Owned(Value::from(self.date(field, cell).ok_or_else(|| not("a date"))?).to_string())
+                }
+            };
+            source.extend_from_slice(json.as_bytes());
+        }
+        source.push(b'}');
+        String::from_utf8(source).map_err(|error| error.to_string())
+    }
+
+    /// Returns a date as its field takes it.
+    fn date(&self, field: &Field<'_>, text: &str) -> Option<String> {
+        let zone = self.zone.as_ref();
+        let exactly = || {
+            let millis = field.format.as_ref()?.0.parse(text, Rounding::Down, zone).ok()?;
+            Some(jiff::Timestamp::from_millisecond(millis).ok()?.to_string())
+        };
+        let iso = match field.reading {
+            Reading::Serial(mark) => dates::read_serial(numbers::read(text, *mark)?.json.parse().ok()?)?.iso(Order::Year, zone),
+            Reading::Date(order, _) => {
+                let in_order = || dates::read(text)?.iso(*order, zone);
+                if matches!(field.format, Some((_, false))) { exactly().or_else(in_order) } else { in_order().or_else(exactly) }
+            }
+            _ => None,
+        };
+        let Some(stored) = &field.stored_format else { return iso };
+        let converted = iso.and_then(|iso| Some(stored.print(self.iso.parse(&iso, Rounding::Down, None).ok()?)));
+        converted.or_else(|| stored.parse(text, Rounding::Down, None).ok().map(|_| text.to_owned()))
+    }
+
+    /// Rewrites the dates of a JSON document that the server would not read, and nothing else.
+    fn with_dates<'b>(&self, source: &'b str) -> Result<Cow<'b, str>, String> {
+        if self.date_paths.is_empty() {
+            return Ok(Cow::Borrowed(source));
+        }
+        let (mut rewritten, mut copied, mut failure) = (String::new(), 0, None);
+        visit_texts(source, "", 0, &|path| self.date_paths.contains(path), &mut |path, json| {
+            let Some(field) = self.fields.get(path).filter(|field| field.is_date()) else { return };
+            let is_given = field.format.is_some() || field.stored_format.is_some() || matches!(field.reading, Reading::Serial(_));
+            let text = match serde_json::from_str(json) {
+                Ok(Value::String(text)) if self.zone.is_some() || is_given || !is_iso(&text) => text,
+                Ok(Value::Number(_)) if is_given => json.to_owned(),
+                _ => return,
+            };
+            let date = self.date(field, &text);
+            if date.is_none() && !text.is_empty() && !is_missing(&text) {
+                failure = Some(format!("{} in {} is not a date", shown(&text), shown(path)));
+            }
+            // The values are parts of the source, and come in its order.
+            let start = json.as_ptr().addr() - source.as_ptr().addr();
+            if let Some(before) = source.get(copied..start) {
+                rewritten.extend([before, &Value::from(date).to_string()]);
+                copied = start + json.len();
+            }
+        });
+        failure.map_or_else(|| Ok(if copied == 0 { Cow::Borrowed(source) } else { Cow::Owned(rewritten + &source[copied..]) }), Err)
+    }
+}
+
+fn is_iso(text: &str) -> bool {
+    matches!(text.as_bytes(), [_, _, _, _, b'-', _, _, b'-', _, _] | [_, _, _, _, b'-', _, _, b'-', _, _, b'T', ..])
+}

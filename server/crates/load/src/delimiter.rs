@@ -1,0 +1,93 @@
+//! Finds what stands between the cells of a table.
+
+use super::csv::{NO_DELIMITER, SPACES};
+use super::numbers::{self, DecimalMark};
+use super::sample::{Head, Kind, Row, most_frequent};
+use super::{Question, shown};
+use tandem_common::{Error, Result};
+
+/// The last of equally good ones is chosen, so the comma, which also stands in numbers and in prose, comes first.
+const USUAL: [u8; 4] = [b',', b'|', b';', b'\t'];
+/// These stand in values so often that they are only offered.
+const UNUSUAL: [u8; 5] = [SPACES, b':', b'#', b'^', b'~'];
+const WORDS: [(&str, u8); 4] = [("tab", b'\t'), ("\\t", b'\t'), ("spaces", SPACES), ("none", NO_DELIMITER)];
+
+/// Reads the value of the option.
+pub(crate) fn parse(given: &str) -> Result<u8> {
+    match (WORDS.iter().find(|(word, _)| *word == given), given.as_bytes()) {
+        (Some(&(_, byte)), _) => Ok(byte),
+        (None, &[byte]) if !b"\"\r\n".contains(&byte) => Ok(byte),
+        _ => Err(Error::illegal_argument("the delimiter must be one ASCII character, or one of the words tab, spaces and none")),
+    }
+}
+
+fn word_for(delimiter: u8) -> String {
+    WORDS.iter().find(|(_, byte)| *byte == delimiter).map_or_else(|| char::from(delimiter).to_string(), |(word, _)| (*word).to_owned())
+}
+
+pub(crate) fn describe(delimiter: u8) -> String {
+    match delimiter {
+        b',' => "commas".to_owned(),
+        b';' => "semicolons".to_owned(),
+        b'\t' => "tabs".to_owned(),
+        SPACES => "spaces".to_owned(),
+        NO_DELIMITER => "one column".to_owned(),
+        other => format!("[{}] between cells", char::from(other)),
+    }
+}
+
+/// Returns the likeliest delimiter, with a question unless it is certain.
+pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question>) {
+    let rows_of = |delimiter: u8| {
+        let mut rows = head.rows(delimiter, skipped_lines);
+        if rows.iter().any(|row| !row.text.starts_with('#')) {
+            rows.retain(|row| !row.text.starts_with('#') || row.cells.len() > 1);
+        }
+        rows
+    };
+    let ask = |row: &Row<'_>, delimiter: u8| {
+        let text = format!("{} in line {} may be one cell or several", shown(row.text), row.line);
+        Some(Question::new(text, [delimiter, NO_DELIMITER].map(|choice| ("delimiter", word_for(choice)))))
+    };
+    let scored = USUAL.into_iter().filter_map(|delimiter| Some((score(&rows_of(delimiter))?, delimiter)));
+    let Some((_, best)) = scored.max_by_key(|(score, _)| *score) else {
+        let question = UNUSUAL.into_iter().find_map(|delimiter| {
+            let rows = rows_of(delimiter);
+            let (count, width) = most_frequent(rows.iter().map(|row| row.cells.len()))?;
+            let is_regular = count > 1 && width > 1 && rows[0].cells.len() == width && 10 * count >= 9 * rows.len();
+            let is_table = width > 2 || rows.iter().any(Row::has_values);
+            ask(&rows[0], delimiter).filter(|_| is_regular && is_table && !Kind::of(rows[0].text).is_value())
+        });
+        return (NO_DELIMITER, question);
+    };
+    // A single column may have commas in its numbers, or as punctuation.
+    let rows = if best == b',' { rows_of(best) } else { Vec::new() };
+    let Some((first, below)) = rows.split_first() else { return (best, None) };
+    let is_number = |row: &Row<'_>| DecimalMark::ALL.into_iter().any(|mark| numbers::read(row.text, mark).is_some());
+    let is_prose = |row: &Row<'_>| !row.text.starts_with('"') && row.text.matches(',').count() == row.text.matches(", ").count();
+    match below.iter().find(|row| row.cells.len() > 1) {
+        Some(_) if first.cells.len() == 1 && below.iter().all(is_number) => (NO_DELIMITER, None),
+        Some(row) if first.cells.len() == 1 && first.touches(&below[0]) && below.iter().all(is_prose) => (NO_DELIMITER, ask(row, best)),
+        _ if rows.iter().all(is_number) => (best, ask(first, best)),
+        _ => (best, None),
+    }
+}
+
+/// Rates how many rows are split, into the same number of cells, and without leaving another delimiter or a quote in a cell.
+fn score(rows: &[Row<'_>]) -> Option<usize> {
+    let split = || rows.iter().filter(|row| row.cells.len() > 1);
+    let (regular, _) = most_frequent(split().map(|row| row.cells.len()))?;
+    let is_clean = |cell: &str| {
+        let has_tight_comma = cell.matches(',').count() > cell.matches(", ").count();
+        !(has_tight_comma || cell.contains(['|', ';', '\t']) || cell.ends_with('"')) || Kind::of(cell).is_value()
+    };
+    let (mut cells, mut clean) = (0, 0);
+    for row in split() {
+        let is_quoted = |cell: &str| row.text.split(cell).nth(1).is_some_and(|after| after.starts_with('"'));
+        cells += row.cells.len();
+        // Looking for quotes takes the time of the whole row for each cell.
+        clean += row.cells.iter().filter(|cell| is_clean(cell) || (row.text.len() < 4_096 && is_quoted(cell))).count();
+    }
+    let is_plausible = 3 * split().count() > rows.len() || (rows[0].cells.len() > 1 && rows[0].filled() > 2);
+    is_plausible.then(|| (500 * (split().count() + regular) / rows.len()) * (500 + 500 * clean / cells))
+}

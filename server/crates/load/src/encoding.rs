@@ -1,0 +1,163 @@
+//! Chooses the encoding of a file that is not Unicode. The statistics of [`charset::guess`] need running text, which tables rarely have,
+//! so its choice counts only if the cells look like words in it: `£12` does, and `Ł12` does not.
+
+use super::{Question, shown};
+use encoding_rs::{Encoding, UTF_8, X_USER_DEFINED};
+use std::collections::BTreeSet;
+use tandem_common::{Error, Result, budget, charset};
+
+const WESTERN: &str = "windows-1252";
+/// The Western encoding of DOS, which `encoding_rs` lacks, and the upper half of its characters.
+const DOS: &str = "ibm850";
+const DOS_CHARACTERS: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤\
+                              ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}";
+const LATIN: [&str; 7] = [WESTERN, "windows-1250", "ISO-8859-2", "windows-1254", "windows-1257", "macintosh", DOS];
+const RARE_LATIN: [&str; 3] = ["windows-1258", "ISO-8859-4", "ISO-8859-13"];
+/// The letters beyond ASCII of the languages that use these encodings.
+const ALPHABETS: [&str; 16] = [
+    "äöüßé",
+    "àâæçéèêëîïôœùûüÿ",
+    "áéíñóúüàèòçï",
+    "áàâãçéêíóôõúü",
+    "àèéìòù",
+    "åäöæøéü",
+    "áðéíóúýþæö",
+    "ąćęłńóśźż",
+    "áčďéěíňóřšťúůýžäĺľôŕ",
+    "áéíóöőúüű",
+    "ăâîşţ",
+    "čćđšž",
+    "çğıİöşüâîû",
+    "ąčęėįšųūž",
+    "āčēģīķļņšūž",
+    "äöõüšž",
+];
+const WORDS_OF_ONE_LETTER: &str = "àáåèéíóöøįšž";
+/// What follows a pound sign in the names of columns.
+const AMOUNTS: [&str; 11] = ["m", "k", "s", "bn", "mn", "pa", "ph", "per", "million", "billion", "thousand"];
+const CELLS_MAX: usize = 1_000;
+/// With this many different cells, or bytes of another script, the statistics are trusted.
+const TRUSTED_CELLS: usize = 30;
+const TRUSTED_BYTES: usize = 12;
+
+/// Returns the usual name of an encoding, and the decoder that [`finish`] must follow.
+pub(crate) fn by_label(label: &str) -> Result<(&'static str, &'static Encoding)> {
+    if [DOS, "cp850"].iter().any(|name| name.eq_ignore_ascii_case(label)) {
+        return Ok((DOS, X_USER_DEFINED));
+    }
+    let usable = Encoding::for_label_no_replacement(label.as_bytes()).filter(|encoding| *encoding != encoding_rs::ISO_2022_JP);
+    let named = usable.map(|encoding| (encoding.name(), encoding));
+    named.ok_or_else(|| Error::illegal_argument(format!("the encoding {} is not supported", shown(label))))
+}
+
+/// Completes the decoding of `text` from the byte `start` on.
+pub(crate) fn finish(name: &str, text: &mut String, start: usize) {
+    if name == DOS {
+        let upper: Vec<char> = DOS_CHARACTERS.chars().collect();
+        let decoded = text.split_off(start);
+        text.extend(decoded.chars().map(|letter| if letter.is_ascii() { letter } else { upper[letter as usize & 0x7f] }));
+    }
+}
+
+/// The cells beyond ASCII in one encoding.
+struct Attempt {
+    name: &'static str,
+    cells: Vec<String>,
+    has_words: bool,
+    letters: BTreeSet<char>,
+}
+
+impl Attempt {
+    fn new(name: &'static str, cells: &BTreeSet<&[u8]>) -> Self {
+        let encoding = by_label(name).map_or(UTF_8, |(_, encoding)| encoding);
+        let decode = |cell: &&[u8]| {
+            budget::spend(cell.len());
+            let mut text = encoding.decode_without_bom_handling(cell).0.into_owned();
+            finish(name, &mut text, 0);
+            text
+        };
+        let cells: Vec<String> = cells.iter().map(decode).collect();
+        let letters = cells.iter().flat_map(|cell| cell.chars()).filter(|letter| !letter.is_ascii() && is_letter(*letter));
+        let has_words = 20 * cells.iter().filter(|cell| is_odd(cell)).count() <= cells.len();
+        Self { name, has_words, letters: letters.map(lowercase).collect(), cells }
+    }
+
+    fn is_language(&self) -> bool {
+        self.has_words && ALPHABETS.iter().any(|alphabet| self.letters.iter().all(|letter| alphabet.contains(*letter)))
+    }
+}
+
+/// Returns the likeliest encoding, with a question unless it is certain; `None` for ASCII.
+pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
+    let detected = charset::guess(bytes)?.name();
+    if detected == UTF_8.name() {
+        return Some((detected, None));
+    }
+    let cells = bytes.split(|byte| b"\r\n\t,;\"".contains(byte)).filter(|cell| !cell.is_ascii());
+    let cells: BTreeSet<&[u8]> = cells.take(CELLS_MAX).collect();
+    let (detected, latin) = (Attempt::new(detected, &cells), LATIN.map(|name| Attempt::new(name, &cells)));
+    let (western, is_latin) = (&latin[0], LATIN.contains(&detected.name) || RARE_LATIN.contains(&detected.name));
+    let has_rival = latin[1..].iter().any(Attempt::is_language);
+    let is_western = if detected.cells == western.cells {
+        western.is_language() || (western.has_words && !has_rival)
+    } else {
+        western.is_language() && (western.letters.is_empty() || !detected.has_words)
+    };
+    let is_detected = if is_latin {
+        detected.is_language() && (!western.is_language() || cells.len() >= TRUSTED_CELLS)
+    } else {
+        !western.has_words && !has_rival && cells.iter().copied().flatten().filter(|byte| !byte.is_ascii()).count() >= TRUSTED_BYTES
+    };
+    if is_western || is_detected {
+        return Some((if is_western { WESTERN } else { detected.name }, None));
+    }
+    let mut rivals: Vec<&Attempt> = Vec::new();
+    let likely = Some(western).filter(|western| western.has_words).into_iter().chain(latin.iter().filter(|attempt| attempt.is_language()));
+    for attempt in likely.chain([&detected, western]) {
+        if rivals.iter().all(|rival| rival.cells != attempt.cells) {
+            rivals.push(attempt);
+        }
+    }
+    let differing = (0..cells.len()).find(|at| rivals.iter().any(|rival| rival.cells[*at] != rivals[0].cells[*at]));
+    let question = differing.map(|at| {
+        let readings: Vec<String> = rivals.iter().map(|rival| format!("{} in {}", shown(&rival.cells[at]), rival.name)).collect();
+        let text = format!("its encoding is not certain: a cell is {}", readings.join(", and "));
+        Question::new(text, rivals.iter().map(|rival| ("encoding", rival.name)))
+    });
+    Some((rivals[0].name, question))
+}
+
+fn is_letter(letter: char) -> bool {
+    letter.is_alphabetic() && !"µºª".contains(letter)
+}
+
+fn lowercase(letter: char) -> char {
+    if letter == 'İ' { letter } else { letter.to_lowercase().next().unwrap_or(letter) }
+}
+
+/// Whether a cell has something that nobody writes in Latin letters.
+fn is_odd(cell: &str) -> bool {
+    let is_odd_word = |word: &str| match word.chars().count() {
+        1 => !word.chars().all(|letter| WORDS_OF_ONE_LETTER.contains(lowercase(letter))),
+        _ => !word.contains(|letter: char| letter.is_ascii()) && !["šį", "ış", "üç", "iš"].contains(&word),
+    };
+    let is_odd_character = |(at, character): (usize, char)| {
+        let rest = &cell[at + character.len_utf8()..];
+        let [before, after] = [cell[..at].chars().next_back(), rest.chars().next()].map(|next| next.filter(|next| is_letter(*next)));
+        match character {
+            '’' | '‘' | '´' | '–' | '—' | '…' | '·' | '°' | 'µ' | 'º' | 'ª' | '€' | '×' | '\u{a0}' | '\u{ad}' => false,
+            '“' | '”' | '„' | '«' | '»' | '•' | '²' | '§' => before.is_some() && after.is_some(),
+            '®' | '™' | '©' => after.is_some(),
+            '¿' | '¡' => before.is_some(),
+            '³' => after.is_some() || before.is_some_and(|unit| unit != 'm'),
+            '£' => {
+                let word = rest.split(|letter| !is_letter(letter)).next().unwrap_or_default();
+                after.is_some() && !AMOUNTS.iter().any(|amount| amount.eq_ignore_ascii_case(word))
+            }
+            _ if character.is_uppercase() => before.is_some_and(|before| before.is_lowercase() || after.is_some_and(char::is_lowercase)),
+            _ => character.is_control() || (!is_letter(character) && before.or(after).is_some()),
+        }
+    };
+    cell.split(|letter| !is_letter(letter)).filter(|word| !word.is_ascii()).any(is_odd_word)
+        || cell.char_indices().filter(|(_, character)| !character.is_ascii()).any(is_odd_character)
+}

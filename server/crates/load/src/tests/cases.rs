@@ -1,0 +1,178 @@
+//! Small files that are easily misread.
+
+use super::*;
+
+/// Compares one part of the outcome of each file, loaded with its options, with some JSON.
+fn assert_all(part: &str, cases: &[(&str, &str, &str)]) {
+    let wrong = cases.iter().filter_map(|(file, words, expected)| {
+        let found = load_with(file, words).map(|outcome| outcome[part].clone());
+        (found != Ok(serde_json::from_str(expected).unwrap())).then(|| format!("{file:?} {words}: {found:?}\n"))
+    });
+    let wrong: String = wrong.collect();
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+#[test]
+fn a_value_changes_only_when_its_meaning_is_certain() {
+    assert_all(
+        "documents",
+        &[
+            ("day\n03.05.2024", "", r#"[{"day":"2024-05-03"}]"#),
+            ("day\n03.05.2024", "--date-format day=MM.dd.yyyy", r#"[{"day":"2024-03-05"}]"#),
+            ("day\n01/02/2024", "--date-format dd/MM/yyyy", r#"[{"day":"2024-02-01"}]"#),
+            ("day\n24/02/01", "--date-format yy/MM/dd", r#"[{"day":"2024-02-01"}]"#),
+            ("day\n2024-02-01", "--date-format day=yyyy-dd-MM", r#"[{"day":"2024-01-02T00:00:00Z"}]"#),
+            ("from,to\n01/02/2024,13/02/2024", "", r#"[{"from":"2024-02-01","to":"2024-02-13"}]"#),
+            (
+                "docker,b,c,Datum\n20.10.17,2024.1.15,31-10-45,20.10.17",
+                "",
+                r#"[{"docker":"20.10.17","b":"2024.1.15","c":"31-10-45","Datum":"2017-10-20"}]"#,
+            ),
+            (r#"{"v":"20.10.17"}"#, "", r#"[{"v":"20.10.17"}]"#),
+            ("a,b,version,c\n01.10,12E3,1.10,1.", "", r#"[{"a":"01.10","b":"12E3","version":"1.10","c":"1."}]"#),
+            ("a,b\n1.1,5%\n1.10,7", "", r#"[{"a":"1.1","b":"5%"},{"a":"1.10","b":"7"}]"#),
+            ("lat;price\n52.520;12,5", "--decimal lat=point", r#"[{"lat":52.52,"price":12.5}]"#),
+            ("lat;price\n52.520;12,5", "--decimal point", r#"[{"lat":52.52,"price":"12,5"}]"#),
+        ],
+    );
+}
+
+#[test]
+fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
+    for (file, expected) in [
+        ("day,n\n01/02/2024,1\n03/04/2024,2\n", "[01/02/2024] in line 2 --date-format dd/MM/yyyy --date-format MM/dd/yyyy"),
+        ("a;n\nx;1.234\n", "--decimal point --decimal comma"),
+        ("a,n\nx,\"1,250\"\n", "--decimal point"),
+        ("lat;price\n52.520;12,5\n", "--decimal lat=point --decimal lat=comma"),
+        ("a,date\nx,45376\n", "spreadsheet"),
+        ("a,b\nx,1\ny,2\n\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 5"),
+        ("name,city\nAl,Rome\nBo,Oslo\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 4"),
+        ("Al,OK\nBo,OK\nCy,LATE\n", "--header-line 1 --header-line 0"),
+        ("1,5\n2,25\n", "--delimiter , --delimiter none"),
+        ("x  y\n1  2\n30 4\n", "--delimiter spaces"),
+        ("2024-03-05 10:15:01,123 INFO started, at last\n2024-03-05 10:15:02,004 WARN slow\n", "--format lines"),
+        (r#"{"order":1,"lines":[{"a":1}]}"#, "--records lines --records ."),
+        (r#"{"x":{"a":1},"y":{"a":2}}"#, "--records *"),
+    ] {
+        let found = load(file);
+        assert!(found.as_ref().is_err_and(|question| question.contains(expected)), "{file:?}: {found:?}");
+    }
+}
+
+#[test]
+fn an_encoding_is_right_or_asked() {
+    use encoding_rs::{GBK, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252, WINDOWS_1254};
+    for (encoding, text, is_certain) in [
+        (WINDOWS_1252, "Pens at £12.50", true),
+        (WINDOWS_1252, "Spend (£m)", true),
+        (WINDOWS_1252, "20°C – it’s 5 m³", true),
+        (WINDOWS_1252, "Müller Straße", true),
+        (WINDOWS_1252, "Tromsø", false),
+        (WINDOWS_1252, "crème brûlée", false),
+        (WINDOWS_1250, "Łukasz z Łodzi", true),
+        (WINDOWS_1250, "12 zł", false),
+        (WINDOWS_1250, "Dvořák", false),
+        (WINDOWS_1254, "Işık Yılmaz, İstanbul", false),
+        (WINDOWS_1251, "Иван Петров из Москвы", true),
+        (SHIFT_JIS, "東京都の人口です", true),
+        (GBK, "北京", false),
+    ] {
+        match load(encoding.encode(&format!("a;n\n{text};1\n")).0) {
+            Ok(found) => assert_eq!(found["documents"][0]["a"], text),
+            Err(question) => assert!(!is_certain && question.contains("--encoding"), "{text}: {question}"),
+        }
+    }
+    assert_eq!(load(b"item,cost\nPens,\xa312.50\n").unwrap()["documents"], json!([{"item": "Pens", "cost": 12.5}]));
+    assert_eq!(load_with(b"a,n\nM\x81ller \x9c5\xfd,1\n", "--encoding cp850").unwrap()["documents"][0]["a"], "Müller £5²");
+}
+
+#[test]
+fn no_row_is_taken_for_a_header_or_a_title() {
+    let log = r#"10.0.0.1 - al [10/Oct/2000:13:55:36 -0700] "GET /a,b HTTP/1.0" 200 - "-" "x (y, z)""#;
+    assert_all(
+        "documents",
+        &[
+            (
+                "25/03/2024,Rent,700,\n26/03/2024,Pay,,9",
+                "",
+                r#"[{"column_1":"2024-03-25","column_2":"Rent","column_3":700},{"column_1":"2024-03-26","column_2":"Pay","column_4":9}]"#,
+            ),
+            (",capital\nFrance,Paris\nPeru,Lima", "", r#"[{"column_1":"France","capital":"Paris"},{"column_1":"Peru","capital":"Lima"}]"#),
+            ("\"n\"\t\"m\"\n\"x\"\t1\t5", "", r#"[{"column_1":"x","n":1,"m":5}]"#),
+            ("1,5;1,25;1,75", "", r#"[{"column_1":1.5,"column_2":1.25,"column_3":1.75}]"#),
+            ("price\n1,5\n2,25", "", r#"[{"price":1.5},{"price":2.25}]"#),
+            ("land,2019,2020\nPeru,5,7", "", r#"[{"land":"Peru","2019":5,"2020":7}]"#),
+            ("x  y\n 1  2", "--delimiter spaces", r#"[{"x":1,"y":2}]"#),
+            ("firm,n\nShell,10\nBP,20\nTotal,15", "", r#"[{"firm":"Shell","n":10},{"firm":"BP","n":20},{"firm":"Total","n":15}]"#),
+            (
+                log,
+                "",
+                r#"[{"client":"10.0.0.1","user":"al","time":"2000-10-10T20:55:36Z","method":"GET","path":"/a,b","protocol":"HTTP/1.0","status":200,"user_agent":"x (y, z)"}]"#,
+            ),
+            (r#"{"count":2,"results":[{"a":1},{"a":2}],"next":null}"#, "", r#"[{"a":1},{"a":2}]"#),
+            (r#"{"took":1,"hits":{"total":{"value":1},"hits":[{"_id":"x","_score":1,"_source":{"a":1}}]}}"#, "", r#"[{"a":1}]"#),
+            (r#"{"order":1,"lines":[{"a":1}]}"#, "--records .", r#"[{"order":1,"lines":[{"a":1}]}]"#),
+        ],
+    );
+}
+
+#[test]
+fn every_line_that_is_skipped_is_named() {
+    let report = "Sales,\n\nshop,n\n,EUR\nA,1\nB,2\nTotal,3\n\nSource: us,\n";
+    assert_all(
+        "skipped",
+        &[
+            (report, "", r#"["1: Title","2: Blank","8: Blank","3: Header","4: Units","7: Total","9: Note"]"#),
+            (report, "--all-rows", r#"["1: Title","2: Blank","8: Blank","3: Header"]"#),
+            ("{\"count\":1,\n\"data\":[{\"a\":1}]}", "", r#"["1: Envelope"]"#),
+        ],
+    );
+    let refused = load("a,b,c\nx,1,2\ny,3,4\nz,5,6\n\nd,e\nw,7\n").unwrap()["refused"].to_string();
+    assert_eq!(refused.matches("--header-line 6").count(), 2, "{refused}");
+}
+
+#[test]
+fn one_cell_does_not_cost_its_row() {
+    let numbers = format!("street,house,n\n{}Elm,12a,n.a.\nOak\n", "Ash,7,1\n".repeat(50));
+    let feature = r#"{"type":"FeatureCollection","features":[{"geometry":{"type":"Point","coordinates":[1,2]}}]}"#;
+    assert_all("refused", &[(&numbers, "", "[]")]);
+    assert_all(
+        "types",
+        &[
+            (&numbers, "", r#"["text","text","long"]"#),
+            ("price,n\n12.00,1\n7.00,2", "", r#"["double","long"]"#),
+            (feature, "", r#"["geo_shape"]"#),
+            (r#"[{"a":1},{"a":{"b":2}}]"#, "", r#"["not indexed"]"#),
+        ],
+    );
+}
+
+#[test]
+fn exports_keep_their_ids_their_routing_and_their_digits() {
+    for (file, words, action, source) in [
+        (
+            r#"{"_id":"a","_routing":"r","_source":{"n":12345678901234567890123}}"#,
+            "",
+            r#"{"_id":"a","routing":"r"}"#,
+            r#"{"n":12345678901234567890123}"#,
+        ),
+        (r#"{"_id":{"k":1},"n":1.10,"d":["5 Mar 2024"]}"#, "", r#"{"_id":"{\"k\":1}"}"#, r#"{"n":1.10,"d":["2024-03-05"]}"#),
+        (r#"{"x":{"a":1}}"#, "--records *", r#"{"_id":"x"}"#, r#"{"a":1}"#),
+        ("_id,_index,_score,t\na,logs,-,\"Mar 5, 2024 @ 10:15:00.000\"", "", r#"{"_id":"a"}"#, r#"{"t":"2024-03-05T10:15:00"}"#),
+    ] {
+        assert_eq!(load_with(file, words).unwrap()["bulk"], format!("{{\"index\":{action}}}\n{source}\n"));
+    }
+}
+
+#[test]
+fn an_index_that_exists_decides_without_a_question() {
+    let day = json!({"type": "date", "format": "yyyy/MM/dd"});
+    let mapping = json!({"properties": {"n": {"type": "long"}, "lat": {"type": "double"}, "day": day, "results": {"properties": {}}}});
+    for (file, words, expected) in [
+        ("n;lat;price;new\n1.234;52.520;12,5;1.234", "", json!({"n": 1234, "lat": 52.52, "price": 12.5, "new": "1.234"})),
+        ("n,day\n12.00,03.05.2024", "--date-format day=MM.dd.yyyy", json!({"n": 12, "day": "2024/03/05"})),
+        (r#"{"results":[{"a":1}]}"#, "", json!({"results": [{"a": 1}]})),
+    ] {
+        assert_eq!(loaded_into(&mapping, file.as_bytes(), 1 << 20, &options(words)).unwrap()["documents"], json!([expected]));
+    }
+}

@@ -1,0 +1,143 @@
+//! Seeded tables, written in each dialect and locale, give the same documents or a question; and after the answers, the same documents.
+
+use super::workbooks::workbook;
+use super::*;
+use encoding_rs::{Encoding, SHIFT_JIS, UTF_8, UTF_16LE, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
+use jiff::civil::{Date, date};
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest::test_runner::RngSeed;
+
+const LANGUAGES: [(&Encoding, [&str; 4]); 7] = [
+    (UTF_8, ["Zoë; \"Z\"", "東京", "two\nlines", "a|b, c"]),
+    (UTF_16LE, ["Zoë", "東京", "tab\there", "plain"]),
+    (WINDOWS_1252, ["Pens, £3", "it’s", "Ink", "Café"]),
+    (WINDOWS_1252, ["Müller", "Köln", "Straße", "Bonn"]),
+    (WINDOWS_1250, ["Łódź", "Gdańsk", "Wrocław", "Radom"]),
+    (WINDOWS_1251, ["Москва", "Нижний Новгород", "Казань", "Omsk"]),
+    (SHIFT_JIS, ["東京都", "おおさか", "ソフト表", "Kobe"]),
+];
+/// The decimal mark, and what groups thousands.
+const NUMBERS: [(&str, &str); 6] = [(".", ""), (".", ","), (".", "'"), (",", ""), (",", "."), (",", " ")];
+/// Each for `strftime`, and for the option.
+const DATES: [(&str, &str); 8] = [
+    ("%Y-%m-%d", "yyyy-MM-dd"),
+    ("%Y/%m/%d", "yyyy/MM/dd"),
+    ("%d.%m.%Y", "dd.MM.yyyy"),
+    ("%d/%m/%Y", "dd/MM/yyyy"),
+    ("%-m/%-d/%y", "MM/dd/yyyy"),
+    ("%d-%m-%Y", "dd/MM/yyyy"),
+    ("%-d %b %Y", "dd/MM/yyyy"),
+    ("%B %-d, %Y", "MM/dd/yyyy"),
+];
+const HEADER: [&str; 6] = ["name", "count", "amount", "day", "zip", "remark"];
+
+/// The position of its name, its count, its amount in units of its last digit, its day, and whether it has a remark.
+type Record = (usize, u32, i32, Date, bool);
+
+#[derive(Clone, Debug)]
+struct Dialect {
+    language: usize,
+    delimiter: &'static str,
+    line_end: &'static str,
+    numbers: (&'static str, &'static str),
+    dates: (&'static str, &'static str),
+    decimals: usize,
+    /// Whether all cells are quoted, empty last cells are left out, a title stands above, and a note below.
+    habits: [bool; 4],
+}
+
+fn records() -> impl Strategy<Value = Vec<Record>> {
+    let day = (2001..2029_i16, 1..=12_i8, 1..=28_i8).prop_map(|(year, month, day)| date(year, month, day));
+    let record = (0..4_usize, prop_oneof![0..1_000_u32, 0..900_000_u32], prop_oneof![-9_999..99_999, 0..99_999_999], day, any::<bool>());
+    prop::collection::vec(record, 1..8)
+}
+
+fn dialects() -> impl Strategy<Value = Dialect> {
+    let (delimiters, ends) = (select(vec![",", ";", "\t", "|"]), select(vec!["\n", "\r\n", "\r"]));
+    (0..LANGUAGES.len(), delimiters, ends, select(NUMBERS.to_vec()), select(DATES.to_vec()), 1..=3_usize, any::<[bool; 4]>()).prop_map(
+        |(language, delimiter, line_end, numbers, dates, decimals, habits)| Dialect {
+            language,
+            delimiter,
+            line_end,
+            numbers,
+            dates,
+            decimals,
+            habits,
+        },
+    )
+}
+
+impl Dialect {
+    fn number(&self, value: i64, decimals: usize) -> String {
+        let digits = format!("{:0width$}", value.abs(), width = decimals + 1);
+        let (whole, fraction) = digits.split_at(digits.len() - decimals);
+        let groups: Vec<_> = whole.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
+        [if value < 0 { "-" } else { "" }, &groups.join(self.numbers.1), if decimals > 0 { self.numbers.0 } else { "" }, fraction].concat()
+    }
+
+    fn amount(&self, record: &Record) -> f64 {
+        f64::from(record.2) / 10_f64.powi(self.decimals as i32)
+    }
+
+    /// The rows of the table, in which `values` writes the count, the amount and the day.
+    fn rows(&self, records: &[Record], values: impl Fn(&Record) -> [String; 3]) -> Vec<Vec<String>> {
+        let row = |record: &Record| {
+            let name = LANGUAGES[self.language].1[record.0].to_owned();
+            [name].into_iter().chain(values(record)).chain(["01234", if record.4 { "seen" } else { "" }].map(str::to_owned)).collect()
+        };
+        let mut rows: Vec<Vec<String>> = [HEADER.map(str::to_owned).into()].into_iter().chain(records.iter().map(row)).collect();
+        rows.splice(..0, [vec!["Report".to_owned()], Vec::new()].into_iter().filter(|_| self.habits[2]));
+        rows.extend([Vec::new(), vec!["Source: our own count".to_owned()]].into_iter().filter(|_| self.habits[3]));
+        rows
+    }
+
+    fn csv(&self, records: &[Record]) -> Vec<u8> {
+        let values = |record: &Record| {
+            [self.number(record.1.into(), 0), self.number(record.2.into(), self.decimals), record.3.strftime(self.dates.0).to_string()]
+        };
+        let cell = |text: &String| {
+            let is_quoted = self.habits[0] || text.contains(self.delimiter) || text.contains(['"', '\n']);
+            if is_quoted { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.clone() }
+        };
+        let line = |mut row: Vec<String>| {
+            row.pop_if(|last| last.is_empty() && self.habits[1]);
+            row.iter().map(cell).collect::<Vec<_>>().join(self.delimiter) + self.line_end
+        };
+        let text: String = self.rows(records, values).into_iter().map(line).collect();
+        match LANGUAGES[self.language].0 {
+            encoding if encoding == UTF_16LE => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            encoding => encoding.encode(&text).0.into_owned(),
+        }
+    }
+
+    fn documents(&self, records: &[Record]) -> Value {
+        let document = |record: &Record| {
+            let (name, amount) = (LANGUAGES[self.language].1[record.0], self.amount(record).to_string().parse::<Value>().unwrap());
+            let mut document = json!({"name": name, "count": record.1, "amount": amount, "day": record.3.to_string(), "zip": "01234"});
+            document.as_object_mut().unwrap().extend(record.4.then(|| ("remark".to_owned(), "seen".into())));
+            document
+        };
+        records.iter().map(document).collect()
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 400, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_table_gives_the_same_documents_however_it_is_written_or_asks(records in records(), dialect in dialects()) {
+        let (csv, expected) = (dialect.csv(&records), dialect.documents(&records));
+        let mark = if dialect.numbers.0 == "." { "point" } else { "comma" };
+        let answers = format!("--encoding {} --decimal {mark} --date-format {}", LANGUAGES[dialect.language].0.name(), dialect.dates.1);
+        let sheet = dialect.rows(&records, |record| {
+            let serial = record.3.since(date(1899, 12, 30)).unwrap().get_days();
+            [format!("#{}", record.1), format!("${}", dialect.amount(record)), format!("@{serial}")]
+        });
+        let unaided = load(&csv).ok();
+        let others = [load_with(&csv, &answers), load(workbook(&[("Sheet", sheet)])), load(json!({"results": expected}).to_string())];
+        for outcome in unaided.map(Ok).into_iter().chain(others) {
+            prop_assert_eq!(outcome.map(|outcome| outcome["documents"].clone()), Ok(expected.clone()), "{}", String::from_utf8_lossy(&csv));
+        }
+    }
+}

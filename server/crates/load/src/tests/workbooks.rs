@@ -1,0 +1,51 @@
+//! Workbooks, which are written here as XLSX.
+
+use super::*;
+use std::io::{Cursor, Write as _};
+
+/// Returns a workbook whose sheets have rows of cells: `#1.5` is a number, `@45376` a date, `$12` has two decimals, and all else is text.
+pub(super) fn workbook(sheets: &[(&str, Vec<Vec<String>>)]) -> Vec<u8> {
+    const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let mut add = |name: &str, xml: &str| {
+        zip.start_file(name, zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored)).unwrap();
+        zip.write_all(xml.as_bytes()).unwrap();
+    };
+    let cell = |text: &String| match ["#", "@", "$"].iter().position(|mark| text.starts_with(mark)) {
+        Some(style) => format!(r#"<c s="{style}"><v>{}</v></c>"#, &text[1..]),
+        None => format!(r#"<c t="inlineStr"><is><t>{text}</t></is></c>"#),
+    };
+    let (mut names, mut links) = (String::new(), String::new());
+    for (number, (name, rows)) in sheets.iter().enumerate() {
+        let rows: Vec<String> = rows.iter().map(|row| format!("<row>{}</row>", row.iter().map(cell).collect::<String>())).collect();
+        add(&format!("xl/worksheets/{number}.xml"), &format!("<worksheet><sheetData>{}</sheetData></worksheet>", rows.concat()));
+        names += &format!(r#"<sheet name="{name}" r:id="r{number}"/>"#);
+        links += &format!(r#"<Relationship Id="r{number}" Type="{RELATIONS}/worksheet" Target="worksheets/{number}.xml"/>"#);
+    }
+    let main = format!(r#"<Relationship Id="r" Type="{RELATIONS}/officeDocument" Target="xl/workbook.xml"/>"#);
+    add("_rels/.rels", &format!("<Relationships>{main}</Relationships>"));
+    add("xl/_rels/workbook.xml.rels", &format!("<Relationships>{links}</Relationships>"));
+    add("xl/workbook.xml", &format!(r#"<workbook xmlns:r="{RELATIONS}"><sheets>{names}</sheets></workbook>"#));
+    add("xl/styles.xml", r#"<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="2"/></cellXfs></styleSheet>"#);
+    zip.finish().unwrap().into_inner()
+}
+
+fn rows(text: &str) -> Vec<Vec<String>> {
+    text.split('/').map(|row| row.split('|').map(str::to_owned).collect()).collect()
+}
+
+#[test]
+fn a_sheet_is_a_table_whose_lines_are_its_rows() {
+    let sales = rows("Sales//note|lat|day|price|zip/a\nb|#52.521|@45376.5|$12|01234/c|#1|@45377|$7/Total|||$19");
+    let file = workbook(&[("Empty", Vec::new()), ("Sales", sales.clone())]);
+    let found = loaded(&file, 100, &Options::default()).unwrap();
+    assert_eq!(found["documents"][0], json!({"note": "a\nb", "lat": 52.521, "day": "2024-03-25T12:00:00", "price": 12, "zip": "01234"}));
+    assert_eq!(found["types"], json!(["text", "double", "date", "double", "text"]));
+    assert_eq!(found["skipped"], json!(["1: Title", "2: Blank", "3: Header", "6: Total"]));
+    assert_eq!(load_with(&file, "--decimal comma").as_ref(), Ok(&found));
+
+    let several = workbook(&[("About", rows("text")), ("Sales", sales)]);
+    assert!(load(&several).unwrap_err().ends_with("--sheet About --sheet Sales"));
+    assert_eq!(load_with(&several, "--sheet Sales"), Ok(found));
+    assert!(load(&file[..file.len() / 2]).unwrap_err().contains("damaged"));
+}

@@ -1,0 +1,78 @@
+//! Chooses the type of a new field. A type is chosen only if every value has it, so that no cell costs its row.
+
+use super::column::Column;
+use super::conversion::SERIAL;
+use super::tally::{Count, Tally};
+
+/// Words in the names of fields whose digits are no amounts.
+const CODES: [&str; 14] =
+    ["ver", "release", "build", "section", "chapter", "code", "zip", "postcode", "plz", "phone", "telephone", "tel", "telefon", "fax"];
+const DATES: [&str; 3] = ["date", "datum", "fecha"];
+/// Endings of the names of days, as in `Buchungstag`.
+const DAYS: [&str; 9] = ["date", "datum", "fecha", "day", "tag", "data", "dato", "valuta", "дата"];
+
+fn has_word(name: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
+    name.rsplit('.').next().unwrap_or(name).to_lowercase().split(|letter: char| !letter.is_alphabetic()).any(is_wanted)
+}
+
+/// Whether a field may have the day numbers of a spreadsheet, and is named like it.
+pub(crate) fn is_serial(name: &str, columns: &[Column<'_>]) -> bool {
+    has_word(name, |word| DATES.contains(&word)) && columns.iter().all(|column| column.tally.serials == column.tally.values)
+}
+
+/// Returns the type, and what the user should know about it.
+pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, String) {
+    let sum = |count: &dyn Fn(&Column<'_>) -> Count| columns.iter().map(count).fold(Count::default(), |sum, count| sum + count).0;
+    let total = |count: fn(&Tally) -> Count| sum(&|column| count(column.tally));
+    let example = |of: fn(&Tally) -> &Option<String>| columns.iter().find_map(|column| of(column.tally).as_deref());
+    let has_fractions = columns.iter().any(|column| column.tally.has_fractions[column.mark().0 as usize]);
+    let kinds = [
+        (if has_fractions { "double" } else { "long" }, "numbers", sum(&|column| column.tally.numbers[column.mark().0 as usize])),
+        ("boolean", "true or false", total(|tally| tally.booleans)),
+        ("date", "dates", total(|tally| tally.dates)),
+        ("ip", "IP addresses", total(|tally| tally.addresses)),
+        ("geo_shape", "geometries", total(|tally| tally.shapes)),
+    ];
+    let values = total(|tally| tally.values);
+    let (field_type, what, count) = kinds.into_iter().max_by_key(|(.., count)| *count).unwrap_or(("text", "", 0));
+    if count < values {
+        let such_as = example(|tally| &tally.text).map_or(String::new(), |text| format!(", such as {text}"));
+        let note = format!("{} of {values} values are not {what}{such_as}; the type {field_type} would refuse their rows", values - count);
+        return ("text", if count >= values / 2 && count > 0 { note } else { String::new() });
+    }
+    let is_version = has_word(name, |word| word.ends_with("version"));
+    let is_day = has_word(name, |word| DAYS.iter().any(|day| word.ends_with(day)) && word != "tag" && word != "update");
+    let is_code = is_version || (!is_day && has_word(name, |word| CODES.contains(&word)));
+    let first = example(|tally| &tally.first);
+    let code = match field_type {
+        "long" | "double" => example(|tally| &tally.code)
+            .or(example(|tally| &tally.bare_exponent).filter(|_| !has_fractions))
+            .or(first.filter(|_| is_code && columns.iter().any(|column| column.tally.has_respellings))),
+        "date" => {
+            let is_said =
+                is_day || columns.iter().all(|column| column.given_format.is_some_and(|format| !format.to_lowercase().contains("yyyy")));
+            let is_doubtful = total(|tally| tally.doubtful_dates) == values;
+            first.filter(|_| (is_doubtful && !is_said) || (is_code && is_doubtful) || is_version)
+        }
+        "ip" => first.filter(|_| is_code),
+        _ => None,
+    };
+    let note = match (code, example(|tally| &tally.missing_mark)) {
+        (Some(code), _) if field_type == "date" => {
+            return ("text", format!("{code} may be a version or a code; a date format makes it a date"));
+        }
+        (Some(code), _) => return ("text", format!("{code} may lose something as the type {field_type}")),
+        // The server takes an empty string of JSON for `false`, and for no address.
+        (_, None) if matches!(field_type, "ip" | "boolean") && total(|tally| tally.missing) > 0 => return ("text", String::new()),
+        (_, Some(mark)) => format!("{} without a value left out, such as {mark}", cells(total(|tally| tally.missing))),
+        _ if total(|tally| tally.serials) >= values => {
+            format!("if these are a spreadsheet's dates, give the field the date format [{SERIAL}]")
+        }
+        _ => String::new(),
+    };
+    (field_type, note)
+}
+
+fn cells(count: u64) -> String {
+    format!("{count} cell{}", if count == 1 { "" } else { "s" })
+}

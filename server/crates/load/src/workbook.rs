@@ -1,0 +1,209 @@
+//! Writes a sheet of a workbook as CSV, so that it is read as any other table. Numbers and dates get spellings that leave no doubt.
+
+use super::numbers::DecimalMark;
+use super::{Options, Question, shown};
+use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets};
+use std::collections::BTreeMap;
+use std::io::{self, Cursor, Read, Seek, SeekFrom};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use tandem_common::{Error, Result, budget};
+
+/// A workbook has its index at the end, so all of it is held.
+pub(crate) const BYTES_MAX: usize = 50 << 20;
+/// A small workbook can unpack to any size.
+const TEXT_BYTES_MAX: usize = 256 << 20;
+const CELLS_MAX: usize = 10_000_000;
+
+/// Whether a file begins as ZIP archives or the older files of Office do.
+pub(crate) fn is_container(head: &[u8]) -> bool {
+    head.starts_with(b"PK\x03\x04") || head.starts_with(b"\xd0\xcf\x11\xe0")
+}
+
+pub(crate) struct Sheet {
+    pub(crate) name: String,
+    pub(crate) csv: String,
+    /// Set if other sheets have data too.
+    pub(crate) question: Option<Question>,
+}
+
+/// Lets the budget of a request stop the library while it unpacks.
+#[derive(Clone)]
+struct Metered<'a>(Cursor<&'a [u8]>);
+
+impl Read for Metered<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        budget::spend(1 + buffer.len() / 16);
+        self.0.read(buffer)
+    }
+}
+
+impl Seek for Metered<'_> {
+    fn seek(&mut self, position: SeekFrom) -> io::Result<u64> {
+        self.0.seek(position)
+    }
+}
+
+/// Reads the sheet that is named, or else one with data: by preference one that names a field in `known`.
+pub(crate) fn read(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {
+    catch_unwind(AssertUnwindSafe(|| choose(bytes, options, known))).unwrap_or_else(|payload| {
+        drop(budget::pass_on(payload));
+        Err(Error::illegal_argument("the workbook is damaged"))
+    })
+}
+
+fn choose(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {
+    let mut workbook = calamine::open_workbook_auto_from_rs(Metered(Cursor::new(bytes))).map_err(|_| {
+        Error::illegal_argument(
+            "the file is an archive, another document, or a workbook that is damaged or has a password; unpack it, or save it as CSV",
+        )
+    })?;
+    let mut sheets = workbook.sheets_metadata().to_vec();
+    sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
+    sheets.sort_by_key(|sheet| sheet.visible != SheetVisible::Visible);
+    let mut names: Vec<String> = sheets.into_iter().map(|sheet| sheet.name).collect();
+    let listed = |names: &[String]| names.iter().map(|name| shown(name)).collect::<Vec<_>>().join(", ");
+    if let Some(given) = &options.sheet {
+        if !names.contains(given) {
+            return Err(Error::illegal_argument(format!("it has no sheet {}, only {}", shown(given), listed(&names))));
+        }
+        names = vec![given.clone()];
+    }
+    let (mut chosen, mut filled) = (None::<(bool, Sheet)>, Vec::new());
+    for name in names {
+        let mut cells = Cells { mark: options.decimal_for(None)?.unwrap_or(DecimalMark::Point), texts: BTreeMap::new(), bytes: 0 };
+        cells.read(&mut workbook, &name).map_err(|error| Error::illegal_argument(format!("the sheet {}: {error}", shown(&name))))?;
+        let is_known = cells.texts.values().take(100).any(|text| known.contains(text));
+        if !cells.texts.is_empty() {
+            filled.push(name.clone());
+            if chosen.as_ref().is_none_or(|(was_known, _)| is_known && !was_known) {
+                chosen = Some((is_known, Sheet { name, csv: cells.into_csv()?, question: None }));
+            }
+        }
+    }
+    let (_, sheet) = chosen.ok_or_else(|| Error::illegal_argument("the workbook is empty"))?;
+    let text = format!("it has several sheets, {}", listed(&filled));
+    Ok(Sheet { question: (filled.len() > 1).then(|| Question::new(text, filled.iter().map(|name| ("sheet", name)))), ..sheet })
+}
+
+/// The filled cells of a sheet, by row and column.
+struct Cells {
+    mark: DecimalMark,
+    texts: BTreeMap<(u32, u32), String>,
+    bytes: usize,
+}
+
+fn too_large() -> Error {
+    Error::illegal_argument(format!("it has more than [{CELLS_MAX}] cells or [{TEXT_BYTES_MAX}] bytes; save it as CSV"))
+}
+
+fn damaged(error: impl std::fmt::Display) -> Error {
+    Error::illegal_argument(error.to_string())
+}
+
+impl Cells {
+    /// Reads cell by cell where the library can: a range takes memory for the empty cells too.
+    fn read(&mut self, workbook: &mut Sheets<Metered<'_>>, name: &str) -> Result<()> {
+        match workbook {
+            Sheets::Xlsx(workbook) => {
+                let mut reader = workbook.worksheet_cells_reader(name).map_err(damaged)?;
+                while let Some((cell, style)) = reader.next_cell_with_style_id().map_err(damaged)? {
+                    let format = reader.styles().get(style).and_then(|style| style.number_format.as_ref());
+                    self.add(cell.get_position(), &cell.get_value().clone().into(), format.map_or("", |format| &format.format_code))?;
+                }
+            }
+            Sheets::Xlsb(workbook) => {
+                let mut reader = workbook.worksheet_cells_reader(name).map_err(damaged)?;
+                while let Some(cell) = reader.next_cell().map_err(damaged)? {
+                    self.add(cell.get_position(), &cell.get_value().clone().into(), "")?;
+                }
+            }
+            Sheets::Xls(_) | Sheets::Ods(_) => {
+                let range = workbook.worksheet_range(name).map_err(damaged)?;
+                let (top, left) = range.start().unwrap_or_default();
+                for (row, column, value) in range.used_cells() {
+                    self.add((top + row as u32, left + column as u32), value, "")?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, position: (u32, u32), value: &Data, format: &str) -> Result<()> {
+        budget::spend(8);
+        let text = match value {
+            Data::Int(number) => number.to_string(),
+            Data::Float(number) if self.mark == DecimalMark::Comma => number_text(*number, format).replace('.', ","),
+            Data::Float(number) => number_text(*number, format),
+            Data::DateTime(moment) => moment_text(moment),
+            other => other.to_string(),
+        };
+        self.bytes += text.len();
+        if self.bytes > TEXT_BYTES_MAX || self.texts.len() == CELLS_MAX {
+            return Err(too_large());
+        }
+        if !text.trim().is_empty() {
+            self.texts.insert(position, text);
+        }
+        Ok(())
+    }
+
+    /// Every row that is not blank gets all columns, as when a spreadsheet saves CSV.
+    fn into_csv(self) -> Result<String> {
+        let last_column = self.texts.keys().map(|(_, column)| *column).max().unwrap_or(0);
+        let (mut csv, mut at) = (String::new(), (0, 0));
+        let pad = |csv: &mut String, filler: char, count: u32| {
+            let fits = csv.len() + count as usize <= TEXT_BYTES_MAX;
+            fits.then(|| csv.extend(std::iter::repeat_n(filler, count as usize))).ok_or_else(too_large)
+        };
+        for ((row, column), text) in self.texts {
+            budget::tick();
+            if row > at.0 {
+                pad(&mut csv, ',', last_column - at.1)?;
+                pad(&mut csv, '\n', row - at.0)?;
+                at = (row, 0);
+            }
+            pad(&mut csv, ',', column - at.1)?;
+            at.1 = column;
+            if text.contains([',', '"', '\n', '\r']) {
+                csv.extend(["\"", &text.replace('"', "\"\""), "\""]);
+            } else {
+                csv.push_str(&text);
+            }
+        }
+        pad(&mut csv, ',', last_column - at.1)?;
+        Ok(csv)
+    }
+}
+
+/// Keeps all digits, and what the format says about the kind: `00000` is a code, and `0.00` may have a fraction.
+fn number_text(number: f64, format: &str) -> String {
+    if number != 0.0 && !(1e-20..1e18).contains(&number.abs()) {
+        format!("{number:e}").replace('e', if number.abs() > 1.0 { "e+" } else { "e" })
+    } else if number.fract() != 0.0 {
+        number.to_string()
+    } else if (2..20).contains(&format.len()) && format.bytes().all(|byte| byte == b'0') {
+        format!("{number:0width$}", width = format.len())
+    } else if format.contains(".0") || format.contains('%') {
+        format!("{number:.2}")
+    } else {
+        number.to_string()
+    }
+}
+
+fn moment_text(moment: &ExcelDateTime) -> String {
+    let (year, month, day, hour, minute, second, millis) = moment.to_ymd_hms_milli();
+    if moment.is_duration() || moment.as_f64() < 1.0 {
+        let (sign, seconds) = (if moment.as_f64() < 0.0 { "-" } else { "" }, (moment.as_f64().abs() * 86_400_000.0).round() as u64);
+        let (seconds, fraction) = (seconds / 1_000, fraction_text(seconds % 1_000));
+        return format!("{sign}{:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60);
+    }
+    let date = format!("{year:04}-{month:02}-{day:02}");
+    match (hour, minute, second, millis) {
+        (0, 0, 0, 0) => date,
+        _ => format!("{date}T{hour:02}:{minute:02}:{second:02}{}", fraction_text(millis.into())),
+    }
+}
+
+fn fraction_text(millis: u64) -> String {
+    if millis == 0 { String::new() } else { format!(".{millis:03}") }
+}
