@@ -84,3 +84,14 @@ fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
     migrate(&node, 0, &["rollback", "--yes"]);
     assert!(is_closed(&old.node, "brief"));
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
+    const CLONE: &str = ".tandem-deleted-c-1";
+    let (old, node) = moved("", two_indices);
+    create(&old.node, CLONE, 1, 0);
+    migrate(&node, 0, &["finish", "--yes"]);
+    let status = node.must(200, "GET", MIGRATION, None);
+    assert!(status["indices"].as_array().unwrap().iter().any(|index| index["index"] == CLONE && index["state"] == "deleted"), "{status}");
+}

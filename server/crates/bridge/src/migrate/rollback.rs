@@ -8,7 +8,7 @@ use super::fence::{self, write_block};
 use super::phases::{Attempt, Work, failed};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, following};
+use super::{Plan, Selection, closed, following, set_aside};
 use crate::{Connection, push};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -252,6 +252,7 @@ async fn block_for_good(work: &mut Work<'_>) -> Result<()> {
     fence::raise(work, &old).await?;
     if work.migration.pushes {
         way_back::send_aliases(work, &old).await?;
+        set_aside::note_clones(work).await;
     }
     Ok(())
 }

@@ -14,7 +14,7 @@ use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::migration::Migration;
 
-/// The beginning of the name of a clone. The name and the UUID of the deleted index follow.
+/// The beginning of the name of a clone. The name and the UUID of the deleted index follow, and the start of the migration.
 const PREFIX: &str = ".tandem-deleted-";
 /// The most characters of that name. With four bytes each, the whole stays within the 255 that an index may have.
 const NAME_CHARS_MAX: usize = 50;
@@ -22,6 +22,14 @@ const NAME_CHARS_MAX: usize = 50;
 /// Whether an old index is such a clone. Pure.
 pub(super) fn is_clone(name: &str) -> bool {
     name.starts_with(PREFIX)
+}
+
+/// Notes the clones that the old cluster shows. An attempt that was cut short may have made one without a note.
+#[tandem_common::boxed]
+pub(super) async fn note_clones(work: &mut Work<'_>) {
+    let patterns = [format!("{PREFIX}*")];
+    let clones = survey::of(work.services, &work.connection, &patterns).await.unwrap_or_default();
+    work.migration.ledger.closed.extend(clones.into_keys());
 }
 
 /// Whether an old index is the counterpart of one that was deleted here. Pure.
@@ -59,17 +67,19 @@ pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<
 #[tandem_common::boxed]
 async fn move_to_clone(work: &mut Work<'_>, name: &str, there: &OldIndex) -> Result<()> {
     let (connection, path) = (work.connection.clone(), encode(&there.name));
-    let clone = format!("{PREFIX}{}-{}", name.chars().take(NAME_CHARS_MAX).collect::<String>(), there.target.uuid.to_lowercase());
+    // The index may have taken writes since an earlier migration cloned it.
+    let (short, started) = (name.chars().take(NAME_CHARS_MAX).collect::<String>(), work.migration.started_millis);
+    let clone = format!("{PREFIX}{short}-{}-{started}", there.target.uuid.to_lowercase());
     survey::put_settings(&connection, vec![blocked(work.migration, name, there)]).await?;
     if there.is_closed() {
         require_acknowledged(&connection, &format!("/{path}/_open"), None).await?;
     }
     make_clone(&connection, &path, &encode(&clone)).await?;
+    work.migration.ledger.closed.insert(clone.clone());
     connection.json(Method::DELETE, &format!("/{path}"), None).await?;
     work.migration.indices.remove(name);
     work.migration.ledger.old_uuids.remove(name);
     work.migration.ledger.closed.remove(name);
-    work.migration.ledger.closed.insert(clone.clone());
     closed::close_there(work, &BTreeSet::from([clone]), "closing the indices that were deleted here").await
 }
 
