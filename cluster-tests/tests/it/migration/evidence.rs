@@ -102,7 +102,7 @@ fn a_backing_index_that_was_renamed_is_not_left_behind_in_silence() {
     let node = node_beside(&old, "");
     old.node.must(200, "PUT", "/_index_template/logs", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
     old.node.must(200, "PUT", "/_data_stream/logs", None);
-    migrate(&node, 0, &["start", "logs", "--wait"]);
+    migrate(&node, 0, &["start", "logs", "--skip-refused", "--wait"]);
     create(&old.node, RENAMED, 1, 0);
     let list_it = |answer: &mut Value| answer["data_streams"][0]["indices"].as_array_mut().unwrap().push(json!({"index_name": RENAMED}));
     alter(&old, |request| request.target == "/_data_stream", list_it);
@@ -111,6 +111,8 @@ fn a_backing_index_that_was_renamed_is_not_left_behind_in_silence() {
         assert!(printed.contains(RENAMED) && printed.contains("would lack its documents"), "{printed}");
     }
     migrate(&node, 0, &["plan", "--exclude", "partial-*"]);
+    migrate(&node, 0, &["start", "--skip-refused"]);
+    migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
 }
 
 #[test]

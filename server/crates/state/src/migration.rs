@@ -120,6 +120,8 @@ pub struct Ledger {
     pub copied: BTreeSet<(String, String)>,
     /// The digests of the definitions here, by kind and name, as they were at the cut-over or were last sent.
     pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
+    /// The indices that the plan of the last start has refused.
+    pub skipped: BTreeSet<String>,
     /// The selected indices that the cut-over has left to the old cluster.
     pub left_behind: Option<BTreeSet<String>>,
     /// The indices here whose counterparts are being created, by name.

@@ -6,7 +6,7 @@ use super::phases::{Attempt, Work, failed};
 use crate::follower::{self, Depth};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use tandem_common::{IndexUuid, Result};
+use tandem_common::{IndexUuid, Result, feature_level};
 use tandem_following::verify::Difference;
 
 /// The copies that were found equal, each with the beginning of that cut-over. All of them may take longer than one attempt.
@@ -26,13 +26,15 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
         // What the attempt has noted about the old cluster may be out of date by now.
         return Ok(Attempt::Waiting(String::new()));
     }
-    if !work.migration.skips_refused {
-        let listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
+    let state = work.services.cluster.state();
+    // An index that was renamed since the start has lost its copy, and nobody has agreed to that. Below this level the ledger is dropped.
+    if !work.migration.skips_refused || state.feature_level >= feature_level::MIGRATION_PATTERN {
+        let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
+        listed.retain(|name, _| !work.migration.ledger.skipped.contains(name));
         if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
             return Err(failed(format!("index [{name}]: {reason}")));
         }
     }
-    let state = work.services.cluster.state();
     work.services.memory::<Verified>().0.lock().retain(|uuid, _| state.index_by_uuid(uuid).is_some());
     Ok(attempt)
 }

@@ -164,6 +164,8 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     let earlier = before.filter(|before| before.phase != Phase::Finished).map(|before| before.ledger.clone()).unwrap_or_default();
     let copied = earlier.copied.into_iter().chain(definition_sync::names_of(&plan.items)).collect();
     let closed = before.map(|before| before.ledger.closed.clone()).unwrap_or_default();
+    let skipped = plan.refused_indices().cloned().collect();
+    let waves = before.map(|before| waves::finished(before)).unwrap_or_default();
     let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
     let migration = Migration {
         revision: 0,
@@ -182,7 +184,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         user: None,
         detail: None,
         failure: None,
-        ledger: Ledger { copied, closed, waves: before.map(|before| waves::finished(before)).unwrap_or_default(), ..Ledger::default() },
+        ledger: Ledger { copied, closed, skipped, waves, ..Ledger::default() },
     };
     retry_on_conflict(context, || async {
         let state = services.cluster.state();

@@ -105,6 +105,10 @@ impl Plan {
         self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict != Verdict::Refused).map(|item| &item.name)
     }
 
+    pub(super) fn refused_indices(&self) -> impl Iterator<Item = &String> {
+        self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict == Verdict::Refused).map(|item| &item.name)
+    }
+
     pub(super) fn require_accepted(&self, selection: &Selection) -> Result<()> {
         let reasons: Vec<String> = self.items.iter().filter_map(Item::refusal).collect();
         if reasons.is_empty() || selection.skips_refused { Ok(()) } else { Err(Error::Validation { reasons }) }
