@@ -73,10 +73,15 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     let held = follow_all(work, &old).await?;
     for name in work.names() {
+        // This phase has no timeout.
+        if old.get(&name).is_some_and(OldIndex::is_closed) {
+            return Err(failed(format!("[{name}] is closed in the old cluster, so its last writes cannot be read; open it")));
+        }
         require_running(work, &name)?;
         let shards = follower::known_progress(work.services, &work.context, &name).await?;
-        if shards.iter().any(|shard| shard.is_copying || shard.write_lag_millis > LAG_MAX_MILLIS) {
-            return Ok(Attempt::Waiting(format!("[{name}] is still being copied")));
+        if let Some(shard) = shards.iter().find(|shard| shard.is_copying || shard.write_lag_millis > LAG_MAX_MILLIS) {
+            let why = shard.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
+            return Ok(Attempt::Waiting(format!("[{name}] is still being copied{why}")));
         }
     }
     if let Some(detail) = held {
