@@ -2,8 +2,9 @@
 
 use super::old::Old;
 use super::walk::migrate;
-use super::{LIMIT, create, node_beside, sources, write};
+use super::{LIMIT, copied, create, node_beside, sources, write};
 use serde_json::{Value, json};
+use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::{TestNode, eventually, replication_status};
 
@@ -79,6 +80,30 @@ fn a_copy_through_a_search_pipeline_is_found_by_the_statistics() {
     let (_old, node) = from_a_disguised_opensearch("SearchPipelineApplied");
     let printed = migrate(&node, 1, &["cutover", "--yes"]);
     assert!(printed.contains("has [10] documents here and [20] there"), "{printed}");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_count_that_differs_after_the_last_writes_lifts_the_block_before_the_timeout() {
+    let (old, node) = copied("", |old| {
+        create(old, "a", 1, 0);
+        write(old, "a", 0..10, "first");
+    });
+    let (client, is_blocked) = (old.node.client(), AtomicBool::new(false));
+    old.intercept(move |request| {
+        if request.target == "/a/_block/write" && !is_blocked.swap(true, Ordering::Relaxed) {
+            client.json("PUT", "/a/_doc/last", Some(&json!({}))).unwrap();
+        }
+        if !is_blocked.load(Ordering::Relaxed) || !request.target.contains("/_stats") {
+            return None;
+        }
+        let (status, mut stats) = client.json("GET", &request.target, None).unwrap();
+        *stats.pointer_mut("/indices/a/shards/0/0/docs/count")? = json!(99);
+        Some((status, stats))
+    });
+    let printed = migrate(&node, 1, &["cutover", "--yes"]);
+    assert!(printed.contains("[a][0] lacks documents: [docs.count] is [99]"), "{printed}");
+    old.node.must(201, "PUT", "/a/_doc/x", Some(&json!({})));
 }
 
 #[test]

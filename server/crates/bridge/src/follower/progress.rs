@@ -55,6 +55,9 @@ pub struct ShardProgress {
     pub leader_answered: bool,
     /// Whether the follower has everything up to that number.
     pub is_drained: bool,
+    /// Whether a drain has reached that number with fewer documents than the leader counts.
+    #[serde(skip)]
+    pub lacks_documents: bool,
     /// The error that interrupts following.
     pub failure: Option<String>,
     /// The same error, and its time in epoch milliseconds.
@@ -249,7 +252,7 @@ pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit
             for shard in shards.iter_mut().filter(|shard| shard.is_drained) {
                 let (theirs, ours) = (shard.total_documents, shard.copied_documents);
                 if lacks_documents(&mapping, (theirs, ours), 0) {
-                    shard.is_drained = false;
+                    (shard.is_drained, shard.lacks_documents) = (false, true);
                     shard.failure = Some(format!("[docs.count] is [{theirs}] there and [{ours}] here"));
                 }
             }

@@ -4,7 +4,7 @@
 //! still the one from before its drain has not changed, and the marks of all indices take a few requests.
 
 use super::cutover::{for_each, require_running};
-use super::phases::Work;
+use super::phases::{Work, failed};
 use super::survey::{self, Survey, counterpart};
 use crate::follower::{self, lists};
 use crate::push::target;
@@ -15,6 +15,7 @@ use std::time::Duration;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{IndexUuid, Result};
 use tandem_following::drain::Drain;
+use tandem_state::migration::Phase;
 
 /// How long an index that seemed quiet may take. Otherwise it is left for later.
 const QUIET_LIMIT: Duration = Duration::from_secs(5);
@@ -95,7 +96,14 @@ async fn drain_one(work: &Work<'_>, name: &str, mark: Option<&Mark>, limit: Dura
     if is_reached {
         return Ok(None);
     }
-    let (time, shards) = (Drain::within(limit), follower::drain(work.services, &work.context, name, limit).await?);
+    let (time, mut shards) = (Drain::within(limit), follower::drain(work.services, &work.context, name, limit).await?);
+    // The first count may be from before the last refresh. Writes are stopped, so no later one differs from the second.
+    if work.migration.phase == Phase::Draining && shards.iter().any(|shard| shard.lacks_documents) {
+        shards = follower::drain(work.services, &work.context, name, time.left()).await?;
+        if let Some(shard) = shards.iter().find(|shard| shard.lacks_documents && !time.left().is_zero()) {
+            return Err(failed(format!("[{name}][{}] lacks documents: {}", shard.shard, shard.failure.as_deref().unwrap_or_default())));
+        }
+    }
     if let Some(shard) = shards.iter().find(|shard| !shard.is_drained) {
         let why = shard.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
         return Ok(Some(format!("[{name}][{}] does not have every write yet{why}", shard.shard)));
