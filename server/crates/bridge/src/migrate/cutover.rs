@@ -129,9 +129,10 @@ pub(super) async fn stop_writes(work: &Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     // The status names what is missing of it once the writes have moved.
     fence::raise(work, &old).await?;
-    peculiar::lift_read_only(work, &old).await?;
-    let mut have_ended = true;
-    for list in lists(&survey::names_there(&old, work.migration)) {
+    let blocked = peculiar::replace_read_only(work, &old).await?;
+    let (mut names, mut have_ended) = (survey::names_there(&old, work.migration), true);
+    names.retain(|name| !blocked.contains(name));
+    for list in lists(&names) {
         have_ended &= block_there(&work.connection, &list).await?;
     }
     if !have_ended {

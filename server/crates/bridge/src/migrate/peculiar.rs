@@ -1,11 +1,14 @@
 //! Old indices with settings that change how they move: what the plan says of them, and what a cut-over does for them.
 
-use super::phases::Work;
-use super::survey::{self, Survey, Update, counterpart};
+use super::phases::{Work, is_lasting};
+use super::survey::{Survey, counterpart};
+use crate::follower::lists;
+use crate::push::target::send_settings;
 use crate::translate::{Note, Verdict};
-use serde_json::{Map, Value};
+use serde_json::Value;
+use std::collections::BTreeSet;
 use tandem_common::Result;
-use tandem_common::settings::catalogue::{APPEND_ONLY, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, TRANSLOG_DURABILITY};
+use tandem_common::settings::catalogue::{APPEND_ONLY, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, TRANSLOG_DURABILITY};
 use tandem_state::migration::MigratedIndex;
 
 /// The subject of a note that says why the old index would not take the writes that are made here.
@@ -51,14 +54,27 @@ pub(super) fn was_read_only(index: &MigratedIndex) -> bool {
     index.former_settings.get(BLOCKS_READ_ONLY.key).is_some_and(|blocked| blocked == "true")
 }
 
-/// Lifts `index.blocks.read_only`, which would refuse the write block that takes its place. Its former value has been noted.
+/// Replaces `index.blocks.read_only`, whose former value has been noted, with a write block. Returns the old indices that have got it.
+///
+/// Later releases of OpenSearch lift it only by a request that does nothing else. A write that gets in before the block is drained too.
 #[tandem_common::boxed]
-pub(super) async fn lift_read_only(work: &Work<'_>, old: &Survey) -> Result<()> {
-    let (lifted, mut updates) = (Map::from_iter([(BLOCKS_READ_ONLY.key.to_owned(), Value::Null)]), Vec::<Update>::new());
+pub(super) async fn replace_read_only(work: &Work<'_>, old: &Survey) -> Result<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
     for (name, noted) in &work.migration.indices {
-        updates.extend(counterpart(old, work.migration, name).filter(|_| was_read_only(noted)).map(|there| there.lacking(&lifted)));
+        let there = counterpart(old, work.migration, name).filter(|there| there.target.settings[BLOCKS_READ_ONLY.key] == "true");
+        names.extend(there.filter(|_| was_read_only(noted)).map(|there| there.name.clone()));
     }
-    survey::put_settings(&work.connection, updates).await
+    for list in lists(&names) {
+        let both = Value::from_iter([(BLOCKS_READ_ONLY.key, Value::Null), (BLOCKS_WRITE.key, Value::from("true"))]);
+        match send_settings(&work.connection, &list, both).await {
+            Err(error) if is_lasting(&error) => {
+                names.clear();
+                send_settings(&work.connection, &list, Value::from_iter([(BLOCKS_READ_ONLY.key, Value::Null)])).await?;
+            }
+            sent => sent?,
+        }
+    }
+    Ok(names)
 }
 
 #[cfg(test)]

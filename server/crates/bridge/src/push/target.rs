@@ -164,8 +164,9 @@ pub(crate) async fn put_settings_of(connection: &Connection, list: &str, setting
     send_settings(connection, list, Value::Object(settings.clone())).await
 }
 
+/// As [`put_settings_of`], but always in one request.
 #[tandem_common::boxed]
-async fn send_settings(connection: &Connection, list: &str, body: Value) -> Result<()> {
+pub(crate) async fn send_settings(connection: &Connection, list: &str, body: Value) -> Result<()> {
     let answer = connection.json(Method::PUT, &format!("/{list}/_settings"), Some(&body)).await?;
     if answer["acknowledged"] == true {
         Ok(())
