@@ -7,6 +7,7 @@ use super::definitions::{self, Found};
 use super::kept::is_stored;
 use super::phases::{Work, is_lasting};
 use super::plan::Item;
+use super::survey::Survey;
 use super::waves;
 use crate::push::target::FENCE;
 use crate::translate::{Product, Verdict};
@@ -51,6 +52,8 @@ struct Taken {
     at: Instant,
     /// The patterns, and whether refusals were skipped.
     selection: (Vec<String>, bool),
+    /// The UUIDs of the old indices, each with the names of its aliases.
+    indices: Vec<(String, Vec<String>)>,
     problems: Vec<String>,
 }
 
@@ -80,17 +83,20 @@ pub(super) fn names_of(items: &[Item]) -> Names {
     items.iter().filter(is_kept).map(|item| (item.kind.to_owned(), item.name.clone())).collect()
 }
 
-/// As [`take`], but not more often than the old cluster can be expected to bear.
+/// As [`take`], but not more often than the old cluster can be expected to bear. A change of its indices or aliases may rest on
+/// new definitions, so they are taken with it.
 #[tandem_common::boxed]
-pub(super) async fn take_when_due(work: &mut Work<'_>) -> Result<Vec<String>> {
+pub(super) async fn take_when_due(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
     let (services, alias) = (work.services, work.connection.alias().to_owned());
     let selection = (work.migration.definitions.clone(), work.migration.skips_refused);
+    let indices: Vec<(String, Vec<String>)> =
+        old.values().map(|there| (there.target.uuid.clone(), there.aliases.keys().cloned().collect())).collect();
     let (last, pause) = (services.memory::<LastTaken>().0.lock().get(&alias).cloned(), work.connection.poll_interval() * POLLS_PER_LISTING);
-    if let Some(last) = last.filter(|last| last.selection == selection && clock::now() < last.at + pause) {
+    if let Some(last) = last.filter(|last| last.selection == selection && last.indices == indices && clock::now() < last.at + pause) {
         return Ok(last.problems);
     }
     let problems = take(work).await?;
-    services.memory::<LastTaken>().0.lock().insert(alias, Taken { at: clock::now(), selection, problems: problems.clone() });
+    services.memory::<LastTaken>().0.lock().insert(alias, Taken { at: clock::now(), selection, indices, problems: problems.clone() });
     Ok(problems)
 }
 

@@ -30,7 +30,7 @@ pub(super) struct Lacking {
 pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     let mut problems = follow_all(work, &old).await?.problems;
-    problems.extend(definition_sync::take_when_due(work).await?);
+    problems.extend(definition_sync::take_when_due(work, &old).await?);
     Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
 }
 
