@@ -33,7 +33,7 @@ async fn status(app: App, call: Call) -> Result<Json<StatusJson>> {
     let index = streams::shown(&app.services.cluster.state(), index);
     let status = api::status(&app.services, &call.context, &index).await?;
     let mut body = StatusJson::of(&status, verbose);
-    if let Some(splits) = two_leaders_of_index(&app, &call, index) {
+    if let Some(splits) = two_leaders_of_index(&app, &call, &index) {
         body.tandem.get_or_insert_default().two_leaders = Some(splits);
     }
     Json::ok(&body)
