@@ -78,7 +78,8 @@ impl Attempt {
         };
         let cells: Vec<String> = cells.iter().map(decode).collect();
         let letters = cells.iter().flat_map(|cell| cell.chars()).filter(|letter| !letter.is_ascii() && is_letter(*letter));
-        let has_words = 20 * cells.iter().filter(|cell| is_odd(cell)).count() <= cells.len();
+        let has_words = !cells.iter().any(|cell| cell.contains(|character| ('\u{80}'..'\u{a0}').contains(&character)))
+            && 20 * cells.iter().filter(|cell| is_odd(cell)).count() <= cells.len();
         Self { name, has_words, letters: letters.map(lowercase).collect(), cells }
     }
 
@@ -101,7 +102,9 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     let is_western = if detected.cells == western.cells {
         western.is_language() || (western.has_words && !has_rival)
     } else {
-        western.is_language() && (western.letters.is_empty() || !detected.has_words)
+        // The characters of other scripts come in runs.
+        let has_runs = cells.iter().any(|cell| cell.windows(3).any(|run| run.iter().all(|byte| !byte.is_ascii())));
+        western.is_language() && !has_runs && (western.letters.is_empty() || !detected.has_words)
     };
     let is_detected = if is_latin {
         detected.is_language() && (!western.is_language() || cells.len() >= TRUSTED_CELLS)
@@ -144,7 +147,9 @@ fn is_odd(cell: &str) -> bool {
     let is_odd_character = |(at, character): (usize, char)| {
         let rest = &cell[at + character.len_utf8()..];
         let [before, after] = [cell[..at].chars().next_back(), rest.chars().next()].map(|next| next.filter(|next| is_letter(*next)));
+        let is_sign = |sign: char| !sign.is_ascii() && !is_letter(sign) && !"£€‘’“”„«»–—…•\u{a0}".contains(sign);
         match character {
+            _ if is_sign(character) && rest.starts_with(is_sign) => true,
             '’' | '‘' | '´' | '–' | '—' | '…' | '·' | '°' | 'µ' | 'º' | 'ª' | '€' | '×' | '\u{a0}' | '\u{ad}' => false,
             '“' | '”' | '„' | '«' | '»' | '•' | '²' | '§' => before.is_some() && after.is_some(),
             '®' | '™' | '©' => after.is_some(),

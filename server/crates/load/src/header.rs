@@ -167,7 +167,7 @@ fn table_among<'a, 'b>(rows: &'a [Row<'b>]) -> Option<&'a Row<'b>> {
         let is_alike = block.iter().all(|row| (0..row.cells.len()).all(|column| row.kind(column) == block[0].kind(column)));
         block.len() > 1
             && ((votes.is_header() && !block[0].has_values())
-                || (is_alike && (block.len() > 2 || votes.is_data()))
+                || (is_alike && (block.len() > 2 || (votes.is_data() && block[0].filled() > 2)))
                 || block.len() > LOOKAHEAD_ROWS)
     };
     rows.chunk_by(|row, next| is_row(row) && is_row(next) && row.touches(next)).find(is_table).map(|block| &block[0])

@@ -3,6 +3,7 @@
 use super::numbers::DecimalMark;
 use super::{Options, Question, shown};
 use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets};
+use jiff::SignedDuration;
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -135,6 +136,7 @@ impl Cells {
             Data::Float(number) if self.mark == DecimalMark::Comma => number_text(*number, format).replace('.', ","),
             Data::Float(number) => number_text(*number, format),
             Data::DateTime(moment) => moment_text(moment),
+            Data::DurationIso(text) => text.parse().map_or_else(|_| text.clone(), duration_text),
             other => other.to_string(),
         };
         self.bytes += text.len();
@@ -193,15 +195,19 @@ fn number_text(number: f64, format: &str) -> String {
 fn moment_text(moment: &ExcelDateTime) -> String {
     let (year, month, day, hour, minute, second, millis) = moment.to_ymd_hms_milli();
     if moment.is_duration() || moment.as_f64() < 1.0 {
-        let (sign, seconds) = (if moment.as_f64() < 0.0 { "-" } else { "" }, (moment.as_f64().abs() * 86_400_000.0).round() as u64);
-        let (seconds, fraction) = (seconds / 1_000, fraction_text(seconds % 1_000));
-        return format!("{sign}{:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60);
+        return duration_text(SignedDuration::from_millis((moment.as_f64() * 86_400_000.0).round() as i64));
     }
     let date = format!("{year:04}-{month:02}-{day:02}");
     match (hour, minute, second, millis) {
         (0, 0, 0, 0) => date,
         _ => format!("{date}T{hour:02}:{minute:02}:{second:02}{}", fraction_text(millis.into())),
     }
+}
+
+fn duration_text(duration: SignedDuration) -> String {
+    let (sign, seconds) = (if duration.is_negative() { "-" } else { "" }, duration.as_secs().unsigned_abs());
+    let fraction = fraction_text(duration.subsec_millis().unsigned_abs().into());
+    format!("{sign}{:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
 }
 
 fn fraction_text(millis: u64) -> String {
