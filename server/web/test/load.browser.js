@@ -27,10 +27,14 @@ browserTest("a dropped file shows its mapping, asks about its dates, and is load
   assert.equal(await page.getByRole("button", { name: "Load 3,001 rows" }).isDisabled(), true);
   await checkLooks(page, "load");
   await page.getByRole("button", { name: "dd/MM/yyyy" }).click();
+  await page.getByText('"total":0.5,"day":"2024-02-01"').waitFor();
   await page.getByRole("button", { name: "Load 3,001 rows", disabled: false }).click();
   await page.getByText("3,000 rows loaded").waitFor();
   const found = await api.post("/load-orders/_search", { query: { term: { total: 2999.5 } } });
   assert.deepEqual(found.hits.hits[0]._source, { name: "Zoë ".repeat(100).trim(), total: 2999.5, day: "2024-02-01" });
   const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Download" }).click()]);
   assert.equal(JSON.parse(readFileSync(await download.path(), "utf8")).line, 3002);
+  await page.getByRole("button", { name: "Undo…" }).click();
+  await page.getByRole("button", { name: "Delete", exact: true }).click();
+  await page.getByText("3,000 documents deleted, and so is load-orders.").waitFor();
 });

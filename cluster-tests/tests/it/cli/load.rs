@@ -1,6 +1,6 @@
 //! `tandem load`.
 
-use super::at;
+use super::{at, command, run};
 use crate::NODE;
 use flate2::{Compression, write::GzEncoder};
 use serde_json::{Value, json};
@@ -44,4 +44,46 @@ fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     fs::write(path("c"), "{\"delete\":{\"_index\":\"old\",\"_id\":\"7\"}}\n{\"index\":{\"x\":1}}\n{}\n{\"index\":{}}\n{\"n\":70}").unwrap();
     at(&node, &format!("load orders {} --refused {}", path("c"), path("refused"))).ends_with(1).says(&["2 rows loaded", "line 2"]);
     node.must(404, "GET", "/orders/_doc/7", None);
+}
+
+#[test]
+fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
+    let (node, folder) = (TestNode::start(NODE, "repeat"), tempfile::tempdir().unwrap());
+    let here = |words: &str| run(command(words).env("TANDEM_URL", node.url()).current_dir(folder.path()));
+    let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
+    let count = |index: &str| node.must(200, "GET", &format!("/{index}/_count"), None)["count"].clone();
+    write("jan.csv", "item,cost\nRent,\"12,5\"\nRent,\"12,5\"\n");
+    write("feb.csv", "item,cost\nPens,3\n");
+    here("load feb.csv jan.csv").ends_with(1).says(&["[feb.csv] is a file"]);
+    here("load costs jan.csv --refused ./jan.csv").ends_with(1).says(&["is to be loaded"]);
+    here("load costs jan.csv --refused feb.csv").ends_with(1).says(&["other than refused rows"]);
+    here("load costs jan.csv").ends_with(0).says(&["read     Rent,\"12,5\"", r#"stored   {"item":"Rent","cost":12.5}"#, "2 rows loaded"]);
+    here("load costs jan.csv").ends_with(0).says(&["0 rows loaded", "2 rows already there"]);
+    here("load costs jan.csv --again").ends_with(0).says(&["costs has 2 documents already", "2 rows loaded"]);
+    assert_eq!(count("costs"), 4);
+
+    node.must(200, "PUT", "/rolled-000001", Some(&json!({"aliases": {"rolled": {"is_write_index": true}}})));
+    here("load rolled jan.csv").ends_with(0);
+    node.must(200, "POST", "/rolled/_rollover", None);
+    here("load rolled jan.csv feb.csv").ends_with(0).says(&["1 row loaded", "2 rows already there"]);
+
+    // The pipeline sends the last row to an index that takes no writes, which ends the load.
+    let block = |is_blocked: bool| node.must(200, "PUT", "/costs/_settings", Some(&json!({"index.blocks.write": is_blocked})));
+    let divert = json!({"processors": [{"set": {"if": "ctx.n == 3", "field": "_index", "value": "costs"}}]});
+    node.must(200, "PUT", "/_ingest/pipeline/divert", Some(&divert));
+    block(true);
+    write("n.json", "{\"n\":0,\"_id\":\"a\",\"_routing\":\"r\"}\n{\"n\":1}\n{\"n\":2}\n{\"n\":3}\n");
+    let load = "load numbers n.json --pipeline divert";
+    let journals = || tandem_common::env::fs::list(folder.path()).unwrap().into_iter().find(|name| name.ends_with(".undo"));
+    for _ in 0..2 {
+        here(load).ends_with(1).says(&["ended after 3 rows", "To undo it: tandem load numbers --undo numbers-"]);
+    }
+    let undo = format!("load numbers --undo {}", journals().unwrap());
+    here(&undo).ends_with(4).says(&["Delete the 3 documents"]);
+    here(&format!("{undo} --yes")).ends_with(0).says(&["3 documents deleted", "numbers is deleted"]);
+    node.must(404, "GET", "/numbers", None);
+    here(load).ends_with(1);
+    block(false);
+    here(load).ends_with(0).says(&["2 rows already there"]);
+    assert_eq!((count("numbers"), journals()), (json!(3), None));
 }

@@ -17,6 +17,7 @@ mod client;
 mod config;
 mod demo;
 mod doctor;
+mod export;
 mod health;
 mod interruption;
 mod load;
@@ -118,6 +119,8 @@ pub enum Verb {
     Req(req::Arguments),
     /// Loads CSV, JSON and bulk files into an index
     Load(Box<load::Arguments>),
+    /// Writes the documents of an index to a file that `load` reads back
+    Export(Box<export::Arguments>),
     /// Makes one cluster the standby of another, and waits until it is ready to take over
     Protect(Box<protect::Arguments>),
     /// Starts, watches and pauses replication, and fails over and back
@@ -195,6 +198,7 @@ impl Arguments {
             Verb::Config => config().map(|config| config::run(&config, output)),
             Verb::Demo(arguments) => Box::pin(demo::run(arguments, &self.node, output)).await,
             Verb::Doctor(arguments) => Box::pin(doctor::run(arguments, output)).await,
+            Verb::Export(arguments) => Box::pin(export::run(arguments, output)).await,
             Verb::Health(arguments) => Box::pin(health::run(arguments, output)).await,
             Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,
             Verb::Man { folder } => manual::man(folder.as_deref(), output),

@@ -14,7 +14,7 @@ pub(crate) struct Consent {
     pub(crate) dry_run: bool,
     /// Do not ask; needed where there is no terminal
     #[arg(long, short)]
-    yes: bool,
+    pub(crate) yes: bool,
 }
 
 /// The plan of a command.

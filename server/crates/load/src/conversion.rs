@@ -6,6 +6,7 @@ use super::decoder::MALFORMED;
 use super::document::Document;
 use super::numbers::DecimalMark;
 use super::reader::{Content, Reader};
+use super::row_ids::{self, RowIds};
 use super::survey::{FirstRow, Parts, Survey};
 use super::{Options, bulk};
 use indexmap::IndexMap;
@@ -42,6 +43,8 @@ pub struct Conversion {
     pub(crate) readings: IndexMap<String, Reading>,
     /// The formats of the date fields that do not take ISO 8601.
     pub(crate) stored_formats: IndexMap<String, String>,
+    /// `None` if the server generates the ids.
+    row_ids: Option<RowIds>,
 }
 
 /// The rows of a chunk.
@@ -64,6 +67,8 @@ pub struct Item {
     pub bulk: String,
     /// The id under which it takes the place of any other document.
     pub id: Option<String>,
+    /// The id that it has for want of one of its own. A document with this id is this very row.
+    pub row_id: Option<String>,
 }
 
 /// A row that is not loaded.
@@ -86,7 +91,7 @@ pub struct Preview {
     pub row: String,
     /// Its cells that are not empty, each with the name of its field; none for JSON.
     pub cells: Vec<(String, String)>,
-    /// The id, unless it is generated.
+    /// The id, if it has one of its own.
     pub id: Option<String>,
     /// The JSON that will be stored; `None` if the row is refused, or deletes a document.
     pub stored: Option<String>,
@@ -95,8 +100,9 @@ pub struct Preview {
 }
 
 impl Conversion {
-    pub(crate) fn new(survey: &Survey) -> Self {
-        Self { reader: Reader::new(survey.reader.known.clone()), ..Self::default() }
+    pub(crate) fn new(survey: &Survey, options: &Options) -> Self {
+        let row_ids = (!options.again).then(|| RowIds::new(survey.fingerprint()));
+        Self { reader: Reader::new(survey.reader.known.clone()), row_ids, ..Self::default() }
     }
 
     /// Converts the rows that end in the next chunk of the file. All rows of a workbook come with its last chunk.
@@ -107,8 +113,12 @@ impl Conversion {
         let (converter, mut batch) = (Converter::new(&self.readings, &self.stored_formats, options)?, Batch::default());
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
+            let row_id = self.row_ids.as_mut().filter(|_| !matches!(row.content, Ok(Content::Skipped(_)))).map(|ids| ids.advance(line));
             match row.content.and_then(|content| converter.convert(content)) {
-                Ok(Some((id, bulk))) => batch.items.push(Item { line, row: row.text.to_owned(), bulk, id }),
+                Ok(Some((id, mut bulk))) => {
+                    let row_id = row_id.filter(|row_id| id.is_none() && row_ids::insert(&mut bulk, row_id));
+                    batch.items.push(Item { line, row: row.text.to_owned(), bulk, id, row_id });
+                }
                 Ok(None) => {}
                 Err(reason) => batch.refusals.push(Refusal { line, reason, row: row.text.replace(MALFORMED, "\u{fffd}") }),
             }

@@ -76,10 +76,10 @@ impl<'a> Converter<'a> {
                 (id, document.routing, self.with_dates(&document.source)?.replace(['\n', '\r'], " "))
             }
             Content::Action(action, metadata, source) => {
-                let kept = metadata.into_iter().filter(|(key, _)| key != "_index" && key != "_type");
+                let kept = metadata.into_iter().filter(|(key, value)| key != "_index" && key != "_type" && !(key == ID && value.is_null()));
                 let metadata: Map<_, _> =
                     kept.map(|(key, value)| (if key == ROUTING { "routing".to_owned() } else { key }, value)).collect();
-                let id = metadata.get(ID).filter(|id| matches!(action.as_str(), "index" | "create") && !id.is_null());
+                let id = metadata.get(ID).filter(|_| matches!(action.as_str(), "index" | "create"));
                 let id = id.map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned));
                 let source = match source {
                     Some((text, _)) if action == "update" => format!("{text}\n"),

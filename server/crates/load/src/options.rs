@@ -11,7 +11,7 @@ use tandem_common::{Error, Result};
 #[derive(Clone, Debug, Default, clap::Args, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Options {
-    /// The field whose value becomes the id of a document; default: _id if there is one, else generated ids
+    /// The field whose value becomes the id of a document; default: _id if there is one, else one made of the content and the line
     #[arg(long, value_name = "FIELD")]
     pub(crate) id: Option<String>,
     /// The type of a field, such as zip=keyword or place=geo_point; may be given many times
@@ -53,6 +53,9 @@ pub struct Options {
     /// Where a JSON object has the documents, such as data.items; * for its members, and . for the object itself
     #[arg(long, value_name = "PATH")]
     pub(crate) records: Option<String>,
+    /// Add rows without ids even if the same content has been loaded before; they get generated ids
+    #[arg(long)]
+    pub again: bool,
 }
 
 fn mark_of(word: &str) -> Result<DecimalMark> {
@@ -100,6 +103,11 @@ impl Options {
 
     pub(crate) fn date_format_for(&self, field: &str) -> Option<&str> {
         value_for(&self.date_formats, Some(field)).or_else(|| value_for(&self.date_formats, None))
+    }
+
+    /// Whether the user has said how dates are to be read.
+    pub(crate) fn speaks_of_dates(&self) -> bool {
+        !self.date_formats.is_empty() || self.time_zone.is_some()
     }
 
     /// Refuses options that name other fields than these.

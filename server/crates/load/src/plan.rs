@@ -4,6 +4,7 @@ use super::account::Skipped;
 use super::column::{Column, Evidence};
 use super::conversion::{Conversion, Preview, Reading, SERIAL};
 use super::dates::Order;
+use super::export::{self, ExportHeader};
 use super::mapping::{UNINDEXED, define, definition_of, is_object, prefixes};
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
@@ -11,7 +12,7 @@ use super::survey::Survey;
 use super::{Options, Question, shown, types};
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tandem_common::{Error, Result, budget};
 
 const WHOLE_TYPES: [&str; 4] = ["long", "integer", "short", "byte"];
@@ -35,6 +36,10 @@ pub struct Plan {
     pub fields: Vec<FieldPlan>,
     /// The fields that the index lacks.
     pub mappings: Value,
+    /// The settings of a new index, which only an export has.
+    pub settings: Map<String, Value>,
+    /// Whether all files are exports. Their documents have been through their pipelines.
+    pub is_export: bool,
     /// Nothing can be loaded while there are any.
     pub questions: Vec<Question>,
     /// What is loaded although it is not certain or not whole, each with the options that change it, if any.
@@ -48,6 +53,8 @@ pub struct Plan {
 pub struct FilePlan {
     /// As given to its survey.
     pub name: String,
+    /// A hash of its content, with which the ids of its rows begin unless they have their own.
+    pub fingerprint: String,
     /// The rows that will be loaded, replaced or refused.
     pub rows: u64,
     /// Its format, layout and encoding.
@@ -73,7 +80,9 @@ impl Plan {
     /// An option names a field that no file has, or is malformed.
     pub fn new(surveys: &[Survey], options: &Options, destination: Destination<'_>) -> Result<Plan> {
         let (columns, given) = (columns_of(surveys, options)?, by_field(&options.types));
-        options.check(&columns.keys().flat_map(|name| prefixes(name)).chain([ID]).collect())?;
+        let exports: Vec<_> = surveys.iter().filter_map(|survey| Some((survey, header_of(survey, options)?))).collect();
+        let exported = exports.iter().flat_map(|(survey, _)| survey.fields.keys().map(String::as_str));
+        options.check(&columns.keys().copied().chain(exported).flat_map(prefixes).chain([ID]).collect())?;
         let parents: IndexSet<&str> = columns.keys().flat_map(|name| prefixes(name).filter(move |parent| parent != name)).collect();
         let mut plan = Plan { mappings: json!({"properties": {}}), ..Plan::default() };
         for survey in surveys {
@@ -90,6 +99,10 @@ impl Plan {
             budget::spend(16);
             chosen.extend(planner.add_field(name).map(|field_type| (name, field_type)));
         }
+        planner.plan.is_export = exports.len() == surveys.len();
+        for (survey, header) in exports {
+            planner.add_export(survey, header);
+        }
         for survey in surveys {
             planner.add_file(survey, &chosen)?;
         }
@@ -105,6 +118,16 @@ impl Plan {
     }
 }
 
+/// Returns the header of an export whose documents are stored as they are.
+fn header_of<'a>(survey: &'a Survey, options: &Options) -> Option<&'a ExportHeader> {
+    survey.reader.export.as_ref().filter(|_| !options.speaks_of_dates())
+}
+
+/// Whether a mapping leaves the types of new fields to the load.
+fn is_open(mapping: &Value) -> bool {
+    matches!(mapping["dynamic"].as_str(), None | Some("true")) && mapping["dynamic_templates"][0].is_null()
+}
+
 /// Whether a column of a table holds metadata.
 fn is_metadata(survey: &Survey, name: &str) -> bool {
     name == ID || name == ROUTING || metadata::is_left_out(name, survey.fields.contains_key(INDEX))
@@ -112,7 +135,7 @@ fn is_metadata(survey: &Survey, name: &str) -> bool {
 
 fn columns_of<'a>(surveys: &'a [Survey], options: &'a Options) -> Result<IndexMap<&'a str, Vec<Column<'a>>>> {
     let (everywhere, mut columns) = (Evidence::of(surveys), IndexMap::<_, Vec<_>>::new());
-    for survey in surveys {
+    for survey in surveys.iter().filter(|survey| header_of(survey, options).is_none()) {
         let evidence = Evidence::of(std::slice::from_ref(survey)).or(everywhere);
         for (name, tally) in survey.fields.iter().filter(|(name, _)| !is_metadata(survey, name)) {
             budget::tick();
@@ -171,12 +194,37 @@ impl<'a> Planner<'a> {
             }
             (None, None) => self.choose(name),
         };
-        let is_open = matches!(existing["dynamic"].as_str(), None | Some("true")) && existing["dynamic_templates"][0].is_null();
-        if known.is_null() && (is_open || given.is_some()) {
+        if known.is_null() && (is_open(existing) || given.is_some()) {
             define(&mut self.plan.mappings, name, field_type);
         }
         self.plan.fields.push(FieldPlan { name: name.to_owned(), field_type: field_type.to_owned(), note });
         Some(field_type)
+    }
+
+    /// Takes from an export what neither the index nor the user has decided.
+    fn add_export(&mut self, survey: &Survey, header: &ExportHeader) {
+        let Destination { mapping: known, exists } = self.destination;
+        if survey.rows.0 < header.documents {
+            let (name, rows, all) = (&survey.name, survey.rows, header.documents);
+            self.warn(format!("{name}: it has {rows} of the {all} documents that were exported, so it may be cut off"));
+        }
+        if let Value::Object(mappings) = &mut self.plan.mappings {
+            if is_open(known) {
+                export::fill_in(mappings, header.properties(), known);
+            }
+            if !exists {
+                export::add_options(mappings, &header.mappings, known);
+                self.plan.settings.extend(header.settings.clone());
+            }
+        }
+        let listed: IndexSet<String> = self.plan.fields.iter().map(|field| field.name.clone()).collect();
+        for (name, exported) in export::leaves(header.properties(), "").into_iter().filter(|(name, _)| !listed.contains(name)) {
+            let (field_type, note) = match definition_of(known, &name)["type"].as_str() {
+                Some(field_type) => (field_type, "as in the index"),
+                None => (exported, if is_open(known) { "as exported" } else { "as exported, but the index's rules for new fields decide" }),
+            };
+            self.plan.fields.push(FieldPlan { name, field_type: field_type.to_owned(), note: note.to_owned() });
+        }
     }
 
     fn choose(&mut self, name: &str) -> (&'static str, String) {
@@ -202,7 +250,7 @@ impl<'a> Planner<'a> {
     }
 
     fn add_file(&mut self, survey: &Survey, chosen: &IndexMap<&str, &str>) -> Result<()> {
-        let (questions, mut conversion) = (self.plan.questions.len(), Conversion::new(survey));
+        let (questions, mut conversion) = (self.plan.questions.len(), Conversion::new(survey, self.options));
         for name in survey.fields.keys() {
             budget::tick();
             let column = self.columns(name).iter().find(|column| std::ptr::eq(column.survey, survey));
@@ -217,12 +265,13 @@ impl<'a> Planner<'a> {
         let names = survey.fields.keys().filter(|name| is_metadata(survey, name)).chain(&survey.metadata);
         let left_out: Vec<String> =
             names.filter(|name| *name != ROUTING && (*name != ID || is_id_unused)).map(|name| shown(name)).collect();
-        if !left_out.is_empty() {
+        if !left_out.is_empty() && survey.reader.export.is_none() {
             self.warn(format!("{}: the metadata {} is left out", survey.name, left_out.join(", ")));
         }
         let preview = conversion.preview(survey, self.options)?;
         self.plan.files.push(FilePlan {
             name: survey.name.clone(),
+            fingerprint: survey.fingerprint(),
             rows: survey.rows.0,
             read_as: survey.reader.describe(),
             skipped: survey.skipped.clone(),

@@ -6,6 +6,7 @@ use super::csv::{self, Split};
 use super::decoder::{Decoder, MALFORMED};
 use super::document::{Document, object};
 use super::envelope::Records;
+use super::export::{self, ExportHeader};
 use super::sample::Head;
 use super::table::Table;
 use super::{Options, Question, bulk, delimiter, logs, shown, workbook};
@@ -75,6 +76,7 @@ pub(crate) struct Reader {
     table: Table,
     body: Body,
     records: Records,
+    pub(crate) export: Option<ExportHeader>,
     /// Set if the layout is a guess.
     question: Option<Question>,
 }
@@ -92,6 +94,11 @@ impl Reader {
         self.sheet.is_some()
     }
 
+    /// The sheet or the path of the records, of which a file may have several.
+    pub(crate) fn part(&self) -> &str {
+        self.sheet.as_deref().unwrap_or(&self.records.path)
+    }
+
     /// What is not certain about the way in which the file is read.
     pub(crate) fn questions(&self) -> impl Iterator<Item = &Question> {
         self.decoder.question.iter().chain(&self.question)
@@ -106,6 +113,7 @@ impl Reader {
             Some(Format::Csv) => format!("CSV with {}, {}", delimiter::describe(self.table.delimiter()), self.table.describe()),
             Some(Format::Json) if !self.records.path.is_empty() => format!("JSON with records in {}", shown(&self.records.path)),
             Some(Format::Json) => "JSON".to_owned(),
+            Some(Format::Ndjson) if self.export.is_some() => "an export of Tandem".to_owned(),
             Some(Format::Ndjson) => "JSON lines".to_owned(),
             Some(Format::Bulk) => "a bulk file".to_owned(),
             Some(Format::AccessLog) => "an access log".to_owned(),
@@ -118,7 +126,8 @@ impl Reader {
     /// Passes the rows that end in this chunk to `take`.
     pub(crate) fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options, take: &mut dyn FnMut(Row<'_>)) -> Result<()> {
         let text = self.text_of(chunk, is_last, options)?;
-        if self.format.is_none() && (is_last || (text.len() >= HEAD_BYTES && text.contains(['\n', '\r', '{']))) {
+        let has_head = || text.contains(['\n', '\r']) || (text.contains('{') && !text.starts_with(export::MARK));
+        if self.format.is_none() && (is_last || (text.len() >= HEAD_BYTES && has_head())) {
             self.detect(Head { text: &text, is_whole: is_last, is_sheet: self.is_workbook() }, options)?;
         }
         let (mut rest, mut cells) = (text.as_str(), Vec::new());
@@ -180,6 +189,11 @@ impl Reader {
         if head.is_whole && head.text.trim().is_empty() {
             return Err(Error::illegal_argument("the file is empty"));
         }
+        self.export = ExportHeader::read(head.text).filter(|_| matches!(options.format, None | Some(Format::Json | Format::Ndjson)));
+        if self.export.is_some() {
+            self.format = Some(Format::Ndjson);
+            return Ok(());
+        }
         let is_laid_out = options.delimiter.is_some() || options.header_line.is_some();
         let mut format = if head.is_sheet { Format::Csv } else { options.format.unwrap_or_else(|| format_of(head.text, is_laid_out)) };
         let mut question = None;
@@ -240,6 +254,7 @@ fn line_content<'a: 'b, 'b>(
     *cells = match format {
         Format::AccessLog => logs::access_cells(line).ok_or("it is not a line of an access log; --format lines loads any line")?,
         Format::Lines => vec![Cow::Borrowed(text.trim_end())],
+        _ if ExportHeader::read(line).is_some() => return Ok(Content::Skipped(Skip::Header)),
         _ => return Document::read(line).map(Content::Document),
     };
     Ok(Content::Cells(&table.columns, cells))

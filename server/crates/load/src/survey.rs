@@ -3,6 +3,7 @@
 use super::account::Skipped;
 use super::metadata::ID;
 use super::reader::{Content, Reader, Row};
+use super::row_ids::Fingerprint;
 use super::tally::{Count, Tally};
 use super::{Options, shown};
 use indexmap::IndexMap;
@@ -36,6 +37,7 @@ pub struct Survey {
     pub(crate) metadata: BTreeSet<String>,
     /// The first indices that the actions of a bulk file name.
     indices: BTreeSet<String>,
+    content: Fingerprint,
 }
 
 /// A row that is kept to be shown.
@@ -96,6 +98,7 @@ impl Survey {
     /// # Errors
     /// The file is empty, is of no known format, is for several indices, or lacks what an option names.
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<()> {
+        self.content.add(chunk);
         let mut reader = std::mem::take(&mut self.reader);
         let read = reader.read(chunk, is_last, options, &mut |row| self.add(row));
         self.reader = reader;
@@ -107,6 +110,10 @@ impl Survey {
             _ => return Ok(()),
         };
         Err(Error::illegal_argument(format!("{}: {reason}", self.name)))
+    }
+
+    pub(crate) fn fingerprint(&self) -> String {
+        self.content.of_part(self.reader.part())
     }
 
     fn keep(&mut self, line: u64, text: &str, parts: impl FnOnce() -> Parts) {

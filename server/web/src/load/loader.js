@@ -4,8 +4,10 @@
 import { ApiError, errorOf, path } from "../lib/api.js";
 
 /** @import { Cluster } from "../lib/api.js" */
+/** @import { Journal } from "./journal.js" */
 /** @typedef {Record<string, string | number | boolean | string[]>} Options the options of `tandem load`, by their names */
-/** @typedef {{line: number, row: string, bulk: string, id: string | null}} Item */
+/** @typedef {{line: number, row: string, bulk: string, id: string | null, row_id: string | null}} Item */
+/** @typedef {{line: number, row: string, id: string | null, stored: string | null, refusal: string | null}} FirstRow */
 /** @typedef {{line: number, row: string, reason: string}} Refusal */
 /** @typedef {{text: string, choices: [string, string][]}} Question */
 /** @typedef {{mappings: {properties?: object} | undefined, exists: boolean}} Destination */
@@ -13,21 +15,35 @@ import { ApiError, errorOf, path } from "../lib/api.js";
  * @typedef {object} Outcome
  * @property {number} loaded the rows that no later one has replaced
  * @property {number} replaced
+ * @property {number} present the rows that an earlier load has stored
+ * @property {Journal} journal
  * @property {Set<string>} ids those that are loaded
  * @property {(Refusal & {file: string})[]} refused
  */
 /**
  * @typedef {object} Plan
- * @property {{name: string, rows: number, read_as: string, skipped_in_words: string[]}[]} files
+ * @property {{name: string, rows: number, read_as: string, skipped_in_words: string[], preview: FirstRow[]}[]} files
  * @property {{name: string, type: string, note: string}[]} fields
  * @property {{properties: object}} mappings
+ * @property {object} settings
+ * @property {boolean} is_export
  * @property {Question[]} questions
  * @property {Question[]} warnings
  * @property {object[]} conversions
  * @property {boolean} exists
  */
 /** @typedef {{cluster: Cluster, files: File[], options: Options, signal: AbortSignal, onProgress: (bytes: number) => void}} Job */
+/**
+ * What stands behind the name that is loaded into.
+ * @typedef {object} Target
+ * @property {string} index
+ * @property {string} bulkPath
+ * @property {boolean} isSeveral a row may then be in another index than the one that takes the writes
+ * @property {boolean} takesOnlyCreate as data streams and append-only indices do
+ * @property {Record<string, any>} aliases by index
+ */
 
+const IDS_PER_SEARCH = 5000;
 const CHUNK_BYTES = 1 << 20;
 const BUSY_PAUSE_MILLIS = 1000;
 const BUSY_PAUSES_MAX = 60;
@@ -119,22 +135,25 @@ export const planFor = async (job, surveys, destination) => ({
  * @param {string} index
  * @param {Outcome} outcome
  */
-export async function loadFiles(job, { mappings, exists, conversions }, index, outcome) {
+export async function loadFiles(job, plan, index, outcome) {
   const { cluster } = job;
-  if (!exists) {
+  const { mappings, settings, exists, conversions } = plan;
+  const { journal } = outcome;
+  if (!exists && !journal.created) {
+    const create = (/** @type {string} */ target, /** @type {object | undefined} */ body) => cluster.put(target, body).then(() => target);
     // A template may keep the name for a data stream.
-    const asStream = (/** @type {unknown} */ error) =>
-      cluster.put(path`/_data_stream/${index}`, undefined).catch(() => Promise.reject(error));
-    await cluster.put(path`/${index}`, { mappings }).catch(asStream);
+    const asStream = (/** @type {unknown} */ error) => create(path`/_data_stream/${index}`, undefined).catch(() => Promise.reject(error));
+    journal.created = await create(path`/${index}`, { settings, mappings }).catch(asStream);
   }
-  if (Object.keys(mappings.properties).length) await cluster.put(path`/${index}/_mapping`, mappings);
+  if (journal.created !== path`/${index}` && Object.keys(mappings.properties).length) await cluster.put(path`/${index}/_mapping`, mappings);
+  const target = await targetOf(job, plan, index);
   for (const [position, file] of job.files.entries()) {
     let conversion = conversions[position];
     for await (const chunk of chunksOf(file, job.onProgress)) {
       const batch = await step(job, { conversion, ...chunk });
       conversion = batch.conversion;
       /** @type {Refusal[]} */
-      const refusals = batch.refusals.concat(await send(job, index, batch.items, outcome));
+      const refusals = batch.refusals.concat(await send(job, target, await absent(job, target, batch.items, outcome), outcome));
       for (const refusal of refusals.sort((a, b) => a.line - b.line)) outcome.refused.push({ file: file.name, ...refusal });
       if (outcome.refused.length > REFUSED_MAX) throw new Error("Too many rows are refused. The command tandem load has no such limit.");
     }
@@ -142,15 +161,46 @@ export async function loadFiles(job, { mappings, exists, conversions }, index, o
   await cluster.request("POST", path`/${index}/_refresh`, undefined);
 }
 
+/** @type {(job: Job, plan: Plan, index: string) => Promise<Target>} */
+async function targetOf({ cluster }, plan, index) {
+  const read = async (/** @type {string} */ what) => {
+    const { ok, json } = await cluster.request("GET", path`/${index}/` + what, undefined);
+    return ok ? json : {};
+  };
+  const [mappings, settings, aliases] = await Promise.all(["_mapping", "_settings?flat_settings=true", "_alias"].map(read));
+  const isSeveral = Object.keys(mappings).length > 1;
+  if (isSeveral) await cluster.request("POST", path`/${index}/_refresh`, undefined);
+  const takesOnlyCreate =
+    Object.entries(mappings).some(([name, found]) => name !== index && found.mappings._data_stream_timestamp?.enabled) ||
+    Object.values(settings).some((found) => found.settings["index.append_only.enabled"] === "true");
+  return { index, bulkPath: path`/${index}/_bulk` + (plan.is_export ? "?pipeline=_none" : ""), isSeveral, takesOnlyCreate, aliases };
+}
+
+/**
+ * Drops the rows that an older index behind the name has, as far as the user may search them.
+ * @type {(job: Job, target: Target, items: Item[], outcome: Outcome) => Promise<Item[]>}
+ */
+async function absent({ cluster, signal }, { index, isSeveral }, items, outcome) {
+  const ids = isSeveral ? items.flatMap((item) => item.row_id ?? []) : [];
+  const present = new Set();
+  for (let at = 0; at < ids.length; at += IDS_PER_SEARCH) {
+    const search = { query: { ids: { values: ids.slice(at, at + IDS_PER_SEARCH) } }, size: IDS_PER_SEARCH, _source: false };
+    const { json } = await cluster.request("POST", path`/${index}/_search?search_pipeline=_none`, search, { signal });
+    for (const hit of json?.hits?.hits ?? []) present.add(hit._id);
+  }
+  outcome.present += present.size;
+  return items.filter((item) => !present.has(item.row_id));
+}
+
 /**
  * Sends rows, and returns those that are refused. Only what the server has said it did not take is sent again.
  * @param {Job} job
- * @param {string} index
+ * @param {Target} target
  * @param {Item[]} items
  * @param {Outcome} outcome
  * @returns {Promise<Refusal[]>}
  */
-async function send(job, index, items, outcome) {
+async function send(job, target, items, outcome) {
   /** @type {Refusal[]} */
   const refusals = [];
   const refuse = (/** @type {Item} */ { line, row }, /** @type {ApiError} */ { message }) => refusals.push({ line, reason: message, row });
@@ -158,8 +208,10 @@ async function send(job, index, items, outcome) {
   for (let at = 0; at < items.length; at += REQUEST_ROWS_MAX) parts.unshift(items.slice(at, at + REQUEST_ROWS_MAX));
   for (let part = parts.pop(), pauses = 0; part?.length; part = parts.pop()) {
     job.signal.throwIfAborted();
-    const body = part.map((item) => item.bulk).join("");
-    const response = await job.cluster.request("POST", path`/${index}/_bulk`, body, { timeout: 0, contentType: "application/x-ndjson" });
+    const body = part.map(({ bulk }) => (target.takesOnlyCreate ? bulk.replace(/^\{"index":/, '{"create":') : bulk)).join("");
+    outcome.journal.unanswered++;
+    const response = await job.cluster.request("POST", target.bulkPath, body, { timeout: 0, contentType: "application/x-ndjson" });
+    if (response.status < 500) outcome.journal.unanswered--;
     if (!response.ok && ![400, 413, 429].includes(response.status)) throw errorOf(response);
     // One row can have the whole request refused, and a smaller request may fit. Halving finds out.
     if (!response.ok && part.length > 1) {
@@ -167,16 +219,20 @@ async function send(job, index, items, outcome) {
       continue;
     }
     const busy = [];
+    let fatal;
     for (const [position, item] of part.entries()) {
-      const { status, error, result } = response.ok
-        ? Object.values(response.json.items[position])[0]
-        : { ...response.json, status: response.status };
+      const answer = response.ok ? Object.values(response.json.items[position])[0] : { ...response.json, status: response.status };
+      const { status, error, result } = answer;
       const failure = () => errorOf({ status, json: { error }, text: "" });
-      if (response.ok && !error) count(outcome, item, result);
+      if (response.ok && !error) outcome.journal.add(answer, routingOf(target, item, answer._index));
+      // A pipeline may have given the row another id.
+      if (item.row_id && item.row_id === answer._id && (status === 409 || result === "updated")) outcome.present++;
+      else if (response.ok && !error) count(outcome, item, result);
       else if (status === 429) busy.push(item);
-      else if ([401, 403, 503].includes(status)) throw failure();
+      else if ([401, 403, 503].includes(status)) fatal ??= failure();
       else refuse(item, failure());
     }
+    if (fatal) throw fatal;
     pauses = busy.length ? pauses + 1 : 0;
     if (pauses > BUSY_PAUSES_MAX) throw new ApiError(429, "", "The cluster keeps answering 429.");
     if (pauses) {
@@ -197,4 +253,19 @@ function count(outcome, { id }, result) {
   if (id && result === "updated" && outcome.ids.has(id)) outcome.replaced++;
   else outcome.loaded++;
   if (id && outcome.ids.size < IDS_MAX) outcome.ids.add(id);
+}
+
+/** @type {(target: Target, item: Item, written: string) => string | undefined} */
+function routingOf({ index, aliases }, { bulk }, written) {
+  const [metadata] = Object.values(JSON.parse(bulk.slice(0, bulk.indexOf("\n"))));
+  return metadata.routing?.toString() ?? aliases[written]?.aliases[index]?.index_routing;
+}
+
+/**
+ * Returns a line of the file of refused rows. A sign that would begin a formula, if the file were opened as CSV, is escaped.
+ * @param {object} refusal
+ */
+export function refusalLine(refusal) {
+  const escaped = (/** @type {string} */ sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return `${JSON.stringify(refusal).replace(/([,;|:][ "\\]*)([=+\-@＝＋－＠])/g, (_, before, sign) => before + escaped(sign))}\n`;
 }

@@ -1,11 +1,13 @@
 // @ts-check
-// The Load page: a drop target for files, the mapping that they would get, and the outcome.
+// The Load page: a drop target for files, what they would become, and the outcome.
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { bytes, count, plural } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { Button, ErrorNote, Field, Icon, Meter, Note, Panel, Scroll } from "../ui/index.js";
-import { destinationOf, loadFiles, planFor, surveyFiles } from "./loader.js";
+import { Journal } from "./journal.js";
+import { destinationOf, loadFiles, planFor, refusalLine, surveyFiles } from "./loader.js";
+import { Undo } from "./undo.jsx";
 import "./load.css";
 
 /** @import { Cluster } from "../lib/api.js" */
@@ -17,6 +19,9 @@ const LISTS = ["type", "date-format", "decimal"];
 /** The options that change how a file is cut into rows; `decimal` does in a workbook. */
 const LAYOUT = ["encoding", "format", "delimiter", "header-line", "all-rows", "sheet", "records", "decimal"];
 const SHOWN_REFUSALS = 20;
+/** How many files have their first rows shown, and how much of each row. */
+const SHOWN_FILES = 3;
+const SHOWN_LETTERS = 1000;
 
 /** @param {string} name of a file */
 const indexFor = (name) =>
@@ -35,6 +40,7 @@ function Page({ cluster }) {
   const [outcome, setOutcome] = useState(/** @type {Outcome | null} */ (null));
   const [work, setWork] = useState(/** @type {{label: string, done: number} | null} */ (null));
   const [error, setError] = useState(/** @type {unknown} */ (null));
+  const [undone, setUndone] = useState("");
   const running = useRef(new AbortController());
   const surveyed = useMemo(() => ({ key: "", surveys: /** @type {object[]} */ ([]) }), [files]);
 
@@ -57,6 +63,7 @@ function Page({ cluster }) {
   useEffect(() => {
     setPlan(null);
     setOutcome(null);
+    setUndone("");
     if (!files.length || !index) return;
     run("Reading", async (job) => {
       const destination = await destinationOf(job, index);
@@ -81,16 +88,30 @@ function Page({ cluster }) {
   };
   const load = (/** @type {Plan} */ chosen) =>
     run("Loading", async (job) => {
-      const counted = { loaded: 0, replaced: 0, ids: new Set(), refused: [] };
+      // A load that goes on keeps its journal.
+      const counted = { loaded: 0, replaced: 0, present: 0, ids: new Set(), refused: [], journal: outcome?.journal ?? new Journal() };
+      setOutcome(null);
       await loadFiles(job, chosen, index, counted).finally(() => setOutcome(counted));
     });
   const isLoading = work?.label === "Loading";
+  const isWhole = !error && !running.current.signal.aborted;
   const total = files.reduce((sum, file) => sum + file.size, 0);
   /** @type {(option: string, label: string, hint: string) => import("preact").VNode} */
   const input = (option, label, hint) => (
     <Field label={label} hint={hint}>
       <input value={String(options[option] ?? "")} onChange={(event) => answer(option, event.currentTarget.value)} />
     </Field>
+  );
+  /** @type {(option: string, label: string) => import("preact").VNode} */
+  const checkbox = (option, label) => (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={options[option] === true}
+        onChange={(event) => setOptions({ ...options, [option]: event.currentTarget.checked })}
+      />
+      {label}
+    </label>
   );
 
   return (
@@ -104,21 +125,15 @@ function Page({ cluster }) {
           <details>
             <summary>More options</summary>
             <div class="row">
-              {input("id", "Id field", "Otherwise ids are generated")}
+              {input("id", "Id field", "Otherwise ids follow from the content and the line")}
               {input("time-zone", "Time zone", "Of times that name none; otherwise UTC")}
               {input("encoding", "Encoding", "Such as windows-1252")}
               {input("delimiter", "Delimiter", "One character, tab, spaces or none")}
               {input("header-line", "Line of the header", "0 for none")}
               {input("sheet", "Sheet", "Of a workbook")}
               {input("records", "Records", "Where a JSON object has them, such as data.items")}
-              <label class="check">
-                <input
-                  type="checkbox"
-                  checked={options["all-rows"] === true}
-                  onChange={(event) => setOptions({ ...options, "all-rows": event.currentTarget.checked })}
-                />
-                Also load totals and notes
-              </label>
+              {checkbox("all-rows", "Also load totals and notes")}
+              {checkbox("again", "Add the rows again if they have been loaded before")}
             </div>
           </details>
           {plan && !outcome && <Preview plan={plan} onAnswer={answer} onLoad={() => load(plan)} />}
@@ -132,7 +147,16 @@ function Page({ cluster }) {
         </div>
       )}
       <ErrorNote error={error} />
-      {outcome && <Result outcome={outcome} files={plan?.files ?? []} index={index} isWhole={!error && !running.current.signal.aborted} />}
+      {undone && <Note role="status">{undone}</Note>}
+      {plan && outcome && !undone && (
+        <>
+          <Result outcome={outcome} files={plan.files} index={index} isWhole={isWhole} />
+          <div class="row">
+            {!isWhole && !options.again && <Button onClick={() => load(plan)}>Go on</Button>}
+            <Undo cluster={cluster} index={index} journal={outcome.journal} onUndone={setUndone} />
+          </div>
+        </>
+      )}
     </div>
   );
 }
@@ -210,6 +234,7 @@ function Preview({ plan, onAnswer, onLoad }) {
           </table>
         </Scroll>
       </Panel>
+      {plan.files.slice(0, SHOWN_FILES).map((file, position) => file.preview.length > 0 && <FirstRows key={position} file={file} />)}
       {[...plan.questions, ...plan.warnings].map(({ text, choices }) => (
         <Note key={text} tone="warn" role="alert">
           <div class="row">
@@ -231,6 +256,39 @@ function Preview({ plan, onAnswer, onLoad }) {
   );
 }
 
+/** @param {{file: Plan["files"][0]}} props */
+function FirstRows({ file }) {
+  const title = `First rows of ${file.name}`;
+  const shown = (/** @type {string} */ text) => <pre>{text.length > SHOWN_LETTERS ? `${text.slice(0, SHOWN_LETTERS)}…` : text}</pre>;
+  return (
+    <Panel title={title}>
+      <Scroll label={`Table of the first rows of ${file.name}`}>
+        <table>
+          <thead>
+            <tr>
+              <th scope="col">Line</th>
+              <th scope="col">As read</th>
+              <th scope="col">As it will be stored</th>
+            </tr>
+          </thead>
+          <tbody>
+            {file.preview.map(({ line, row, id, stored, refusal }, position) => (
+              <tr key={position}>
+                <th scope="row">{count(line)}</th>
+                <td>{shown(row)}</td>
+                <td>
+                  {id && <small>Id {id}</small>}
+                  {refusal ? `Refused: ${refusal}` : stored ? shown(stored) : " Deletes a document"}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Scroll>
+    </Panel>
+  );
+}
+
 /** @param {{files: Plan["files"]}} props */
 function Skipped({ files }) {
   const lines = files.flatMap((file) => file.skipped_in_words.map((words) => `${file.name}: ${words}`));
@@ -245,9 +303,9 @@ function Skipped({ files }) {
 }
 
 /** @param {{outcome: Outcome, files: Plan["files"], index: string, isWhole: boolean}} props */
-function Result({ outcome: { loaded, replaced, refused }, files, index, isWhole }) {
+function Result({ outcome: { loaded, replaced, present, refused }, files, index, isWhole }) {
   const download = () => {
-    const url = URL.createObjectURL(new Blob(refused.map((row) => `${JSON.stringify(row)}\n`)));
+    const url = URL.createObjectURL(new Blob(refused.map(refusalLine)));
     Object.assign(document.createElement("a"), { href: url, download: `${index}-refused.ndjson` }).click();
     URL.revokeObjectURL(url);
   };
@@ -256,6 +314,7 @@ function Result({ outcome: { loaded, replaced, refused }, files, index, isWhole 
       <Note tone={isWhole ? "ok" : "warn"} role="status">
         {isWhole ? "" : "The load has ended early. "}
         {plural(loaded, "row")} loaded. {replaced > 0 && `${plural(replaced, "row")} replaced by a later row with the same id. `}
+        {present > 0 && `${plural(present, "row")} already there from a load of the same content, and not added again. `}
         <a href={href("search", { index })}>Search {index}</a>
       </Note>
       <Skipped files={files} />

@@ -1,24 +1,34 @@
-//! `tandem load`: shows the mapping that some files would get, and loads them.
+//! `tandem load`: shows what some files would become, and loads them.
 
+mod destination;
+mod journal;
+mod preview;
 mod refused;
 mod sender;
 mod source;
+mod undo;
 
-use super::answer::entries;
 use super::api::{Api, segment};
-use super::output::{Output, Page, Tone, failure_if};
+use super::complain;
+use super::interruption::Interruption;
+use super::output::{Output, Page, failure_if};
+use super::plan::Consent;
 use super::progress::{Progress, Unit};
 use super::target::Target;
-use super::words::{counted, grouped, parse_name, quoted, seconds};
+use super::words::{counted, parse_name, quoted, seconds};
+use destination::Indices;
+use journal::Journal;
+use preview::asked;
 use refused::RefusedRows;
 use sender::Sender;
 use serde_json::{Value, json};
 use source::{Chunks, Source};
-use std::path::PathBuf;
+use std::cell::Cell;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, blocking};
-use tandem_load::{Batch, Conversion, Destination, Options, Plan, Question, Survey};
+use tandem_load::{Batch, Conversion, Destination, Options, Plan, Survey};
 
 #[derive(Debug, clap::Args)]
 pub struct Arguments {
@@ -26,9 +36,9 @@ pub struct Arguments {
     #[arg(value_parser = parse_name)]
     index: String,
     /// CSV, workbooks, JSON, bulk files or access logs, gzipped or not; `-` is standard input
-    #[arg(value_name = "FILE", required = true)]
+    #[arg(value_name = "FILE", required_unless_present = "undo")]
     files: Vec<PathBuf>,
-    /// Show the mapping and change nothing
+    /// Show the mapping and the first rows, and change nothing
     #[arg(long)]
     dry_run: bool,
     /// Where refused rows go; default: INDEX-refused.ndjson
@@ -37,6 +47,12 @@ pub struct Arguments {
     /// An ingest pipeline for the documents
     #[arg(long, value_name = "ID")]
     pipeline: Option<String>,
+    /// Delete what a load has added before it ended early; it has left the journal in its working directory
+    #[arg(long, value_name = "JOURNAL", conflicts_with = "files")]
+    undo: Option<PathBuf>,
+    /// Do not ask before undoing; needed where there is no terminal
+    #[arg(long, short)]
+    yes: bool,
     #[command(flatten)]
     options: Options,
     #[command(flatten)]
@@ -48,12 +64,23 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     if arguments.index.contains(['*', ',']) {
         return Err(Error::illegal_argument("files are loaded into one index, not into a pattern or a list"));
     }
+    if let Some(journal) = &arguments.undo {
+        let consent = Consent { dry_run: arguments.dry_run, yes: arguments.yes };
+        return Box::pin(undo::run(&api, &arguments.index, journal, &consent, output)).await;
+    }
+    let existing = existing_mapping(&api, &index, arguments).await?;
+    if let Some(path) = &arguments.refused {
+        refused::check_path(path, &arguments.files)?;
+    }
     let sources: Vec<Source> = arguments.files.iter().map(|path| Source::open(path)).collect::<Result<_>>()?;
-    let existing = existing_mapping(&api, &index).await?;
-    let expected = if existing.is_some() { Value::Null } else { template_mapping(&api, &index).await };
+    let expected = if existing.is_some() { Value::Null } else { destination::template_mapping(&api, &index).await };
     let destination = Destination { mapping: existing.as_ref().unwrap_or(&expected), exists: existing.is_some() };
     let mut plan = Plan::new(&survey(&sources, &arguments.options, destination.mapping)?, &arguments.options, destination)?;
-    output.tell(&page_of(&plan));
+    let mut page = preview::page_of(&plan);
+    if let Some(count @ 1..) = destination::count(&api, &index).await {
+        page.line(&format!("{} has {} already; the rows are added.", arguments.index, counted(count, "document")));
+    }
+    output.tell(&page);
     if !plan.questions.is_empty() {
         let questions: Vec<String> = plan.questions.iter().map(asked).collect();
         return Err(Error::illegal_argument(format!("nothing was loaded. {}", questions.join("\n"))));
@@ -67,24 +94,21 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&result, &page);
         return Ok(ExitCode::SUCCESS);
     }
-    prepare(&api, &index, existing.as_ref(), &plan.mappings).await?;
-    let pipeline = arguments.pipeline.as_ref().map_or(String::new(), |id| format!("?pipeline={}", segment(id)));
-    let mut sender = Sender::new(&api, &index, &pipeline, RefusedRows::new(arguments.refused.clone(), &arguments.index));
-    let (mut progress, total, mut done) = (Progress::new("loading"), sources.iter().map(Source::length).sum(), 0);
-    for (source, conversion) in sources.iter().zip(plan.conversions.drain(..)) {
-        let mut report = |position| progress.update(Unit::Bytes, done + position, total);
-        load(source, conversion, &arguments.options, &mut sender, &mut report).await.map_err(|error| sender.interrupted(&error))?;
-        done += source.length();
+    let is_stopped = Cell::new(false);
+    let mut sender = Box::pin(prepare(&api, &index, arguments, &plan, destination, &is_stopped)).await?;
+    let loading = Box::pin(load_all(&sources, std::mem::take(&mut plan.conversions), &arguments.options, &mut sender));
+    if let Err(error) = until_interrupted(loading, &is_stopped).await {
+        return Err(ended_early(&error, &api, arguments, &mut sender));
     }
-    drop(progress);
-    // A user who may write but not refresh sees the documents a second later.
-    let _ = api.call("POST", &format!("/{index}/_refresh"), None).await;
+    sender.journal.remove();
+    destination::refresh(&api, &index).await;
     let (mut page, took) = (Page::default(), seconds((clock::now() - began).as_secs_f64().ceil()));
     page.line(&format!("{} loaded into {} in {took}", counted(sender.loaded(), "row"), arguments.index));
     sender.describe_replacements(&mut page);
     describe_skipped(&plan, &mut page);
     sender.refused.describe(&mut page);
     (result["loaded"], result["refused"]) = (json!(sender.loaded()), json!(sender.refused.count));
+    result["already_loaded"] = sender.present.into();
     (result["replaced"], result["overwritten"]) = (sender.replacements.rows.into(), sender.replacements.documents.into());
     result["skipped"] = plan.files.iter().flat_map(|file| &file.skipped).map(|skipped| skipped.count).sum::<u64>().into();
     result["refused_file"] = json!(sender.refused.path().map(|path| path.display().to_string()));
@@ -92,19 +116,15 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     Ok(failure_if(sender.refused.count > 0))
 }
 
-/// The mapping of the newest index behind a name; `None` if there is no index.
-async fn existing_mapping(api: &Api, index: &str) -> Result<Option<Value>> {
-    match api.get(&format!("/{index}/_mapping")).await {
-        Ok(found) => Ok(entries(&found).max_by_key(|(name, _)| *name).map(|(_, index)| index["mappings"].clone())),
-        Err(error) if error.status() == 404 => Ok(None),
-        Err(error) => Err(error),
+/// Returns the mapping of the index if it exists. Refuses the name of a file, which is what `tandem load *.csv` passes.
+async fn existing_mapping(api: &Api, index: &str, arguments: &Arguments) -> Result<Option<Value>> {
+    let (name, path) = (&arguments.index, Path::new(&arguments.index));
+    let is_like_the_files = path.extension().is_some() && arguments.files.iter().any(|file| file.extension() == path.extension());
+    match destination::existing_mapping(api, index).await {
+        // A script may have a file with the name of its index.
+        existing if !path.is_file() || (matches!(existing, Ok(Some(_))) && !is_like_the_files) => existing,
+        _ => Err(Error::illegal_argument(format!("[{name}] is a file, but the name of the index comes first: tandem load INDEX FILE…"))),
     }
-}
-
-/// What templates would give a new index, as far as the user may know.
-async fn template_mapping(api: &Api, index: &str) -> Value {
-    let simulated = api.call("POST", &format!("/_index_template/_simulate_index/{index}"), None).await;
-    simulated.map(|simulated| simulated["template"]["mappings"].clone()).unwrap_or_default()
 }
 
 fn survey(sources: &[Source], options: &Options, mapping: &Value) -> Result<Vec<Survey>> {
@@ -122,38 +142,77 @@ fn survey(sources: &[Source], options: &Options, mapping: &Value) -> Result<Vec<
     Ok(surveys)
 }
 
-fn page_of(plan: &Plan) -> Page {
-    let mut page = Page::default();
-    let files: Vec<_> =
-        plan.files.iter().map(|file| (Tone::Plain, vec![file.name.clone(), grouped(file.rows), file.read_as.clone()])).collect();
-    page.table(&["FILE", ">ROWS", "READ AS"], &files);
-    let fields = plan.fields.iter().map(|field| (Tone::Plain, vec![field.name.clone(), field.field_type.clone(), field.note.clone()]));
-    page.table(&["FIELD", "TYPE", "NOTE"], &fields.collect::<Vec<_>>());
-    page.gap();
-    plan.warnings.iter().for_each(|warning| page.toned(Tone::Warning, &asked(warning)));
-    page
-}
-
 fn describe_skipped(plan: &Plan, page: &mut Page) {
     for file in &plan.files {
         file.skipped_in_words.iter().for_each(|words| page.line(&format!("{}: {words}", file.name)));
     }
 }
 
-fn asked(question: &Question) -> String {
-    let choices: Vec<String> = question.choices.iter().map(|(option, value)| format!("--{option} {}", quoted(value))).collect();
-    if choices.is_empty() { question.text.clone() } else { format!("{}; say {}", question.text, choices.join(" or ")) }
+/// Creates the index, or adds the fields that it lacks, and begins the journal.
+async fn prepare<'a>(
+    api: &'a Api,
+    index: &'a str,
+    arguments: &Arguments,
+    plan: &Plan,
+    Destination { exists, .. }: Destination<'_>,
+    is_stopped: &'a Cell<bool>,
+) -> Result<Sender<'a>> {
+    let created = if exists {
+        destination::add_fields(api, index, plan).await?;
+        None
+    } else {
+        Some(destination::create(api, index, plan).await?)
+    };
+    let indices = Indices::behind(api, index).await;
+    if indices.are_several {
+        destination::refresh(api, index).await;
+    }
+    let fingerprints: Vec<&str> = plan.files.iter().map(|file| file.fingerprint.as_str()).collect();
+    let journal = Journal::open(&arguments.index, &fingerprints, &indices.uuids, created);
+    let pipeline = arguments.pipeline.as_deref().or(plan.is_export.then_some("_none"));
+    Ok(Sender::new(api, (index, indices), pipeline, RefusedRows::new(arguments.refused.clone(), &arguments.index), journal, is_stopped))
 }
 
-/// Creates the index, or adds the fields that it lacks.
-async fn prepare(api: &Api, index: &str, existing: Option<&Value>, mappings: &Value) -> Result<()> {
-    if existing.is_none() {
-        let Err(error) = api.call("PUT", &format!("/{index}"), Some(&json!({"mappings": mappings}))).await else { return Ok(()) };
-        // A template may keep the name for a data stream.
-        api.call("PUT", &format!("/_data_stream/{index}"), None).await.map_err(|_| error)?;
+/// The first Ctrl-C lets the request that is under way finish, so that the journal has its answer. The second ends the work at once.
+async fn until_interrupted(work: impl Future<Output = Result<()>>, is_stopped: &Cell<bool>) -> Result<()> {
+    let mut interruption = Interruption::listen()?;
+    let twice = async {
+        interruption.arrives().await;
+        is_stopped.set(true);
+        complain("waiting for the answer to the last request; Ctrl-C again ends at once");
+        interruption.arrives().await
+    };
+    tokio::select! { done = work => done, error = twice => Err(error) }
+}
+
+/// Adds to an error how far the load has come, and how to go on or back.
+fn ended_early(error: &Error, api: &Api, arguments: &Arguments, sender: &mut Sender<'_>) -> Error {
+    let mut lines = vec![error.to_string(), sender.describe_end()];
+    if sender.journal.has_changes() {
+        let going_on = match arguments.options.again {
+            true => "Because of --again, the same command would add these rows once more.",
+            false => "To go on, run the same command again. No row is stored twice.",
+        };
+        lines.push(going_on.to_owned());
+        lines.push(sender.journal.path().map_or(
+            "It cannot be undone: the working directory did not take its journal.".to_owned(),
+            |path| {
+                let words = format!("load {} --undo {}", quoted(&arguments.index), quoted(&path.display().to_string()));
+                format!("To undo it: {}", api.command(&words))
+            },
+        ));
+    } else {
+        sender.journal.remove();
     }
-    if entries(&mappings["properties"]).next().is_some() {
-        api.call("PUT", &format!("/{index}/_mapping"), Some(mappings)).await?;
+    Error::named(error.type_name(), error.status(), lines.join("\n"))
+}
+
+async fn load_all(sources: &[Source], conversions: Vec<Conversion>, options: &Options, sender: &mut Sender<'_>) -> Result<()> {
+    let (mut progress, total, mut done) = (Progress::new("loading"), sources.iter().map(Source::length).sum(), 0);
+    for (source, conversion) in sources.iter().zip(conversions) {
+        let mut report = |position| progress.update(Unit::Bytes, done + position, total);
+        load(source, conversion, options, sender, &mut report).await?;
+        done += source.length();
     }
     Ok(())
 }

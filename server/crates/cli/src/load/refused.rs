@@ -3,13 +3,18 @@
 use crate::output::{Page, Tone};
 use crate::words::counted;
 use serde_json::json;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use tandem_common::Result;
 use tandem_common::env::fs::{self, File};
+use tandem_common::{Error, Result};
 use tandem_load::Refusal;
 
 /// How many reasons are also printed.
 const SHOWN_MAX: usize = 5;
+/// How each line of the file begins.
+const BEGINNING: &[u8] = br#"{"file":"#;
+/// What begins a formula in a spreadsheet.
+const FORMULA_SIGNS: &str = "=+-@＝＋－＠";
 
 pub(super) struct RefusedRows {
     path: PathBuf,
@@ -41,7 +46,9 @@ impl RefusedRows {
         let shown = refusals.iter().take(SHOWN_MAX - self.first.len());
         self.first.extend(shown.map(|refusal| format!("  {source}, line {}: {}", refusal.line, refusal.reason)));
         self.count += refusals.len() as u64;
-        let line = |Refusal { line, reason, row }| format!("{}\n", json!({"file": source, "line": line, "reason": reason, "row": row}));
+        let line = |Refusal { line, reason, row }| {
+            without_formulas(&json!({"file": source, "line": line, "reason": reason, "row": row}).to_string()) + "\n"
+        };
         let file = self.file.take().map_or_else(|| File::create(&self.path), Ok)?;
         Ok(self.file.insert(file).write_all(refusals.into_iter().map(line).collect::<String>().as_bytes())?)
     }
@@ -51,5 +58,52 @@ impl RefusedRows {
             page.toned(Tone::Warning, &format!("{} refused, and written to {}", counted(self.count, "row"), self.path.display()));
             self.first.iter().for_each(|line| page.line(line));
         }
+    }
+}
+
+/// Refuses a name for the file under which it would replace anything but the refused rows of an earlier load.
+pub(super) fn check_path(path: &Path, inputs: &[PathBuf]) -> Result<()> {
+    let Some(found) = path.metadata().ok().filter(|found| found.is_file()) else { return Ok(()) };
+    let refusal = |what: &str| Err(Error::illegal_argument(format!("--refused would overwrite {}, which {what}", path.display())));
+    let is_same = |input: &PathBuf| {
+        let input = if input.as_os_str() == "-" { Path::new("/dev/stdin") } else { input.as_path() };
+        input.metadata().is_ok_and(|input| (input.dev(), input.ino()) == (found.dev(), found.ino()))
+    };
+    if inputs.iter().any(is_same) {
+        return refusal("is to be loaded");
+    }
+    // Standard error may be a file with other text.
+    if found.len() == 0 || ["/dev/stdout", "/dev/stderr", "/dev/fd"].iter().any(|stream| path.starts_with(stream)) {
+        return Ok(());
+    }
+    let mut beginning = [0; BEGINNING.len()];
+    File::open_read(path)?.read_at(&mut beginning, 0)?;
+    if beginning == BEGINNING { Ok(()) } else { refusal("has something other than refused rows") }
+}
+
+/// Escapes the signs that would begin a formula if a line of JSON were opened as CSV. They occur only in strings, so its value stays.
+fn without_formulas(json: &str) -> String {
+    let (mut safe, mut begins_cell) = (String::with_capacity(json.len()), false);
+    for letter in json.chars() {
+        if begins_cell && FORMULA_SIGNS.contains(letter) {
+            safe.push_str(&format!("\\u{:04x}", u32::from(letter)));
+        } else {
+            safe.push(letter);
+        }
+        begins_cell = ",;|:".contains(letter) || (begins_cell && " \"\\".contains(letter));
+    }
+    safe
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_cell_of_a_refused_row_is_a_formula() {
+        let row = json!({"row": "=a,=1+1; -2|\"@b\",a-b"});
+        let safe = without_formulas(&row.to_string());
+        assert_eq!(safe, r#"{"row":"\u003da,\u003d1+1; \u002d2|\"\u0040b\",a-b"}"#);
+        assert_eq!(serde_json::from_str::<serde_json::Value>(&safe).unwrap(), row);
     }
 }

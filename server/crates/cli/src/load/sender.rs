@@ -1,13 +1,17 @@
 //! Sends batches as bulk requests. Only what the server has said it did not take is sent again, so no row is stored twice.
 
+use super::destination::Indices;
+use super::journal::{Entry, Journal, Key, Version};
 use super::refused::RefusedRows;
-use crate::answer::reason;
-use crate::api::Api;
+use crate::answer::{self, reason};
+use crate::api::{Api, segment};
+use crate::complain;
 use crate::output::{Page, Tone};
 use crate::words::counted;
 use serde::Deserialize;
 use serde_json::Value;
-use std::collections::HashMap;
+use std::cell::Cell;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
@@ -18,6 +22,9 @@ const BUSY_PAUSE: Duration = Duration::from_secs(1);
 const BUSY_PAUSES_MAX: u32 = 60;
 /// A workbook is converted at once, and is sent in parts of at most this size.
 const REQUEST_BYTES_MAX: usize = 16 << 20;
+/// How many ids one search looks for.
+const IDS_PER_SEARCH: usize = 5000;
+const INDEX_ACTION: &str = r#"{"index":"#;
 
 #[derive(Deserialize)]
 struct Response {
@@ -25,34 +32,59 @@ struct Response {
 }
 
 #[derive(Deserialize)]
-struct Outcome {
-    status: u16,
+pub(super) struct Outcome {
+    pub(super) status: u16,
+    pub(super) error: Option<Value>,
     #[serde(default)]
     result: String,
-    error: Option<Value>,
+    #[serde(rename = "_index")]
+    index: Option<String>,
+    #[serde(rename = "_id")]
+    id: Option<String>,
+    #[serde(rename = "_primary_term")]
+    primary_term: Option<i64>,
+    #[serde(rename = "_seq_no")]
+    seq_no: Option<i64>,
+}
+
+/// Reads the answer to a bulk request of `count` items.
+pub(super) fn outcomes_of(response: &[u8], count: usize) -> Result<Vec<Outcome>> {
+    let response = serde_json::from_slice::<Response>(response).ok().filter(|response| response.items.len() == count);
+    let items = response.ok_or_else(|| Error::parse("the answer is not that of a bulk request"))?.items;
+    Ok(items.into_iter().flat_map(HashMap::into_values).collect())
 }
 
 pub(super) struct Sender<'a> {
     api: &'a Api,
+    /// As a path segment.
+    index: &'a str,
+    indices: Indices,
     path: String,
+    /// Once it is set, no further request is sent.
+    is_stopped: &'a Cell<bool>,
     /// The rows that the server has taken.
     taken: u64,
+    /// The rows that an earlier load has stored.
+    pub(super) present: u64,
     pub(super) replacements: Replacements,
     pub(super) refused: RefusedRows,
+    pub(super) journal: Journal,
     /// The first line of the batch that is being sent.
     place: String,
 }
 
 impl<'a> Sender<'a> {
-    pub(super) fn new(api: &'a Api, index: &str, parameters: &str, refused: RefusedRows) -> Self {
-        Self {
-            api,
-            path: format!("/{index}/_bulk{parameters}"),
-            taken: 0,
-            replacements: Replacements::default(),
-            refused,
-            place: String::new(),
-        }
+    pub(super) fn new(
+        api: &'a Api,
+        (index, indices): (&'a str, Indices),
+        pipeline: Option<&str>,
+        refused: RefusedRows,
+        journal: Journal,
+        is_stopped: &'a Cell<bool>,
+    ) -> Self {
+        let path = format!("/{index}/_bulk{}", pipeline.map_or(String::new(), |id| format!("?pipeline={}", segment(id))));
+        let replacements = Replacements::default();
+        Self { api, index, indices, path, is_stopped, taken: 0, present: 0, replacements, refused, journal, place: String::new() }
     }
 
     /// The rows that no later one has replaced.
@@ -66,26 +98,42 @@ impl<'a> Sender<'a> {
             page.toned(Tone::Warning, &format!("{} replaced by a later row with the same id", counted(*rows, "row")));
             first.iter().for_each(|(id, line, later)| page.line(&format!("  {id}: line {line} by line {later}")));
         }
+        if self.present > 0 {
+            let rows = counted(self.present, "row");
+            page.toned(Tone::Warning, &format!("{rows} already there from a load of the same content, and not added again; see --again"));
+        }
         if *documents > 0 {
             page.line(&format!("{} of the index overwritten", counted(*documents, "document")));
         }
     }
 
-    pub(super) async fn send(&mut self, source: &str, Batch { items, mut refusals }: Batch) -> Result<()> {
+    pub(super) async fn send(&mut self, source: &str, Batch { mut items, mut refusals }: Batch) -> Result<()> {
+        self.leave_out_present(&mut items).await;
+        if self.indices.take_only_create {
+            let indexing = items.iter_mut().filter(|item| item.bulk.starts_with(INDEX_ACTION));
+            indexing.for_each(|item| item.bulk.replace_range(..INDEX_ACTION.len(), r#"{"create":"#));
+        }
         if let (Some(first), Some(last)) = (items.first(), items.last()) {
             self.place = format!(" Of lines {} to {} of {source} some may be loaded, and none after them.", first.line, last.line);
         }
         let (mut parts, mut pauses) = (vec![items], 0);
         while let Some(part) = parts.pop() {
-            if part.is_empty() {
-                continue;
-            }
+            let (Some(first), Some(last)) = (part.first(), part.last()) else { continue };
+            let lines = format!("lines {} to {} of {source}", first.line, last.line);
             if part.len() > 1 && part.iter().map(|item| item.bulk.len()).sum::<usize>() > REQUEST_BYTES_MAX {
                 parts.extend(halves(part));
                 continue;
             }
             let body = part.iter().map(|item| item.bulk.as_str()).collect::<String>().into_bytes();
-            let busy = match self.api.send("POST", &self.path, body).await {
+            if self.is_stopped.get() {
+                return Err(Error::illegal_argument("interrupted"));
+            }
+            self.journal.add(&Entry::Sending(lines));
+            let response = self.api.send("POST", &self.path, body).await;
+            if response.as_ref().is_err_and(|error| matches!(error.status(), 400 | 401 | 403 | 413 | 429)) {
+                self.journal.add(&Entry::Answered { added: Vec::new(), changed: Vec::new() });
+            }
+            let busy = match response {
                 Ok(response) => self.record(part, &response.body, &mut refusals)?,
                 // One row can have the whole request refused, and a smaller request may fit. Halving finds out.
                 Err(error) if matches!(error.status(), 400 | 413 | 429) && part.len() > 1 => {
@@ -110,35 +158,76 @@ impl<'a> Sender<'a> {
         self.refused.add(source, refusals)
     }
 
+    /// Drops the rows that an older index behind the name has, since the one that takes the writes would not notice them.
+    async fn leave_out_present(&mut self, items: &mut Vec<Item>) {
+        if !self.indices.are_several {
+            return;
+        }
+        let path = format!("/{}/_search?search_pipeline=_none&allow_partial_search_results=false", self.index);
+        let (ids, mut present) = (items.iter().filter_map(|item| item.row_id.as_deref()).collect::<Vec<_>>(), HashSet::new());
+        for part in ids.chunks(IDS_PER_SEARCH) {
+            let query = Value::from_iter([("ids", Value::from_iter([("values", part)]))]);
+            let search = Value::from_iter([("query", query), ("size", IDS_PER_SEARCH.into()), ("_source", false.into())]);
+            match self.api.call("POST", &path, Some(&search)).await {
+                Ok(found) => present.extend(answer::items(&found["hits"]["hits"]).iter().map(|hit| answer::text(&hit["_id"]).to_owned())),
+                Err(error) => {
+                    complain(&format!("rows that were loaded before the last rollover will not be recognised: {error}"));
+                    self.indices.are_several = false;
+                    break;
+                }
+            }
+        }
+        self.present += present.len() as u64;
+        items.retain(|item| item.row_id.as_ref().is_none_or(|id| !present.contains(id)));
+    }
+
     /// Counts the outcomes of a request, and returns the items that the server was too busy for.
     fn record(&mut self, items: Vec<Item>, response: &[u8], refusals: &mut Vec<Refusal>) -> Result<Vec<Item>> {
-        let response = serde_json::from_slice::<Response>(response).ok().filter(|response| response.items.len() == items.len());
-        let outcomes = response.ok_or_else(|| Error::parse("the answer is not that of a bulk request"))?.items;
-        let mut busy = Vec::new();
-        for (item, outcome) in items.into_iter().zip(outcomes.into_iter().flat_map(HashMap::into_values)) {
-            match outcome.error {
+        let outcomes = outcomes_of(response, items.len())?;
+        let (mut busy, mut added, mut changed, mut failure) = (Vec::new(), Vec::new(), Vec::new(), None);
+        for (item, outcome) in items.into_iter().zip(outcomes) {
+            // A pipeline may have given the row another id.
+            if item.row_id.is_some() && item.row_id == outcome.id && (outcome.status == 409 || outcome.result == "updated") {
+                self.present += 1;
+                changed.extend(self.write_of(&item, &outcome));
+                continue;
+            }
+            match &outcome.error {
                 None => {
                     self.taken += 1;
                     self.replacements.add(&item, &outcome.result);
+                    match outcome.result.as_str() {
+                        "created" => added.extend(self.write_of(&item, &outcome)),
+                        "updated" | "deleted" => changed.extend(self.write_of(&item, &outcome)),
+                        _ => {}
+                    }
                 }
                 Some(_) if outcome.status == 429 => busy.push(item),
                 // The next rows would fare no better.
                 Some(error) if matches!(outcome.status, 401 | 403 | 503) => {
-                    return Err(Error::named("exception", outcome.status, reason(&error)));
+                    failure = failure.or_else(|| Some(Error::named("exception", outcome.status, reason(error))));
                 }
-                Some(error) => refusals.push(Refusal { line: item.line, reason: reason(&error), row: item.row }),
+                Some(error) => refusals.push(Refusal { line: item.line, reason: reason(error), row: item.row }),
             }
         }
-        Ok(busy)
+        self.journal.add(&Entry::Answered { added, changed });
+        failure.map_or(Ok(busy), Err)
     }
 
-    /// Adds to an error how far the load has come.
-    pub(super) fn interrupted(&self, error: &Error) -> Error {
-        Error::named(
-            error.type_name(),
-            error.status(),
-            format!("{error}\nThe load ended after {}.{}", counted(self.taken, "row"), self.place),
-        )
+    /// Returns where a row has been written, for the journal.
+    fn write_of(&self, item: &Item, outcome: &Outcome) -> Option<(Key, Version)> {
+        let (index, version) = (outcome.index.clone()?, (outcome.primary_term?, outcome.seq_no?));
+        let action = item.bulk.lines().next().filter(|action| action.contains("routing"));
+        let action: Value = action.and_then(|action| serde_json::from_str(action).ok()).unwrap_or_default();
+        let own = answer::entries(&action).find_map(|(_, metadata)| metadata.get("routing").filter(|routing| !routing.is_null()));
+        let of_alias = || self.indices.routings.iter().find(|(name, _)| *name == index).map(|(_, routing)| routing.clone());
+        let routing = own.map(|routing| routing.as_str().map_or_else(|| routing.to_string(), str::to_owned)).or_else(of_alias);
+        Some(((index, outcome.id.clone()?, routing), version))
+    }
+
+    /// Says how far the load has come.
+    pub(super) fn describe_end(&self) -> String {
+        format!("The load ended after {}.{}", counted(self.taken + self.present, "row"), self.place)
     }
 }
 

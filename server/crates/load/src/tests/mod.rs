@@ -1,6 +1,7 @@
 //! Whole files, from their bytes to their documents.
 
 mod cases;
+mod exports;
 mod round_trip;
 mod workbooks;
 
@@ -110,6 +111,23 @@ fn the_size_of_chunks_changes_nothing() {
 }
 
 #[test]
+fn rows_without_ids_get_those_of_their_file_and_their_place() {
+    let ids = |file: &str, words: &str| -> Vec<Value> {
+        let found = load_with(file, words).unwrap();
+        let lines = found["bulk"].as_str().unwrap().lines().step_by(2).map(|line| serde_json::from_str::<Value>(line).unwrap());
+        lines.map(|line| line.as_object().unwrap().values().next().unwrap()["_id"].clone()).collect()
+    };
+    let array = r#"[{"a":1},{"a":1,"_routing":"r"},{"_id":"own"}]"#;
+    assert_eq!(ids(array, ""), ["92bdd25d15a88234-1", "92bdd25d15a88234-1-1", "own"]);
+    assert_eq!(ids(array, "--again"), [Value::Null, Value::Null, "own".into()]);
+    assert_ne!(ids("a,b\nx,1\n", "")[0], ids("a,b\nx,1\ny,2\n", "")[0]);
+    assert_eq!(ids("a,b\nx,1\ny,z\nw,2\n", "--type b=long")[1], ids("a,b\nx,1\ny,z\nw,2\n", "")[2]);
+    let parts = r#"{"x":[{"a":1}],"y":[{"a":1}]}"#;
+    assert_ne!(ids(parts, "--records x"), ids(parts, "--records y"));
+    assert!(ids("{\"index\":{\"_id\":null}}\n{\"a\":1}\n", "")[0].is_string());
+}
+
+#[test]
 fn a_bad_row_costs_only_itself() {
     let file = format!("a,n,zip\nx,1,2,3\n\"open,2,3\n{}y,many,1\n", "\"z\",1,01234\n".repeat(40));
     let found = load_with(file, "--type n=long").unwrap();
@@ -123,7 +141,7 @@ fn a_bad_row_costs_only_itself() {
 fn a_row_counts_as_replaced_only_by_a_row_of_the_same_load() {
     let mut replacements = Replacements::default();
     for (line, id, result) in [(2, "old", "updated"), (3, "a", "created"), (4, "a", "updated")] {
-        replacements.add(&Item { line, row: String::new(), bulk: String::new(), id: Some(id.into()) }, result);
+        replacements.add(&Item { line, row: String::new(), bulk: String::new(), id: Some(id.into()), row_id: None }, result);
     }
     assert_eq!((replacements.rows, replacements.documents, replacements.first), (1, 1, vec![("[a]".into(), 3, 4)]));
 }

@@ -46,6 +46,6 @@ fn a_sheet_is_a_table_whose_lines_are_its_rows() {
 
     let several = workbook(&[("About", rows("text")), ("Sales", sales)]);
     assert!(load(&several).unwrap_err().ends_with("--sheet About --sheet Sales"));
-    assert_eq!(load_with(&several, "--sheet Sales"), Ok(found));
+    assert_eq!(load_with(&several, "--sheet Sales").as_ref().map(stored), Ok(stored(&found)));
     assert!(load(&file[..file.len() / 2]).unwrap_err().contains("damaged"));
 }

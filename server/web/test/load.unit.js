@@ -1,0 +1,23 @@
+// @ts-check
+// The journal of a load, and the file of refused rows.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Journal } from "../src/load/journal.js";
+import { refusalLine } from "../src/load/loader.js";
+
+test("the journal keeps the last version of what a load has added, and nothing that was there before", () => {
+  const journal = new Journal();
+  const writes = ["new created", "old updated", "new updated", "gone deleted", "gone created", "same noop"];
+  for (const [_seq_no, [_id, result]] of writes.map((write) => write.split(" ")).entries()) {
+    journal.add({ _index: "i", _id, _seq_no, _primary_term: 1, result }, "r");
+  }
+  assert.deepEqual([...journal.added.values()], [{ _index: "i", _id: "new", routing: "r", if_seq_no: 2, if_primary_term: 1 }]);
+  assert.equal(journal.replaced.size, 2);
+});
+
+test("no cell of a refused row is a formula", () => {
+  const refusal = { row: '=a,=1+1; -2|"@b",a-b' };
+  assert.equal(refusalLine(refusal), `${String.raw`{"row":"\u003da,\u003d1+1; \u002d2|\"\u0040b\",a-b"}`}\n`);
+  assert.deepEqual(JSON.parse(refusalLine(refusal)), refusal);
+});
