@@ -257,10 +257,12 @@ export function headline({ sites, groups, followers, links, splits }) {
   const lost = links.find((link) => link.site.isLive && link.followers.some((follower) => follower.isCutOff && follower.isRunning));
   if (lost) {
     const { leader, site } = lost;
+    const hasFailover = groups.some((group) => group.site === site && group.status?.tandem.lead?.takeover?.eligible);
+    const advice = hasFailover ? "It takes over by itself if the witness agrees. Otherwise" : "Wait, or";
     const text =
       leader.cluster?.state === "up"
         ? `${leader.name} still answers this browser, so it may still take writes. Look at the network between them before you promote.`
-        : `${site.name} answers searches on ${indices(lost.followers)}, and takes no writes. Wait, or promote if ${leader.name} is lost.`;
+        : `${site.name} answers searches on ${indices(lost.followers)}, and takes no writes. ${advice} promote if ${leader.name} is lost.`;
     return { tone: "bad", title: `${site.name} cannot reach ${leader.name}`, text, link: lost };
   }
   const stalled = groups.find(({ status }) => status?.tandem.lead?.state === "no_quorum");

@@ -15,7 +15,7 @@ import { applyProtection, linesOf, planProtection, problemsOf } from "./protecti
  */
 
 const CHOICES = [
-  ["stop", "Writes stop. No acknowledged write is ever in one cluster only."],
+  ["stop", "Writes stop. The leader acknowledges only what the standby has."],
   ["continue", "Writes go on. If the leader is lost before the standby is back, so are they."],
 ];
 

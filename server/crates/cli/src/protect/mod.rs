@@ -21,7 +21,7 @@ use tandem_common::{Error, ErrorKind, Result};
 const CHOICES: [&str; 2] = ["stop", "continue"];
 const QUESTION: &str = "\
 If the standby is away, do writes stop or go on?
-  stop      No acknowledged write is ever in one cluster only.
+  stop      The leader acknowledges only what the standby has.
   continue  The leader goes on alone. If it is lost before the standby is back, so are those writes.
 stop or continue? ";
 
