@@ -199,6 +199,7 @@ pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
              [force] opens this one instead"
         )));
     }
+    set_aside::note_clones(work).await;
     way_back::remove_pushes(work).await?;
     Ok(Attempt::Done(Phase::RolledBack))
 }
