@@ -4,7 +4,6 @@
 //! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
 use super::drain::Drain;
-use super::follower::auto_pause;
 use super::leader::describe_request;
 pub use super::reports::{Promoted, PromotedShard};
 use super::status::{ShardStatus, of_shards};
@@ -292,7 +291,7 @@ pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &
     promoted.lacks = state.index_by_uuid(&entry.follower_uuid).map(|index| Lacks::of(&state, index, &policy)).unwrap_or_default();
     services.failover.add_note(services, before, promoted);
     if is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
-        promoted.put_in_doubt(match auto_pause::has_lost_history(entry) {
+        promoted.put_in_doubt(match entry.has_lost_history() {
             true => "the leader was put back, or has lost operations that this index has; writes that it has taken since are not counted",
             false => "the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable",
         });

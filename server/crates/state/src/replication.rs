@@ -4,6 +4,7 @@ use super::groups::Replacements;
 use super::lineage::Contact;
 use super::streams::{backing_index_name, split_backing_name};
 use super::{AliasMetadata, IndexMetadata};
+use crate::pause_cause::PauseCause;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use tandem_common::security::User;
@@ -216,6 +217,11 @@ impl super::ClusterState {
 }
 
 impl ReplicationEntry {
+    /// Whether it has paused itself because its leader has lost what it has. It may be the only copy of that.
+    pub fn has_lost_history(&self) -> bool {
+        self.state == ReplicationState::Paused && PauseCause::of(&self.reason) == PauseCause::HistoryLost
+    }
+
     /// Whether replication is neither paused nor failed.
     pub fn is_running(&self) -> bool {
         self.state == ReplicationState::Running

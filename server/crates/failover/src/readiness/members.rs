@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, join_in_batches};
-use tandem_following::follower::auto_pause;
 use tandem_following::stats::FollowerStats;
 use tandem_following::status::{self, Lag, ShardStatus};
 use tandem_following::{CcrServices, roles};
@@ -172,7 +171,7 @@ pub(crate) fn refuse_halted(state: &ClusterState, group: &Group) -> Result<()> {
 
 /// Refuses a group with a member that has what its leader has lost. A person decides which of the two goes on.
 pub(crate) fn refuse_lost_history(state: &ClusterState, group: &Group) -> Result<()> {
-    let lost = state.followers_of(group).into_iter().find(|(_, entry)| auto_pause::has_lost_history(entry));
+    let lost = state.followers_of(group).into_iter().find(|(_, entry)| entry.has_lost_history());
     lost.map_or(Ok(()), |(name, entry)| refuse_halted_index(name, entry))
 }
 

@@ -56,11 +56,6 @@ fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
     Command::PauseReplication(PauseReplication { follower_index, state: ReplicationState::Paused, reason, epoch: Some(entry.epoch) })
 }
 
-/// Whether a follower has paused itself because its leader has lost what it has. It may be the only copy of that.
-pub fn has_lost_history(entry: &ReplicationEntry) -> bool {
-    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::HistoryLost
-}
-
 /// Whether a follower has paused itself because its leader index was not found.
 pub(super) fn has_lost_leader(entry: &ReplicationEntry) -> bool {
     entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderMissing

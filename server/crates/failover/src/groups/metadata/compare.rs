@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::IndexUuid;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
-use tandem_following::follower::auto_pause::has_lost_history;
 use tandem_state::delay::held_name;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::PauseCause;
@@ -81,7 +80,7 @@ pub(super) fn compare<'a>(
             (None, Some(index)) if state.holds_back(index) && group.has_follower(name, entry) => {
                 found.deleted.extend((!entry.is_marked_deleted()).then(|| index.uuid.clone()));
             }
-            (None, Some(_)) if has_lost_history(entry) => remove(Some(RetiredReason::Deleted)),
+            (None, Some(_)) if entry.has_lost_history() => remove(Some(RetiredReason::Deleted)),
             (None, Some(_)) => remove((!DELETE_WITH_LEADER.get(state)).then_some(RetiredReason::Deleted)),
             // A delayed member has paused itself. Until the delay has passed, a promotion can still undo the restore.
             (Some(listed), Some(index)) if was_restored(entry, listed) && state.holds_back(index) && !has_waited(entry) => {
