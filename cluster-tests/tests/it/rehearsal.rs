@@ -64,6 +64,7 @@ fn standby_of_everything() -> [TestNode; 2] {
 #[ignore = "long: scripts/check.sh runs it"]
 fn nothing_that_a_test_application_does_leaves_its_branch() {
     let [east, west] = standby_of_everything();
+    west.must(403, "PUT", "/.app/_doc/1", Some(&json!({})));
     west.must(400, "POST", REHEARSAL, Some(&json!({"prefix": "ord"})));
     assert_eq!(open(&west)["branch"]["indices"], 2);
     assert_eq!(ids(&west, "drill-*"), ["logged", "real"]);

@@ -89,6 +89,19 @@ fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
     west.must(200, "DELETE", "/shopp*", None);
     assert!(reason(&west.must(400, "DELETE", "/shop*", None)).contains("outside replication group [shop]"));
     east.must(200, "GET", "/shopping,shop-orders", None);
+
+    // What the pattern matches and the group leaves out is in the leader alone.
+    let excluding = json!({"standby": true, "synchronous": true, "forward_requests": true, "filters": {"exclude_index": ["shop-x*"]}});
+    follow_group(&west, &excluding);
+    for (index, settings) in [("shop-hidden", json!({"index.hidden": true})), ("shop-x", json!({}))] {
+        west.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings})));
+        let document = format!("/{index}/_doc/1");
+        assert!(reason(&west.must(403, "PUT", &document, Some(&json!({})))).contains("cluster [east]"), "{index}");
+        east.must(201, "PUT", &format!("{document}?refresh=true"), Some(&json!({})));
+        west.must(200, "GET", &document, None);
+        west.must(404, "GET", &format!("{document}?preference=_local"), None);
+        assert_eq!(west.must(200, "GET", &format!("/shop-orders,{index}/_count"), None)["count"], 1);
+    }
 }
 
 #[test]

@@ -106,6 +106,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         // A pipeline may have chosen another index.
         permissions.check(&mut batch);
     }
+    forward::refuse_left_out(&services.cluster.state(), context, &mut batch);
     let missing = create_missing(services, context, &batch).await;
     // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short timeouts.
     let context = &Context { deadline: context.deadline + clock::now().saturating_duration_since(began), ..context.clone() };

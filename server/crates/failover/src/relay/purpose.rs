@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_action::write::forward::{group_for_new, is_left_out};
 use tandem_state::groups::Group;
 use tandem_state::resolve::{self, IndexNames};
 use tandem_state::{ClusterState, IndexMetadata, index_names};
@@ -42,23 +43,29 @@ impl Purpose {
         found.unwrap_or_default().into_iter().partition(|index| state.group_of(index).is_some_and(|found| found.name == group.name))
     }
 
+    /// Returns the names without a wildcard that this cluster has nothing under.
+    pub(super) fn missing(&self, state: &ClusterState) -> Vec<&String> {
+        let is_plain = |name: &&String| !name.contains('*') && !name.starts_with('-') && name.as_str() != "_all";
+        let names = self.indices.iter().flat_map(|indices| &indices.names);
+        names.filter(is_plain).filter(|name| !index_names::exists(state, name)).collect()
+    }
+
     /// Whether the request is about the group and nothing else. A wildcard that matches nothing here is not: it may be meant for
     /// indices of this cluster that are gone, and must not reach those of the other.
     pub(super) fn is_within(&self, state: &ClusterState, group: &Group) -> bool {
         let Some(IndexNames { names, .. }) = &self.indices else { return true };
         let (members, others) = self.resolve(state, group);
-        let is_plain = |name: &&String| !name.contains('*') && !name.starts_with('-') && name.as_str() != "_all";
-        let missing: Vec<&String> = names.iter().filter(is_plain).filter(|name| !index_names::exists(state, name)).collect();
+        let missing = self.missing(state);
         let names_remote = names.iter().any(|name| name.contains(':'));
         let names_something = !members.is_empty() || !missing.is_empty();
         names_something && !names_remote && others.is_empty() && missing.iter().all(|name| would_have(state, group, name))
     }
 }
 
-/// Whether a new index of this name would be a member. A follower decides as for a write that creates it.
+/// Whether a new index of this name belongs into the cluster that leads. One that the group leaves out does, too.
 fn would_have(state: &ClusterState, group: &Group, name: &str) -> bool {
     if group.is_followed() {
-        tandem_action::write::forward::group_for_new(state, name).is_some_and(|found| found.name == group.name)
+        group_for_new(state, name).is_some_and(|found| found.name == group.name) || is_left_out(state, group, name)
     } else {
         group.covers_name(name) && !state.is_rehearsal_name(name)
     }

@@ -59,7 +59,9 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
 fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose) -> bool {
     let (members, _) = purpose.resolve(state, group);
     let is_current = |index: &str| !group.options.synchronous || (!group.is_paused() && is_in_step(state, index));
-    !members.is_empty() && members.iter().all(|index| catch_up::has_all_copies(state, index) && is_current(&index.name))
+    // A name with date math only seems to be missing.
+    let has_all = purpose.missing(state).iter().all(|name| name.starts_with('<'));
+    has_all && !members.is_empty() && members.iter().all(|index| catch_up::has_all_copies(state, index) && is_current(&index.name))
 }
 
 /// Runs a change in the cluster that leads, and waits while none does.

@@ -4,7 +4,7 @@
 //! of its connection must allow each write.
 
 use super::destination::Destination;
-use super::{attempt, names};
+use super::{attempt, left_out, names};
 use crate::Services;
 use crate::write::permissions::Permissions;
 use crate::write::shard_bulk::{Outcome, ShardBulk};
@@ -97,11 +97,11 @@ fn refuse_items(permissions: &mut Permissions<'_>, bulk: &mut ShardBulk) -> Vec<
 async fn create(services: &Services, context: &Context, name: &str, path: &[String]) -> Result<()> {
     bulk::require_auto_create(services, context, name)?;
     let state = services.cluster.state();
-    if index_names::exists(&state, name) {
-        return Ok(());
+    if !index_names::exists(&state, name) {
+        match names::group_for_new(&state, name) {
+            Some(group) => names::create_on_leader(services, context, group, name, path).await?,
+            None => bulk::create_here(services, context, name).await?,
+        }
     }
-    match names::group_for_new(&state, name) {
-        Some(group) => names::create_on_leader(services, context, group, name, path).await,
-        None => bulk::create_here(services, context, name).await,
-    }
+    left_out::require_followed(&services.cluster.state(), name)
 }

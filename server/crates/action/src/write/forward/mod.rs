@@ -8,9 +8,12 @@ mod attempt;
 mod destination;
 mod earlier_attempts;
 mod leader;
+mod left_out;
 mod names;
 
 pub use leader::answer;
+pub use left_out::is_left_out;
+pub(super) use left_out::refuse_left_out;
 pub use names::group_for_new;
 pub(super) use names::{create_missing, prepare};
 
