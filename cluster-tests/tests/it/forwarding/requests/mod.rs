@@ -68,6 +68,9 @@ fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
         ("PUT", "/a/_settings", json!({"max_result_window": 4321}), "/a/_settings", "4321"),
         ("POST", "/a/_rollover", Value::Null, "/_alias/a", "shop-a-000002"),
         ("POST", "/_aliases", json!({"actions": [{"add": {"index": "shop-a-*", "alias": "b"}}]}), "/_alias/b", "shop-a-000001"),
+        ("POST", "/shop-a-000001/_forcemerge", Value::Null, "/shop-a-000001/_count", "count"),
+        ("PUT", "/shop-a-000001/_settings", json!({"index.blocks.write": true}), "/shop-a-000001/_count", "count"),
+        ("POST", "/shop-a-000001/_clone/shop-clone", Value::Null, "/shop-clone/_settings", "shop-clone"),
     ] {
         west.must(200, method, target, Some(&body).filter(|body| !body.is_null()));
         for node in [&west, &east] {

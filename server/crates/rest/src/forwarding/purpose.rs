@@ -17,6 +17,7 @@ use tandem_state::ClusterState;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 const ALIASES: &str = "indices:admin/aliases";
+const RESIZE: &str = "indices:admin/resize";
 const MULTI_GET: &str = "indices:data/read/mget";
 const MULTI_SEARCH_TEMPLATE: &str = "indices:data/read/msearch/template";
 
@@ -44,13 +45,15 @@ const DEFINITIONS: [&str; 14] = [
 ];
 
 /// The actions on indices.
-const ON_INDICES: [(&str, Kind); 23] = [
+const ON_INDICES: [(&str, Kind); 25] = [
     ("indices:admin/create", Kind::Change),
     ("indices:admin/data_stream/create", Kind::Change),
     ("indices:admin/mapping/put", Kind::Change),
     ("indices:admin/settings/update", Kind::Change),
     (ALIASES, Kind::Change),
     ("indices:admin/rollover", Kind::Change),
+    (RESIZE, Kind::Change),
+    ("indices:admin/forcemerge", Kind::Change),
     ("indices:admin/open", Kind::Change),
     ("indices:admin/close", Kind::Change),
     ("indices:admin/block/add", Kind::Change),
@@ -129,6 +132,7 @@ fn named_indices(call: &Call) -> Vec<String> {
     names.extend(call.params.list("index"));
     match action {
         ALIASES => names.extend(names_in(&call.json().ok().flatten().unwrap_or_default(), &INDEX_KEYS)),
+        RESIZE => names.push(call.value("target").to_owned()),
         MULTI_GET => names.extend(indices_of_gets(&call.body)),
         MULTI_SEARCH | MULTI_SEARCH_TEMPLATE => {
             let default = if names.is_empty() { "*" } else { "" };
