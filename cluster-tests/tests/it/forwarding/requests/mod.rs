@@ -41,6 +41,12 @@ fn open_pair() -> (TestNode, TestNode) {
     (east, west)
 }
 
+/// Waits until a problem of the standby's readiness has `part`.
+#[track_caller]
+fn is_not_ready_for(west: &TestNode, part: &str) {
+    eventually(LIMIT, part, || west.must(200, "GET", &format!("{GROUP}/_readiness"), None)["problems"].to_string().contains(part));
+}
+
 fn ids(page: &Value) -> Vec<&str> {
     page["hits"]["hits"].as_array().unwrap().iter().map(|hit| hit["_id"].as_str().unwrap()).collect()
 }
@@ -55,7 +61,13 @@ fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
     let (east, west) = open_pair();
     let refused = west.must(403, "PUT", "/shop-a", None);
     assert!(reason(&refused).contains(ALLOWED), "{refused}");
+    is_not_ready_for(&west, &format!("[{ALLOWED}] of [east]"));
+    is_not_ready_for(&west, &format!("[{ALLOWED}] of [west]"));
     allow_requests(&east, &west);
+    eventually(LIMIT, "ready", || west.must(200, "GET", &format!("{GROUP}/_readiness"), None)["ready"] == true);
+    set(&east, "cluster.remote.leader.seeds", &Value::Null);
+    is_not_ready_for(&west, "[east] has no connection that reaches [west]");
+    connect(&east, &west);
     let alone = json!({"leader_alias": "leader", "pattern": "other-*", "forward_writes": true, "forward_requests": true});
     assert!(reason(&west.must(400, "PUT", "/_plugins/_replication/_group/other", Some(&alone))).contains("[standby]"));
 

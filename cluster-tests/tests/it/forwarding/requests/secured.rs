@@ -1,6 +1,6 @@
 //! A forwarded request has the permissions of its user, and a load balancer has none.
 
-use super::{GROUP, allow_requests, ids, make_standby, next_page, reason};
+use super::{GROUP, allow_requests, ids, is_not_ready_for, make_standby, next_page, reason};
 use crate::NODE;
 use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, pair, set_remote_roles};
@@ -18,6 +18,9 @@ fn a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() {
     allow_requests(&east, &west);
     let refused = west.must(403, "PUT", "/shop-a", None);
     assert!(reason(&refused).contains("cluster:admin/plugins/replication/forward_requests"), "{refused}");
+    set_remote_roles(&west, &east, &["cross_cluster_replication_leader_full_access", "readall"]);
+    is_not_ready_for(&west, "[east] gives [west] no role that may write");
+    is_not_ready_for(&west, "[west] gives [east] no role that may forward requests");
     let roles = ["cross_cluster_replication_leader_full_access", "cross_cluster_replication_forwarder"];
     set_remote_roles(&east, &west, &roles);
     set_remote_roles(&west, &east, &roles);

@@ -2,14 +2,16 @@
 
 use super::define::{self, GroupRequest};
 use crate::peers::calls::{self, CALL_LIMIT, GetMissing, Wanted};
-use crate::{lead, peers, standby};
+use crate::{lead, peers, relay, standby};
 use std::time::Duration;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{
     ALLOWED_FOLLOWERS, ALLOWED_FORWARDERS, ALLOWED_REQUEST_FORWARDERS, MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS,
 };
-use tandem_common::{Context, Result, feature_level};
+use tandem_common::{Context, Error, Result, feature_level};
 use tandem_following::{CcrServices, roles};
 use tandem_indices::history::guard::Follower;
+use tandem_security::access::Caller;
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::trust::{default_remote_roles, remote_roles};
@@ -86,7 +88,7 @@ async fn between_clusters(services: &CcrServices, group: &Group) -> Vec<String> 
     match reach(services, alias).await {
         Ok((leader, level)) => {
             if way_back != GroupOptions::default() {
-                missing.extend(lacks_for(&state, &leader, &way_back));
+                missing.extend(lacks_for(services, &leader, &way_back));
             }
             if level >= feature_level::PROTECTION {
                 let there = calls::call(services, (alias, &leader), GetMissing(Box::new(wanted)), CALL_LIMIT * 2).await;
@@ -118,21 +120,43 @@ async fn reach(services: &CcrServices, alias: &str) -> Result<(Peer, u32)> {
 pub(crate) async fn missing_on_leader(services: &CcrServices, context: &Context, caller: &Peer, wanted: &Wanted) -> Result<Vec<String>> {
     Follower::of(&services.access, context, "", &[])?.require_listing()?;
     let state = services.cluster.state();
-    let (here, mut missing) = (&state.cluster_name, lacks_for(&state, caller, &wanted.options));
-    if wanted.options.failover.is_none() {
+    let (here, mut missing) = (&state.cluster_name, lacks_for(services, caller, &wanted.options));
+    if wanted.options.failover.is_none() && !wanted.options.forward_requests {
         return Ok(missing);
     }
-    let is_connected = peers::connection_to(services, caller, IDENTIFY_LIMIT).await.is_ok();
+    let is_connected = reaches(services, caller).await;
     if !is_connected {
         missing.push(format!("[{here}] has no connection that reaches [{}]", caller.name));
     }
     let has_third = services.remotes.list(&state).len() > usize::from(is_connected);
     match &wanted.witness {
         Some(witness) => missing.extend(lacks_witness(services, witness).await),
-        None if has_third => {}
+        None if has_third || wanted.options.failover.is_none() => {}
         None => missing.push(format!("[{here}] has no connection to a witness")),
     }
     Ok(missing)
+}
+
+/// A connection that has once reached `peer` may be broken by now.
+async fn reaches(services: &CcrServices, peer: &Peer) -> bool {
+    let Ok(remote) = peers::connection_to(services, peer, IDENTIFY_LIMIT).await else { return false };
+    peers::identify(services, &remote, IDENTIFY_LIMIT).await.is_ok_and(|found| found.uuid == peer.uuid)
+}
+
+/// Returns what either cluster lacks for a followed group with `forward_requests` to forward, now and once the two have changed places.
+#[tandem_common::boxed]
+pub(crate) async fn missing_for_forwarding(services: &CcrServices, group: &Group, limit: Duration) -> Vec<String> {
+    if !group.options.forward_requests {
+        return Vec::new();
+    }
+    let options = GroupOptions { forward_writes: true, forward_requests: true, ..GroupOptions::default() };
+    // With failover, the check of the rejoin names the other consents.
+    let mut missing = lacks_for(services, &group.peer, if group.options.failover.is_some() { &options } else { &group.options });
+    let request = GetMissing(Box::new(Wanted { options, witness: None }));
+    let there = clock::timeout(limit, calls::call(services, (&group.rule.leader_alias, &group.peer), request, limit)).await;
+    let there = there.unwrap_or_else(|| Err(Error::unreachable("it has not confirmed its connection to this cluster in time")));
+    missing.extend(there.unwrap_or_else(|error| vec![format!("[{}] does not say what it lacks: {error}", group.peer.name)]));
+    missing
 }
 
 async fn lacks_witness(services: &CcrServices, witness: &Peer) -> Option<String> {
@@ -140,16 +164,24 @@ async fn lacks_witness(services: &CcrServices, witness: &Peer) -> Option<String>
     Some(format!("[{}] cannot use the witness [{}]: {error}", services.cluster.state().cluster_name, witness.name))
 }
 
-/// Returns a sentence for each consent and role that `peer` lacks here. Pure.
-fn lacks_for(state: &ClusterState, peer: &Peer, options: &GroupOptions) -> Vec<String> {
+/// Returns a sentence for each consent and role that `peer` lacks here.
+fn lacks_for(services: &CcrServices, peer: &Peer, options: &GroupOptions) -> Vec<String> {
+    let state = services.cluster.state();
     let (here, there) = (&state.cluster_name, &peer.name);
-    let consents = lacking_consents(state, peer, options);
+    let consents = lacking_consents(&state, peer, options);
     let mut missing: Vec<String> =
         consents.iter().map(|consent| format!("[{}] of [{here}] does not name [{there}]", consent.key)).collect();
+    if state.security.is_none() {
+        return missing;
+    }
+    let (roles, context) = (remote_roles(&state, &peer.uuid), Context::background(relay::ACTION));
     // A role of the operator's own may allow the writes.
-    let only_reads = state.security.is_some() && remote_roles(state, &peer.uuid).is_subset(&default_remote_roles());
-    if only_reads && (options.forward_writes || options.forward_requests) {
+    if roles.is_subset(&default_remote_roles()) && (options.forward_writes || options.forward_requests) {
         missing.push(format!("[{here}] gives [{there}] no role that may write, such as [{FORWARDER_ROLE}]"));
+    } else if options.forward_requests
+        && !Caller::with_roles(&services.access, &context, there, roles).grants.allows_cluster(relay::ACTION.0)
+    {
+        missing.push(format!("[{here}] gives [{there}] no role that may forward requests, such as [{FORWARDER_ROLE}]"));
     }
     missing
 }

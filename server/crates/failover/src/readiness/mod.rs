@@ -17,6 +17,7 @@ pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_hal
 pub use missing::missing_after_promotion;
 pub(crate) use missing::{missing_after_switchover, withhold};
 
+use super::group_api::prerequisites::missing_for_forwarding;
 use super::{groups, lead, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -53,8 +54,8 @@ pub struct Problem {
 
 impl Problem {
     /// The kinds of problem.
-    pub const KINDS: [&'static str; 9] =
-        ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover", "rejoin", "trial"];
+    pub const KINDS: [&'static str; 10] =
+        ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover", "rejoin", "forwarding", "trial"];
 }
 
 /// What is reported both of a group and of a leader.
@@ -121,6 +122,8 @@ struct Survey {
     differences: Result<BTreeMap<String, Differences>>,
     /// Why it could not follow this cluster after a takeover, by group.
     rejoin_obstacles: BTreeMap<String, Error>,
+    /// What either cluster lacks to forward requests, by group.
+    forwarding_obstacles: BTreeMap<String, Vec<String>>,
     /// Whether it refuses a running rule, because it lacks a state that the rule has seen.
     refuses_rule: bool,
 }
@@ -184,8 +187,12 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
     let outcomes = tandem_common::join_all(followed.iter().map(|group| lead::check_rejoin(services, group, ASK_LIMIT))).await;
     let rejoin_obstacles =
         followed.iter().zip(outcomes).filter_map(|(group, outcome)| Some((group.name.clone(), outcome.err()?))).collect();
+    let mut forwarding_obstacles = BTreeMap::new();
+    for group in &followed {
+        forwarding_obstacles.insert(group.name.clone(), missing_for_forwarding(services, group, ASK_LIMIT).await);
+    }
     let refuses_rule = refuses_rule(services, &state, alias).await;
-    Ok(Survey { peer, indices: listed.indices, differences, rejoin_obstacles, refuses_rule })
+    Ok(Survey { peer, indices: listed.indices, differences, rejoin_obstacles, forwarding_obstacles, refuses_rule })
 }
 
 /// Lists the leader's indices as each running rule does, and returns whether the leader turns out to be put back.
@@ -303,6 +310,9 @@ async fn check_group(
     }
     if let Some(error) = survey.as_ref().ok().and_then(|survey| survey.rejoin_obstacles.get(&group.name)) {
         findings.add("rejoin", format!("the leader would not rejoin after a takeover: {error}"));
+    }
+    for obstacle in survey.iter().filter_map(|survey| survey.forwarding_obstacles.get(&group.name)).flatten() {
+        findings.add("forwarding", format!("forwarding or a switchover would fail: {obstacle}"));
     }
     GroupReadiness { name: group.name.clone(), findings, synchronous, takeover }
 }
