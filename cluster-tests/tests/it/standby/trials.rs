@@ -28,13 +28,14 @@ enum Loss {
 }
 
 /// Each loss, with the trial that notices it. Another folder is an empty one, or a missing one once the standby has seen the first.
-const LOSSES: [(Loss, &str); 13] = [
+const LOSSES: [(Loss, &str); 14] = [
     (Loss::File(GEOIP), "geoip_database"),
     (Loss::File("words.txt"), "index_template"),
     (Loss::NodeSetting("path.repo", ""), "repository"),
     (Loss::NodeSetting("path.repo", "{folder}/other"), "snapshots|repository"),
     (Loss::NodeSetting("notifications.webhook.allowlist", "127.0.0.1:1"), "channel"),
     (Loss::NodeSetting("http.max_content_length", "2kb"), "setting"),
+    (Loss::Setting("indices.breaker.request.limit", "1b"), "setting"),
     (Loss::Setting("action.auto_create_index", "false"), "setting"),
     (Loss::Setting("cluster.max_shards_per_node", "1"), "data_stream"),
     (Loss::Setting("cluster.routing.allocation.enable", "none"), "new_index"),
@@ -241,6 +242,14 @@ fn a_trial_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
         assert_eq!(get(node, "/_cat/indices?format=json&expand_wildcards=all").1.as_array().unwrap().len(), 2);
     }
     assert_eq!(get(&world.archive, "/hooks").0, 404);
+
+    // A copy of the repository will do until the leader takes another snapshot.
+    let [shared, other] = ["shared/.", "other"].map(|name| world.folder.path().join(name));
+    assert!(std::process::Command::new("cp").arg("-R").args([shared, other]).status().unwrap().success());
+    world.take(Loss::NodeSetting("path.repo", "{folder}/other"));
+    world.becomes_ready();
+    put(&world.east[0], "/_snapshot/backups/second?wait_for_completion=true", &json!({"indices": "orders"}));
+    world.readiness_when("a stale repository", |answer| answer["trials"]["failed"][0]["trial"] == "snapshots");
 
     put(&world.east[0], "/.jobs", &json!({}));
     let answer = get(&world.west[0], &format!("{GROUP}/_readiness")).1;

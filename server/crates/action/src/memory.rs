@@ -25,7 +25,7 @@ const RESERVE_BYTES: u64 = 16 << 20;
 #[derive(Clone, Debug)]
 pub struct RequestMemory {
     /// The memory that percentages refer to.
-    total: u64,
+    pub(crate) total: u64,
     in_flight: Arc<Breaker>,
     in_flight_limit: u64,
     writes: Arc<Breaker>,

@@ -7,12 +7,14 @@
 mod catalogue;
 mod indices;
 mod node;
+#[cfg(test)]
+mod not_compared;
 mod settings;
 mod write;
 
 pub use catalogue::{About, Kind};
 pub use indices::FileUsers;
-pub use node::{destinations_of, sign_in_files};
+pub use node::{destinations_of, of_snapshots, sign_in_files};
 pub use tandem_ingest::trial::databases_of;
 
 use crate::Services;
@@ -35,8 +37,8 @@ pub struct Trial {
     pub kind: Kind,
     /// The name of the index, definition, file, connection or setting; empty if the trial is about the cluster.
     pub subject: String,
-    /// What the leader has there: the UUID of the cluster behind a connection, or the value of a setting. A write that has failed has
-    /// the id of its document here.
+    /// What the leader has there: the UUID of the cluster behind a connection, the value of a setting, or the UUID of a
+    /// snapshot. A write that has failed has the id of its document here.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub wanted: String,
 }

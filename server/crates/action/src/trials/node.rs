@@ -73,7 +73,7 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::IndexTemplate => Some(indices.of_template(name)),
             Kind::LegacyTemplate => Some(indices.of_legacy_template(name)),
             Kind::DataStream => Some(indices.of_stream(name)),
-            Kind::Setting => Some(settings::check(&settings, name, &trial.wanted)),
+            Kind::Setting => Some(settings::check(&settings, services.memory.total, name, &trial.wanted)),
             Kind::Repository | Kind::Snapshots | Kind::Channel | Kind::Destination | Kind::SignInFile | Kind::Connection => None,
         };
         outcomes.push((trial, outcome));
@@ -89,8 +89,8 @@ async fn reach(services: &Services, state: &ClusterState, trial: &Trial) -> Resu
         Kind::Repository | Kind::Snapshots => {
             let repository = services.repositories.get(state, name).await?;
             let catalog = repository.catalog().await?;
-            if trial.kind == Kind::Snapshots && catalog.finished.is_empty() {
-                return Err(Error::illegal_argument("it has no snapshots here, so it is another folder or bucket"));
+            if trial.kind == Kind::Snapshots && !catalog.finished.contains(&trial.wanted) {
+                return Err(Error::illegal_argument("the newest is missing here, so it is another folder or bucket, or a stale copy"));
             }
             Ok(())
         }
@@ -121,6 +121,24 @@ async fn reach(services: &Services, state: &ClusterState, trial: &Trial) -> Resu
         }
         _ => Err(Error::internal("the trial waits for nothing")),
     }
+}
+
+/// Returns the trials that another cluster passes if its repositories have the newest snapshots of this cluster's.
+#[tandem_common::boxed]
+pub async fn of_snapshots(services: &Services, state: &ClusterState) -> Vec<Trial> {
+    let mut asked = Vec::new();
+    for name in state.snapshots.repositories.keys() {
+        asked.push(clock::timeout(OUTSIDE_LIMIT, of_newest_snapshot(services, state, name)));
+    }
+    tandem_common::join_all(asked).await.into_iter().flatten().flatten().collect()
+}
+
+/// A repository that cannot be read here demands nothing.
+#[tandem_common::boxed]
+async fn of_newest_snapshot(services: &Services, state: &ClusterState, name: &str) -> Option<Trial> {
+    let repository = services.repositories.get(state, name).await.ok()?;
+    let newest = repository.snapshots().await.ok()?.pop()?;
+    Some(Trial { wanted: newest.header.uuid.clone(), ..Trial::of(Kind::Snapshots, name) })
 }
 
 pub(super) fn missing(name: &str) -> Error {

@@ -13,8 +13,8 @@ use tandem_state::groups::Group;
 /// A connection that takes longer to answer does not work here either.
 const CONNECTION_LIMIT: Duration = Duration::from_secs(3);
 
-/// Returns the trials that the standby of `group` cannot derive from its own state: of this cluster's settings, and of its connections
-/// but those to the standby and the witness, which serve the failover.
+/// Returns the trials that the standby of `group` cannot derive from its own state: of this cluster's settings and snapshots, and of its
+/// connections but those to the standby and the witness, which serve the failover.
 ///
 /// # Errors
 /// A node does not answer.
@@ -26,6 +26,7 @@ pub(crate) async fn needs_of_standby(
     group: &Group,
 ) -> Result<BTreeSet<Trial>> {
     let mut needs = trials::of_settings(services, context).await?;
+    needs.extend(trials::of_snapshots(services, state).await);
     let remotes = services.remotes.list(state);
     let mut asked = Vec::new();
     for remote in &remotes {

@@ -26,7 +26,7 @@ pub(super) struct Plan {
     pub(super) scope: Scope,
     /// The `leader_cluster_role` to ask with.
     pub(super) role: String,
-    /// Whether the leader adds trials of its connections and settings.
+    /// Whether the leader adds trials of its connections, settings and snapshots.
     pub(super) is_standby: bool,
     /// Each trial, with the name that the leader has for its subject.
     pub(super) trials: BTreeMap<Trial, String>,
@@ -111,10 +111,7 @@ impl Plan {
     /// Adds what only a standby takes over.
     fn add_whole_cluster(&mut self, state: &ClusterState) {
         self.is_standby = true;
-        for name in state.snapshots.repositories.keys() {
-            self.add(Kind::Repository, name);
-            self.add(Kind::Snapshots, name);
-        }
+        state.snapshots.repositories.keys().for_each(|name| self.add(Kind::Repository, name));
         state.notification_channels.keys().for_each(|id| self.add(Kind::Channel, id));
         for (id, policy) in &state.lifecycle.policies {
             if !trials::destinations_of(&policy.definition).is_empty() {
