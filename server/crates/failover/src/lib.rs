@@ -10,6 +10,7 @@
 #![warn(missing_docs)]
 
 mod activity;
+mod consents;
 pub mod delay;
 pub mod deleted;
 pub mod followers;

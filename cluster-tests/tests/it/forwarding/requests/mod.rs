@@ -10,6 +10,13 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 const ALLOWED: &str = "plugins.replication.leader.allowed_request_forwarders";
 
+/// Puts the group, with one more field.
+fn follow_as_standby(west: &TestNode, field: &str, value: Value) {
+    let mut group = json!({"standby": true, "synchronous": true, "forward_requests": true, "filters": {"exclude_index": ["shop-x*"]}});
+    group[field] = value;
+    follow_group(west, &group);
+}
+
 /// Makes west the synchronous standby of east, and gives every consent but that to forwarded requests.
 fn make_standby(east: &TestNode, west: &TestNode) {
     for (here, other) in [(east, "west"), (west, "east")] {
@@ -22,7 +29,7 @@ fn make_standby(east: &TestNode, west: &TestNode) {
         "leader_cluster_role": "cross_cluster_replication_leader_full_access",
         "follower_cluster_role": "cross_cluster_replication_follower_full_access",
     });
-    follow_group(west, &json!({"standby": true, "synchronous": true, "forward_requests": true, "use_roles": use_roles}));
+    follow_as_standby(west, "use_roles", use_roles);
     eventually(LIMIT, "the standby is complete", || {
         east.must(200, "GET", &format!("{GROUP}/_status"), None)["tandem"]["synchronous"]["state"] == "complete"
     });
@@ -106,8 +113,6 @@ fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
     east.must(200, "GET", "/shopping,shop-orders", None);
 
     // What the pattern matches and the group leaves out is in the leader alone.
-    let excluding = json!({"standby": true, "synchronous": true, "forward_requests": true, "filters": {"exclude_index": ["shop-x*"]}});
-    follow_group(&west, &excluding);
     for (index, settings) in [("shop-hidden", json!({"index.hidden": true})), ("shop-x", json!({}))] {
         west.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": settings})));
         let document = format!("/{index}/_doc/1");
@@ -169,7 +174,7 @@ fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
 fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
     let (east, west) = open_pair();
     allow_requests(&east, &west);
-    follow_group(&west, &json!({"standby": true, "synchronous": true, "forward_requests": true, "alone_after": "1s"}));
+    follow_as_standby(&west, "alone_after", json!("1s"));
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
     eventually(LIMIT, "the leader goes on alone", || {
         east.client().json("PUT", "/shop-orders/_doc/1?refresh=true", Some(&json!({}))).is_ok_and(|(status, _)| status < 300)

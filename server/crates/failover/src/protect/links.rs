@@ -1,7 +1,8 @@
 //! What ties this cluster to the others: trust, connections and consents. It only adds to what is there.
 
 use super::{GROUP, Introduction, Request, Role, Share, group};
-use crate::group_api::prerequisites::{Consent, FORWARDER_ROLE, IDENTIFY_LIMIT, lacking_consents};
+use crate::consents::{Consent, FORWARDER_ROLE, lacking_consents};
+use crate::group_api::prerequisites::IDENTIFY_LIMIT;
 use crate::{lead, peers};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;

@@ -17,7 +17,7 @@ pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_hal
 pub use missing::missing_after_promotion;
 pub(crate) use missing::{missing_after_switchover, withhold};
 
-use super::group_api::prerequisites::missing_for_forwarding;
+use super::consents::missing_for_forwarding;
 use super::{groups, lead, synchronous};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
