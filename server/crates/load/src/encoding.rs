@@ -12,6 +12,8 @@ const DOS: &str = "ibm850";
 const DOS_CHARACTERS: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤\
                               ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}";
 const LATIN: [&str; 7] = [WESTERN, "windows-1250", "ISO-8859-2", "windows-1254", "windows-1257", "macintosh", DOS];
+/// The usual ones that share most letters with the Western encoding.
+const CLOSE: [&str; 2] = ["windows-1250", "windows-1254"];
 const RARE_LATIN: [&str; 3] = ["windows-1258", "ISO-8859-4", "ISO-8859-13"];
 /// The letters beyond ASCII of the languages that use these encodings.
 const ALPHABETS: [&str; 16] = [
@@ -100,7 +102,10 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     let (western, is_latin) = (&latin[0], LATIN.contains(&detected.name) || RARE_LATIN.contains(&detected.name));
     let has_rival = latin[1..].iter().any(Attempt::is_language);
     let is_western = if detected.cells == western.cells {
-        western.is_language() || (western.has_words && !has_rival)
+        // A word or two do not tell `Gdańsk` from `España`.
+        let is_close = |rival: &Attempt| CLOSE.contains(&rival.name) && rival.is_language() && rival.cells != western.cells;
+        let is_open = cells.len() < 3 && !western.letters.is_empty() && latin.iter().any(is_close);
+        (western.is_language() && !is_open) || (western.has_words && !has_rival)
     } else {
         // The characters of other scripts come in runs.
         let has_runs = cells.iter().any(|cell| cell.windows(3).any(|run| run.iter().all(|byte| !byte.is_ascii())));

@@ -52,7 +52,7 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
             let is_said =
                 is_day || columns.iter().all(|column| column.given_format.is_some_and(|format| !format.to_lowercase().contains("yyyy")));
             let is_doubtful = total(|tally| tally.doubtful_dates) == values;
-            first.filter(|_| (is_doubtful && !is_said) || (is_code && is_doubtful) || is_version)
+            first.filter(|_| is_version || (is_doubtful && (is_code || !is_said)))
         }
         "ip" => first.filter(|_| is_code),
         _ => None,
