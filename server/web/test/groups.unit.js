@@ -122,11 +122,12 @@ test("without the leader, the page names the index that is lost and not those th
   const silent = { ...READY, ready: false, reachable: false, not_followed: { a: "does not reach its leader index" }, will_be_missing: [] };
   const known = { at: "2026-05-04T14:04:59Z", ready: true, problems: [] };
   const lost = { last_known: { ...known, ready: false, not_covered: ["stray"] }, will_be_missing: ["[stray] has no follower"] };
-  const leaders = [{ ...silent, ...lost, leader_alias: "east", groups: [{ ...silent, group: "shop", last_known: known }] }];
+  const late = { late_writes: "writes may be missing", will_be_missing: ["writes may be missing"] };
+  const leaders = [{ ...silent, ...lost, leader_alias: "east", groups: [{ ...silent, ...late, group: "shop", last_known: known }] }];
   const model = following({ second: { tandem: { leader: "unreachable" } }, answers: { readiness: { leaders } } });
   const [group, whole] = missingOf(model)[0].rows;
   assert.deepEqual([group.verdict.text, group.indices.text, whole.indices.detail, whole.asOf], ["Was ready", "None", "stray", known.at]);
-  assert.match(summary(model).text, /will be missing: \[stray\]/);
+  assert.match(summary(model).text, /will be missing: \[stray\] has no follower\. The writes may be missing\.$/);
 });
 
 test("a browser that saw nothing learns of a promotion and of two leaders from one cluster", () => {

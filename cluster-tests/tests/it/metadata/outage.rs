@@ -46,9 +46,13 @@ fn a_lost_leader_is_remembered_and_is_a_second_leader_from_its_return_until_it_r
     west.must(200, "GET", "/_cluster/health?wait_for_status=yellow&wait_for_no_initializing_shards=true", None);
     let plan = west.must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), None);
     assert!(plan["will_be_missing"].to_string().contains("[stray] (as of"), "{plan}");
-    at(&west, "replication promote --all --yes").ends_with(0).says(&["[stray]"]);
+    let late_writes = "has acknowledged since the last contact may be missing";
+    assert!(plan["will_be_missing"].to_string().contains(late_writes), "{plan}");
+    at(&west, "status").ends_with(3).says(&["[stray]", late_writes]);
+    at(&west, "replication promote --all --yes").ends_with(0).says(&["[stray]", late_writes]);
     let record = get(&west, &format!("{CCR}/_promotions"))["promotions"][0].clone();
     assert_eq!(json!([record["cause"], record["group"], record["indices"]]), json!(["promote", "shop", ["shop-a"]]));
+    assert!(record["last_readiness"]["problems"].to_string().contains(late_writes), "{record}");
 
     east.restart();
     wait_for_two_leaders([&east, &west], 1);
@@ -79,6 +83,7 @@ fn two_leaders_are_found_over_the_connection_of_the_former_leader_and_end_when_i
     assert_eq!(west.must(200, "POST", &format!("{CCR}/_promote"), Some(&body))["promoted"], 1);
     let indices = |list: &Value| list.as_array().unwrap().iter().map(|record| record["indices"].clone()).collect::<Value>();
     assert_eq!(indices(&get(&west, &format!("{CCR}/_promotions"))["promotions"]), json!([["promoted"]]));
+    assert!(get(&west, &format!("{CCR}/_promotions"))["promotions"][0]["last_readiness"].to_string().contains("late_writes"));
 
     connect(&east, "west", Some(&west));
     wait_for_two_leaders([&east, &west], 1);
@@ -109,7 +114,8 @@ fn a_takeover_is_recorded_and_a_leader_that_was_voted_out_is_no_second_one() {
     let lost = regions.leader_with_heir();
     regions.sides[lost].kill();
     write_eventually(&regions.sides[1 - lost], 0);
-    assert_eq!(get(&regions.sides[1 - lost], &format!("{CCR}/_promotions"))["promotions"][0]["cause"], "takeover");
+    let record = get(&regions.sides[1 - lost], &format!("{CCR}/_promotions"))["promotions"][0].clone();
+    assert!(record["cause"] == "takeover" && !record.to_string().contains("late_writes"), "{record}");
     regions.sides[lost].restart();
     becomes(false, || get(&regions.sides[lost], &format!("{CCR}/_promotions"))["splits"][0]["two_leaders"].clone());
     wait_for_two_leaders(regions.sides.each_ref(), 0);

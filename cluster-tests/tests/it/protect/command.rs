@@ -1,7 +1,7 @@
 //! What the command does, refuses and repeats.
 
 use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready};
-use crate::cli::at;
+use crate::cli::{at, command, findings, run};
 use crate::lost_writes::{LOST, save};
 use serde_json::{Value, json};
 use tandem_cluster_tests::client::Client;
@@ -42,9 +42,13 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
     describe(&apps[1], "of west");
     apps[1].must(200, "GET", "/orders/_doc/0", None);
     apps[1].must(201, "PUT", "/orders/_doc/2", Some(&json!({})));
+    let standby_of =
+        |leader: &Client| leader.must(200, "GET", "/_plugins/_replication/_readiness?include_standbys=true", None)["standbys"][0].take();
+    assert!(standby_of(&west)["not_asked"].is_string());
     clusters.east.restart();
     let east = clusters.east.client();
     wait_until_ready(&east);
+    eventually(LIMIT, "the leader hears that its standby is ready", || standby_of(&west)["ready"] == true);
     assert_eq!(east.must(200, "GET", LOST, None)["definitions"], json!([]), "only the new leader has changed the pipeline");
     // The consents and roles that the command has given let a lost write through, with its new field.
     save(&clusters.east, "orders", &[("lost".to_owned(), 1, Some(json!({"by": "east"})))]);
@@ -81,6 +85,29 @@ fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     east.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"plugins.replication.leader.allowed_forwarders": null}})));
     clusters.protect("--without-standby continue").ends_with(0).says(&["east adds west to", "writes continue after 5s"]);
     eventually(LIMIT, "the leader has the new answer", || east.must(200, "GET", PROTECTION, None)["without_standby"] == "continue");
+
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    assert!(findings(east, "standby_not_ready")[0]["message"].as_str().unwrap().contains("the group is paused"));
+    at(east, "status").says(&["west is not ready"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_failback_names_the_hidden_indices_that_stay_behind_and_so_do_both_doctors_afterwards() {
+    let mut clusters = Clusters::start(|_| ());
+    let protect = format!("protect {} {} --without-standby continue", clusters.east.url(), clusters.west.url());
+    clusters.east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    run(&mut command(&protect)).ends_with(0);
+    clusters.east.kill();
+    at(&clusters.west, "replication promote --all --yes").ends_with(0).says(&["may be missing: the leader goes on alone"]);
+    clusters.west.must(200, "PUT", "/hid", Some(&json!({"settings": {"index.hidden": true}})));
+    clusters.west.must(200, "PUT", "/.app", None);
+    clusters.east.restart();
+    let told = ["will exist only in west", "[.app]", "[hid]", "west forwards them to east"];
+    at(&clusters.east, "replication failback --all --from west --yes").ends_with(0).says(&told);
+    for node in [&clusters.east, &clusters.west] {
+        eventually(LIMIT, "the doctor names them", || json!(findings(node, "only_in_standby")).to_string().contains(".app, hid"));
+    }
 }
 
 #[test]

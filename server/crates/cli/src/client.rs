@@ -162,6 +162,8 @@ fn not_connected(error: io::Error) -> Failure {
     }
     let advice = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the authority, which a node keeps in tls/ca.pem of its data",
+        // Our own refusal, which is a sentence without the prefix of rustls.
+        Some(rustls::Error::Other(refusal)) => return Failure::Other(Error::unreachable(refusal.to_string())),
         Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",
         _ => "",
     };
@@ -197,6 +199,12 @@ mod tests {
             assert_eq!(split_url(url).unwrap(), (authority.to_owned(), prefix.to_owned()), "{url}");
         }
         assert!(split_url("ftp://a").is_err());
+    }
+
+    #[test]
+    fn a_refused_certificate_is_told_in_our_words_alone() {
+        let refusal = rustls::Error::Other(rustls::OtherError(std::sync::Arc::new(io::Error::other("it is not trusted"))));
+        assert_eq!(Error::from(not_connected(io::Error::new(io::ErrorKind::InvalidData, refusal))).to_string(), "it is not trusted");
     }
 
     /// Calls a server that reads the start of the request, sends `response` and closes the connection.

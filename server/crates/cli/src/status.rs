@@ -2,7 +2,7 @@
 
 use super::answer::{entries, items, number, text};
 use super::output::{Output, Page, Tone, trouble_if};
-use super::replication::Overview;
+use super::replication::{Overview, ask_readiness, readiness_lines};
 use super::target::Target;
 use super::words::counted;
 use super::{progress, remote};
@@ -43,6 +43,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let [nodes, indices, remotes] = [("nodes", nodes), ("indices", indices), ("remotes", remotes)]
         .map(|(name, part)| part.map_err(|error| note(name, error)).unwrap_or_default());
     let replication = replication.map_err(|error| note("replication", error)).unwrap_or_default();
+    let readiness = progress::during("asking for the readiness", Box::pin(ask_readiness(&api, &replication))).await;
+    let unready = readiness_lines(&readiness.map_err(|error| note("readiness", error)).unwrap_or_default());
 
     let status = text(&health["status"]);
     let sum = |column: &str| items(&indices).iter().map(|index| number(&index[column])).fold(0, u64::saturating_add);
@@ -53,19 +55,23 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     page.table(&["NODE", "ADDRESS", "ROLES", "VERSION", ">CPU", ">MEMORY", ">DISK FREE", ">UPTIME"], &node_rows(&nodes));
     remote::add_table(&mut page, &remotes);
     replication.add_to(&mut page, &[]);
+    if !unready.is_empty() {
+        page.gap();
+    }
+    unready.iter().for_each(|line| page.toned(Tone::Warning, line));
     for (name, why) in &missing {
         page.gap();
         page.toned(Tone::Warning, &format!("{name} not shown: {}", text(why)));
     }
     let is_cut_off = entries(&remotes).any(|(_, remote)| remote["connected"] != true);
     let is_healthy = status != "red" && !is_cut_off && replication.is_healthy();
-    if !is_healthy || status != "green" {
+    if !is_healthy || status != "green" || !unready.is_empty() {
         page.gap();
         page.line(&format!("To see what is wrong and what to do: {}", api.command("doctor")));
     }
     let json = json!({
         "healthy": is_healthy, "health": health, "nodes": nodes, "indices": totals, "remotes": remotes,
-        "replication": replication.to_json(), "not_shown": missing,
+        "replication": replication.to_json(), "not_ready": unready, "not_shown": missing,
     });
     output.print(&json, &page);
     Ok(trouble_if(!is_healthy))

@@ -16,6 +16,7 @@ pub mod deleted;
 pub mod followers;
 pub mod group_api;
 pub mod groups;
+mod late_writes;
 pub mod lead;
 pub mod lost_writes;
 pub mod operations;

@@ -1,6 +1,6 @@
 //! What a node takes from failover: its tasks, and what it adds to following.
 
-use crate::{delay, deleted, groups, lead, operations, readiness, rehearsal, synchronous, two_leaders};
+use crate::{delay, deleted, groups, late_writes, lead, operations, readiness, rehearsal, synchronous, two_leaders};
 use tandem_common::{Context, Result};
 use tandem_following::promote::Promoted;
 use tandem_following::sections::{DelayStatus, SynchronousStatus};
@@ -63,6 +63,10 @@ impl Failover for Hooks {
 
     async fn status(&self, services: &CcrServices, context: &Context, index: &str) -> (Option<SynchronousStatus>, Option<DelayStatus>) {
         tokio::join!(synchronous::status_of(services, context, index), delay::index_status(services, context, index))
+    }
+
+    async fn note_silent_leader(&self, services: &CcrServices, alias: &str) {
+        late_writes::note(services, alias.to_owned(), late_writes::outside_groups(alias)).await;
     }
 
     fn add_note(&self, services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {

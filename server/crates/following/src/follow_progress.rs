@@ -125,6 +125,11 @@ impl FollowProgress {
         *self.failure.lock() = Some((error.clone(), clock::wall_millis()));
     }
 
+    /// Clears the last failure, which is that of an earlier replication of this shard.
+    pub(crate) fn forget_failure(&self) {
+        *self.failure.lock() = None;
+    }
+
     /// Returns the last error and its time in epoch milliseconds, unless the leader has responded since.
     pub fn failure(&self) -> Option<(Error, i64)> {
         self.failure.lock().clone()

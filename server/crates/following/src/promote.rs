@@ -202,6 +202,9 @@ async fn promote_one(
         limit = drain.left();
     }
     let mut promoted = source.drain(services, context, index, limit).await;
+    if let Some(entry) = before.replications.get(index).filter(|_| !promoted.leader_answered) {
+        services.failover.note_silent_leader(services, &entry.leader_alias).await;
+    }
     let opening = context.within(OPEN_LIMIT);
     promoted.failure = match request.pushes_back {
         true => open_and_push_back(services, &opening, index, request.keeps_versions, occasion).await.err(),

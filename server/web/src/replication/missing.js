@@ -95,13 +95,15 @@ function together(leader) {
  * @param {Site} site
  * @param {string} alias the connection to the leader
  * @param {(string | undefined)[]} groups
- * @returns {{sentences: string[], asOf?: string} | undefined} nothing while it is not known
+ * @returns {{sentences: string[], lateWrites: string[], asOf?: string} | undefined} nothing while it is not known
  */
 export function outlookOf(site, alias, groups) {
   const leader = site.errors.readiness ? undefined : site.answers.readiness?.leaders.find((one) => one.leader_alias === alias);
   if (!leader?.will_be_missing) return undefined;
   const all = [...leader.groups.filter(({ group }) => groups.includes(group)), leader];
-  return { sentences: [...new Set(all.flatMap((one) => one.will_be_missing ?? []))], asOf: leader.last_known?.at };
+  const sentences = all.flatMap((one) => (one.will_be_missing ?? []).filter((sentence) => sentence !== one.late_writes));
+  const lateWrites = all.flatMap((one) => (one.late_writes ? [`The ${one.late_writes}.`] : []));
+  return { sentences: [...new Set(sentences)], lateWrites, asOf: leader.last_known?.at };
 }
 
 /** @param {string} time */

@@ -71,10 +71,18 @@ export function Readiness({ model }) {
 export function WillBeMissing({ site, alias, group }) {
   const outlook = outlookOf(site, alias, [group]);
   if (!outlook) return <Note tone="warn">What else will be missing is not known.</Note>;
-  if (!outlook.sentences.length && outlook.asOf) return <p>Nothing else was missing at {timeOf(outlook.asOf)}.</p>;
-  return outlook.sentences.map((sentence) => (
-    <Note key={sentence} tone="warn">
-      Something will be missing in {site.name}: {sentence}.
-    </Note>
-  ));
+  const warnings = [
+    ...outlook.lateWrites,
+    ...outlook.sentences.map((sentence) => `Something will be missing in ${site.name}: ${sentence}.`),
+  ];
+  return (
+    <>
+      {warnings.map((warning) => (
+        <Note key={warning} tone="warn">
+          {warning}
+        </Note>
+      ))}
+      {!outlook.sentences.length && outlook.asOf && <p>Nothing else was missing at {timeOf(outlook.asOf)}.</p>}
+    </>
+  );
 }

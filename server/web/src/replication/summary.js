@@ -69,8 +69,10 @@ export function summary(model) {
 function lossOf({ site, leader, followers }) {
   const groups = followers.map(({ group }) => group);
   const outlook = outlookOf(site, followers[0].raw.leader_alias, groups);
-  if (outlook?.sentences.length) return `Something will be missing: ${outlook.sentences.join("; ")}.`;
-  return outlook?.asOf ? `When ${leader.name} last answered, at ${timeOf(outlook.asOf)}, nothing was missing beyond the lag.` : "";
+  if (!outlook) return "";
+  const { sentences, lateWrites, asOf } = outlook;
+  const before = asOf ? `When ${leader.name} last answered, at ${timeOf(asOf)}, nothing was missing beyond the lag.` : "";
+  return [sentences.length ? `Something will be missing: ${sentences.join("; ")}.` : before, ...lateWrites].join(" ").trim();
 }
 
 /**

@@ -58,6 +58,8 @@ export type Readiness = {
   /** What was found when the leader last answered, if it does not answer now. */
   last_known?: Pick<Readiness, "ready" | "problems" | "lag" | "not_covered" | "not_followed"> & { at: string };
   will_be_missing?: string[];
+  /** The one of those sentences that is about the writes since the last contact. */
+  late_writes?: string;
   problems: { kind: string; reason: string }[];
   lag?: { operations: number | null; seconds: number | null } | null;
   not_covered?: string[] | null;

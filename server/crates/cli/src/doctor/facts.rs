@@ -5,7 +5,7 @@ use super::copy_to::{self, Unfilled};
 use super::set_aside::{self, SetAside};
 use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
-use crate::replication::{Group, Overview};
+use crate::replication::{Overview, ask_readiness};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -40,7 +40,7 @@ pub(super) struct Facts {
     pub(super) remotes: Value,
     pub(super) replication: Overview,
     pub(super) rules: Value,
-    /// `_readiness`, if the cluster follows another.
+    /// `_readiness`, if the cluster follows another or has a group.
     pub(super) readiness: Value,
     /// `_operations`.
     pub(super) operations: Value,
@@ -103,9 +103,8 @@ impl Facts {
         let slots = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut self.rules, &mut repositories];
         slots.into_iter().zip(found).for_each(|(slot, response)| *slot = response);
         self.replication = replication.map_err(|error| self.note("replication", &error)).unwrap_or_default();
-        if !self.replication.followers.is_empty() || self.replication.groups.iter().any(Group::is_followed) {
-            self.readiness = self.answer("readiness", api.get("/_plugins/_replication/_readiness").await);
-        }
+        let readiness = ask_readiness(api, &self.replication).await;
+        self.readiness = self.answer("readiness", readiness);
         if entries(&self.remotes).next().is_some() {
             self.operations = self.answer("operations", api.get("/_plugins/_replication/_operations").await);
         }

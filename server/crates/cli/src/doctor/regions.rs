@@ -4,7 +4,7 @@ use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::answer::{items, text};
 use crate::api::segment;
-use crate::replication::{Group, Overview, last_known, subjects};
+use crate::replication::{Group, Overview, last_known, of_standby, only_in_standby, subjects};
 use crate::words::{listed, quoted};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -68,6 +68,14 @@ fn readiness(facts: &Facts, report: &mut Report<'_>) {
                 .advise("Follow or copy what is missing, unless that is meant.")
                 .command("replication readiness");
         }
+    }
+    let standbys = items(&facts.readiness["standbys"]);
+    for trouble in standbys.iter().filter_map(of_standby) {
+        report.add(Warning, "standby_not_ready", trouble).advise("Run the doctor on that cluster, which says what to do.");
+    }
+    for stranded in subjects(&facts.readiness).into_iter().chain(standbys).filter_map(only_in_standby) {
+        report.add(Warning, "only_in_standby", stranded);
+        report.advise("Nothing replicates them. Copy what you need to the leader, or name them in the group's filters.exclude_index.");
     }
     let retired: Vec<&str> = items(&facts.readiness["retired"]).iter().map(|one| text(&one["index"])).collect();
     if !retired.is_empty() {

@@ -77,8 +77,9 @@ fn health(facts: &Facts, report: &mut Report<'_>) {
 
 fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut Report<'_>) {
     let (info, deciders) = (&explanation["unassigned_info"], obstacle(explanation).1);
-    let details = info["details"].as_str().map(|details| format!(" ({details})")).unwrap_or_default();
-    report.advise(&format!("Unassigned since {}: {}{details}.", text(&info["at"]), text(&info["reason"])));
+    // The details say more than the reason, which is `ALLOCATION_FAILED` also where a resync has replaced a copy.
+    let why = info["details"].as_str().map_or_else(|| text(&info["reason"]).to_lowercase().replace('_', " "), str::to_owned);
+    report.advise(&format!("Unassigned since {}: {why}.", text(&info["at"])));
     if explanation["can_allocate"] == "no_valid_shard_copy" {
         report
             .advise("Start the node that had the shard. If it is lost for good, restore the index from a snapshot, or promote a follower.");

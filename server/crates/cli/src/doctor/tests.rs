@@ -131,6 +131,19 @@ fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
 }
 
 #[test]
+fn a_leader_repeats_what_its_standby_says_or_that_it_could_not_ask() {
+    let unready = json!({"group": "a", "cluster_name": "west", "problems": [{"reason": "it is paused"}], "only_in_standby": [".app"]});
+    let silent = json!({"group": "b", "cluster_name": "north", "not_asked": "refused"});
+    let facts = Facts { readiness: json!({"standbys": [unready, silent, {"group": "c", "ready": true}]}), ..Facts::default() };
+    let expected: [&[&str]; 3] = [
+        &["warning standby_not_ready", "west is not ready", "it is paused"],
+        &["warning standby_not_ready", "north could not be asked: refused"],
+        &["warning only_in_standby", ".app"],
+    ];
+    assert_finds(&facts, &expected);
+}
+
+#[test]
 fn the_advice_for_a_delayed_deletion_is_to_undo_it_not_to_resume() {
     let member = json!({"status": "PAUSED", "reason": "AutoPaused: IndexNotFoundException", "tandem": {"group": {"name": "late"}}});
     let status = json!({"role": "follower", "indices": {"a": member}, "tandem": {"delay": {"held_deletions": ["a"]}}});

@@ -25,7 +25,7 @@ pub(crate) use follower::Follower;
 pub(crate) use group::Group;
 pub(crate) use overview::Overview;
 pub(crate) use promotions::TwoLeaders;
-pub(crate) use readiness::{last_known, subjects};
+pub(crate) use readiness::{ask_readiness, last_known, of_standby, only_in_standby, readiness_lines, subjects};
 
 use super::answer::{items, text};
 use super::api::{Api, segment};

@@ -122,7 +122,7 @@ fn achieved(operation: &Value, here: &str, step: &str) -> Page {
             entries(&operation["resynced"]).for_each(|(index, _)| resynced(operation, index).add_dropped(&mut page));
         }
         "drain" => page.line(&format!("{there} takes no more writes, and {here} has all of them")),
-        "promote" => page.toned(Tone::Good, &format!("{here} leads: point the writers at it")),
+        "promote" => page.toned(Tone::Good, &format!("{here} leads, and takes the writes")),
         _ => {}
     }
     page

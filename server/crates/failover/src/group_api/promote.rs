@@ -2,7 +2,7 @@
 
 use crate::groups::promote::{check, drain_and_open, prepare};
 use crate::groups::{GroupPromotion, PromotedGroup};
-use crate::{lead, synchronous};
+use crate::{late_writes, lead, synchronous};
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_following::promote::Promoted;
@@ -19,9 +19,12 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     let state = services.cluster.state();
     check(services, context, &state, name, &request)?;
     // Asked first, because the voters do not judge a cluster that is being promoted by hand.
-    let doubt = lead::status(services, context, name).await.and_then(|status| status.doubt);
+    let status = lead::status(services, context, name).await;
     let group = state.followed_group(name)?;
-    let doubt = doubt.or_else(|| doubt_of_synchronous(&state, group));
+    // A switchover has taken every write before.
+    let is_complete = request.takes_up_claim || status.as_ref().is_some_and(lead::LeadStatus::is_heir);
+    let late_writes = (!is_complete).then(|| late_writes::of_group(&state, group));
+    let doubt = status.and_then(|status| status.doubt).or_else(|| doubt_of_synchronous(&state, group));
     let mut claim = None;
     if !request.indices.is_empty() {
         state.leads.refuse_while_on(name, "be promoted in part")?;
@@ -29,7 +32,7 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
         prepare(services, context, &state, name, &request).await?;
         claim = lead::claim(services, context, name, &request).await?;
     }
-    let mut promoted = drain_and_open(services, context, name, &request).await?;
+    let mut promoted = drain_and_open(services, context, name, &request, late_writes).await?;
     if let Some(claim) = claim {
         lead::confirm(claim, name).await?;
     }

@@ -4,7 +4,7 @@
 use super::drain::{await_replacements, drain, refuse_fallback, unknown_while_paused};
 use super::{progress, require_whole, submit};
 use crate::delay::{self, Target};
-use crate::synchronous;
+use crate::{late_writes, synchronous};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,6 +13,8 @@ use tandem_common::{Context, Error, PrimaryTerm, Result, join_in_batches, log, p
 use tandem_following::promote::{OPEN_LIMIT, PROMOTE, Promoted};
 use tandem_following::{CcrServices, Sink, api, promote as single};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
+use tandem_state::groups::Group;
+use tandem_state::lead::Phase;
 use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, IndexMetadata, resolve};
 
@@ -96,6 +98,11 @@ pub(crate) async fn prepare(
 /// The group is unknown or led here, or the command is not committed.
 #[tandem_common::boxed]
 pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
+    let state = services.cluster.state();
+    // Without `max_loss`, only an heir is elected.
+    if state.seat(name).is_some_and(|seat| seat.record().phase == Phase::Taken && !seat.record().terms.max_loss.is_zero()) {
+        late_writes::note(services, Group::rule_name(name), late_writes::within_max_loss(state.followed_group(name)?)).await;
+    }
     let (planned, after) = commit(services, context, name, &GroupPromotion::default()).await?;
     let (services, context) = (services.clone(), context.within(OPEN_LIMIT));
     // If the old leader is still up, it need not retain history for these followers.
@@ -113,13 +120,14 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) 
     Ok(())
 }
 
-/// Lets the members catch up, opens them unless it is a dry run, and reports on each.
+/// Lets the members catch up, opens them unless it is a dry run, and reports on each. `if_silent` is recorded unless the leader answers.
 #[tandem_common::boxed]
 pub(crate) async fn drain_and_open(
     services: &CcrServices,
     context: &Context,
     name: &str,
     request: &GroupPromotion,
+    if_silent: Option<String>,
 ) -> Result<PromotedGroup> {
     let waits = request.target.is_none() && !request.dry_run;
     let (seen, mut unfollowed) =
@@ -129,6 +137,9 @@ pub(crate) async fn drain_and_open(
     }
     if request.target.is_none() && request.indices.is_empty() {
         unfollowed.extend(unknown_while_paused(services, name).await);
+    }
+    if let Some(warning) = if_silent.filter(|_| !request.dry_run && !seen.iter().any(|seen| seen.leader_answered)) {
+        late_writes::note(services, Group::rule_name(name), warning).await;
     }
     let context = &context.within(OPEN_LIMIT);
     let (planned, after) = if request.dry_run {

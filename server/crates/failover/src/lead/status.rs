@@ -77,6 +77,8 @@ pub struct Takeover {
     pub is_automatic: bool,
     /// Whether it would.
     pub would_happen: bool,
+    /// Whether the voters vouch that this cluster has every acknowledged write.
+    pub is_heir: bool,
     /// Why, or why not.
     pub reason: String,
 }
@@ -100,6 +102,14 @@ pub struct LeadStatus {
     pub not_following: Vec<String>,
     /// The cluster manager's report; empty if it did not respond.
     pub report: Report,
+}
+
+impl LeadStatus {
+    /// Whether the voters vouch that this follower has every acknowledged write.
+    pub(crate) fn is_heir(&self) -> bool {
+        let is_eligible = self.report.eligibility().is_some_and(|(is_eligible, _)| is_eligible);
+        self.record.is_automatic() && self.doubt.is_none() && self.report.standing == Some(Standing::Heir) && is_eligible
+    }
 }
 
 /// Whether this cluster takes the writes of a group.
@@ -159,15 +169,16 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Op
 /// Returns whether this cluster would take a followed group over.
 #[tandem_common::boxed]
 pub async fn takeover(services: &CcrServices, context: &Context, name: &str) -> Takeover {
-    let Some(LeadStatus { record, report, .. }) = status(services, context, name).await else {
-        return Takeover { is_automatic: false, would_happen: false, reason: "the group has no failover".into() };
+    let Some(status) = status(services, context, name).await else {
+        return Takeover { is_automatic: false, would_happen: false, is_heir: false, reason: "the group has no failover".into() };
     };
+    let LeadStatus { record, report, .. } = &status;
     let (would_happen, reason) = match report.eligibility() {
         _ if !record.is_automatic() => (false, "its failover only observes".to_owned()),
         None => (false, "its cluster manager has not reported".to_owned()),
         Some(eligibility) => eligibility,
     };
-    Takeover { is_automatic: record.is_automatic(), would_happen, reason }
+    Takeover { is_automatic: record.is_automatic(), would_happen, is_heir: status.is_heir(), reason }
 }
 
 /// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.

@@ -145,12 +145,26 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
             let missing = readiness::missing_after_switchover(services, context, &operation.alias, operation.scope.group()).await;
             warnings.extend(missing.into_iter().map(|reason| ("missing", format!("Something will be missing in {here}: {reason}."))));
         }
-        let status = if operation.scope.group().is_some() { 503 } else { 403 };
-        warnings.push(("writers", format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then.")));
+        let group = if let Scope::Group(definition) = &operation.scope { Some(&definition.group) } else { None };
+        // The readiness of a standby that follows already has named them.
+        if let Some(group) = group.filter(|group| request.dry_run && (!group.options.standby || operation.steps.contains(&Step::Follow))) {
+            let warning = readiness::staying_behind(services, context, &operation.alias, &there, group).await;
+            warnings.extend(warning.map(|warning| ("left_out", warning)));
+        }
+        warnings.push(("writers", warning_of_writers(group, here, &there)));
     }
     let (warning_types, texts) = warnings.into_iter().unzip();
     operation.warnings = texts;
     Ok(Submitted { operation: Arc::new(operation), warning_types })
+}
+
+/// Says what writers notice when the lead moves from `there` to `here`. Pure.
+fn warning_of_writers(group: Option<&Group>, here: &str, there: &str) -> String {
+    if group.is_some_and(|group| group.options.forward_writes) {
+        return format!("While the lead moves, writes wait, or get 503 and can be repeated. Afterwards {there} forwards them to {here}.");
+    }
+    let status = if group.is_some() { 503 } else { 403 };
+    format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then.")
 }
 
 /// Returns the steps that are left. Pure.

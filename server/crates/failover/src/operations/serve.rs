@@ -3,7 +3,7 @@
 use super::{change, full_disk, handover, rebuilt, switch};
 use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
-use crate::readiness::trials;
+use crate::readiness::{self, trials};
 use crate::{deleted, lost_writes, standby, two_leaders};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -66,6 +66,7 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             calls::GetNeeds::reply(&trials::needs_of_standby(services, context, state, group).await?)
         }
         Call::RunTrials(role, asked) => calls::RunTrials::reply(&trials::run_for_follower(services, context, state, &role, &asked).await?),
+        Call::GetReadiness(group) => calls::GetReadiness::reply(&readiness::answer_leader(services, caller, &group).await?),
         Call::RestoreOnLeader(role, command) => {
             standby_group(services, context, state, caller, &role)?;
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)

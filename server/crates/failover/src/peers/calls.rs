@@ -91,10 +91,20 @@ calls! {
     GetNeeds(role: String) -> BTreeSet<Trial>, "Needs";
     /// The outcomes of trials, as far as that role may see them. Needs feature level 11.
     RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
+    /// The readiness of the follower of a group, for its leader. Needs feature level 11.
+    GetReadiness(group: String) -> Verdict, "Readiness";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`.
     RestoreOnLeader(role: String, command: RestoreDefinition) -> (), "RestoreDefinition";
     /// Compares lost writes with the documents of the leader, and writes them. Needs feature level 11.
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
+}
+
+/// The reply to [`GetReadiness`].
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Verdict {
+    /// The kind and the reason of each problem.
+    pub(crate) problems: Vec<(String, String)>,
+    pub(crate) only_in_standby: Vec<String>,
 }
 
 /// The body of [`Replace`].

@@ -166,8 +166,8 @@ pub(super) async fn complete_leaders(
 ) -> Vec<LeaderReadiness> {
     offer(services, context, lag_max, Look::of_leaders(&leaders)).await;
     for leader in &mut leaders {
-        missing::add(services, context, None, &mut leader.findings);
-        leader.groups.iter_mut().for_each(|group| missing::add(services, context, Some(&group.name), &mut group.findings));
+        missing::add_to_leader(services, context, &mut leader.findings);
+        leader.groups.iter_mut().for_each(|group| missing::add_to_group(services, context, group));
     }
     leaders
 }
@@ -181,7 +181,7 @@ pub(super) async fn complete_group(
     mut group: GroupReadiness,
 ) -> GroupReadiness {
     offer(services, context, lag_max, vec![Look::of_group(&group)]).await;
-    missing::add(services, context, Some(&group.name), &mut group.findings);
+    missing::add_to_group(services, context, &mut group);
     group
 }
 

@@ -1,8 +1,9 @@
 //! Says what will be missing after a promotion or a switchover: from what the leader answers, or else from the last readiness.
 
-use super::{Findings, LAG_MAX, LeaderReadiness, NAMED_MAX, named, of_cluster, with_rest};
+use super::{Findings, GroupReadiness, LAG_MAX, LeaderReadiness, NAMED_MAX, named, of_cluster, with_rest};
+use crate::late_writes;
 use std::collections::BTreeMap;
-use tandem_common::{Context, units};
+use tandem_common::{Context, units, wording};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::groups::Group;
@@ -13,25 +14,40 @@ const ABOUT_FAILOVER: [&str; 3] = ["takeover", "rejoin", "forwarding"];
 /// The kinds that a switchover ends, because it takes every write.
 const ABOUT_WRITES: [&str; 2] = ["lag", "synchronous"];
 
-/// Fills in [`Findings::last_known`] and [`Findings::will_be_missing`] of a group, or of a leader.
-pub(super) fn add(services: &CcrServices, context: &Context, group: Option<&str>, findings: &mut Findings) {
+/// Fills in [`Findings::last_known`], [`Findings::late_writes`] and [`Findings::will_be_missing`] of a group.
+pub(super) fn add_to_group(services: &CcrServices, context: &Context, found: &mut GroupReadiness) {
+    let state = services.cluster.state();
+    let late_writes = state.groups.get(&found.name).filter(|_| !found.takeover.is_heir).map(|group| late_writes::of_group(&state, group));
+    add(services, context, &Group::rule_name(&found.name), late_writes, &mut found.findings);
+}
+
+/// As [`add_to_group`], for what a leader has outside groups.
+pub(super) fn add_to_leader(services: &CcrServices, context: &Context, findings: &mut Findings) {
+    let (state, alias) = (services.cluster.state(), findings.leader_alias.clone());
+    let has_followers =
+        state.replications.iter().any(|(name, entry)| entry.leader_alias == alias && state.group_of_follower(name).is_none());
+    add(services, context, &alias, has_followers.then(|| late_writes::outside_groups(&alias)), findings);
+}
+
+fn add(services: &CcrServices, context: &Context, key: &str, late_writes: Option<String>, findings: &mut Findings) {
     if !findings.is_reachable {
-        let key = group.map_or_else(|| findings.leader_alias.clone(), Group::rule_name);
-        findings.last_known = services.cluster.state().last_readiness.get(&key).map(|kept| LastReadiness::clone(kept));
+        findings.last_known = services.cluster.state().last_readiness.get(key).map(|kept| LastReadiness::clone(kept));
+        findings.late_writes = late_writes;
     }
     if let Some(kept) = findings.last_known.as_mut().filter(|_| !access::is_unlimited(&services.access, context)) {
         withhold(kept, &roles::shown(services, context));
     }
-    findings.will_be_missing = sentences(findings);
+    findings.will_be_missing =
+        sentences(findings).iter().map(|sentence| wording::plain(sentence)).chain(findings.late_writes.clone()).collect();
 }
 
-/// Returns [`Findings::will_be_missing`]. Pure.
+/// Returns [`Findings::will_be_missing`] without the late writes. Pure.
 fn sentences(findings: &Findings) -> Vec<String> {
     match &findings.last_known {
         Some(kept) => {
             let (time, problems) = (units::iso_time(kept.at_millis), kept.problems.iter());
             problems
-                .filter(|(kind, _)| !ABOUT_FAILOVER.contains(&kind.as_str()))
+                .filter(|(kind, _)| !ABOUT_FAILOVER.contains(&kind.as_str()) && kind != late_writes::KIND)
                 .map(|(_, reason)| format!("{reason} (as of {time})"))
                 .collect()
         }
@@ -41,7 +57,7 @@ fn sentences(findings: &Findings) -> Vec<String> {
 }
 
 fn reasons(findings: &Findings, except: &[&str]) -> Vec<String> {
-    findings.problems.iter().filter(|problem| !except.contains(&problem.kind)).map(|problem| problem.reason.clone()).collect()
+    findings.problems.iter().filter(|problem| !except.contains(&problem.kind)).map(|problem| wording::plain(&problem.reason)).collect()
 }
 
 /// Takes out what a user with limited permissions may not see. The kept reasons were written for an administrator.
@@ -51,7 +67,7 @@ pub(crate) fn withhold(kept: &mut LastReadiness, is_shown: &dyn Fn(&str) -> bool
     kept.not_followed.retain(|index, _| is_shown(index));
     for (kind, reason) in &mut kept.problems {
         *reason = match kind.as_str() {
-            "lag" | "synchronous" => continue,
+            "lag" | "synchronous" | late_writes::KIND => continue,
             "not_covered" if not_covered > 0 => format!("indices of the leader had no follower: {}", named(&kept.not_covered, not_covered)),
             "not_followed" if not_followed > 0 => describe_not_followed(&kept.not_followed, not_followed),
             _ => format!("there was a problem of the kind [{kind}], whose reason only an administrator sees"),

@@ -5,17 +5,22 @@
 mod digests;
 mod kept;
 mod last_seen;
+mod left_out;
 mod members;
 mod missing;
 mod placement;
+mod standby;
 pub mod trials;
 
 pub use digests::Differences;
 pub(crate) use kept::start_keeping;
 pub use last_seen::{remotes_as_last_seen, start};
+pub(crate) use left_out::staying_behind;
 pub(crate) use members::{Members, Source, list_leader, refuse_halted, refuse_halted_index, refuse_lost_history};
 pub use missing::missing_after_promotion;
 pub(crate) use missing::{missing_after_switchover, withhold};
+pub(crate) use standby::answer_leader;
+pub use standby::{StandbyReadiness, of_standbys};
 
 use super::consents::missing_for_forwarding;
 use super::{groups, lead, synchronous};
@@ -71,6 +76,8 @@ pub struct Findings {
     pub last_known: Option<LastReadiness>,
     /// A sentence for each thing that a promotion now would be without. Only the answers to requests have this and `last_known`.
     pub will_be_missing: Vec<String>,
+    /// The one of those sentences that is about the writes since the last contact, unless the voters rule them out.
+    pub late_writes: Option<String>,
     /// Why this cluster is not ready.
     pub problems: Vec<Problem>,
     /// The missing operations, and the age of the oldest.
@@ -94,6 +101,8 @@ pub struct GroupReadiness {
     pub synchronous: Option<String>,
     /// Whether this cluster would take over by itself.
     pub takeover: lead::Takeover,
+    /// For a standby whose leader answers: the indices that exist only here. They are no problem of a takeover.
+    pub only_in_standby: Vec<String>,
 }
 
 /// The readiness for the loss of one leader.
@@ -314,7 +323,10 @@ async fn check_group(
     for obstacle in survey.iter().filter_map(|survey| survey.forwarding_obstacles.get(&group.name)).flatten() {
         findings.add("forwarding", format!("forwarding or a switchover would fail: {obstacle}"));
     }
-    GroupReadiness { name: group.name.clone(), findings, synchronous, takeover }
+    let is_compared = group.options.standby && findings.is_reachable;
+    let only_in_standby =
+        if is_compared { left_out::in_standby(&state, group, listed, &roles::shown(services, context)) } else { Vec::new() };
+    GroupReadiness { name: group.name.clone(), findings, synchronous, takeover, only_in_standby }
 }
 
 impl Findings {

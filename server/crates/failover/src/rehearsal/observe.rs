@@ -5,8 +5,8 @@ use crate::readiness::trials::Trials;
 use crate::readiness::{self, LAG_MAX};
 use std::time::Duration;
 use tandem_action::monitor::stats::{self, IndexStats};
-use tandem_common::Context;
 use tandem_common::env::clock;
+use tandem_common::{Context, wording};
 use tandem_following::CcrServices;
 use tandem_state::rehearsals::{Activity, Assessment, Observed, Phase, Rehearsal, TrialResult};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
@@ -52,14 +52,14 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
     };
     // What the leader has outside the group would be lost as well.
     let others = leader.findings.problems.iter().filter(|problem| !findings.problems.contains(problem));
-    findings.problems.iter().chain(others).for_each(|problem| assessment.add(problem.kind, &problem.reason));
+    findings.problems.iter().chain(others).for_each(|problem| assessment.add(problem.kind, &wording::plain(&problem.reason)));
     Some(assessment)
 }
 
 fn trial_result(trials: &Trials) -> TrialResult {
     let mut result =
         TrialResult { at_millis: trials.tried_at_millis, count: trials.count, is_compared: trials.is_compared, failed: Vec::new() };
-    trials.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &failed.reason));
+    trials.failed.iter().for_each(|failed| result.add(failed.kind.name(), &failed.subject, &wording::plain(&failed.reason)));
     result
 }
 

@@ -70,6 +70,9 @@ fn reconcile(services: &CcrServices, state: &ClusterState, running: &mut Reconci
 /// Runs the work of the source on a shard, and lists it in `_tasks`, until it is dropped or has paused the index.
 async fn follow_shard(services: CcrServices, index: String, entry: Arc<ReplicationEntry>, number: u32) {
     let (services, index, epoch, key) = (&services, index.as_str(), entry.epoch, (entry.follower_uuid.clone(), number));
+    if let Some(progress) = services.follow_progress(&key) {
+        progress.forget_failure();
+    }
     let note = |error: &Error| {
         if let Some(progress) = services.follow_progress(&key) {
             progress.note_failure(error);

@@ -38,6 +38,9 @@ pub trait Failover: Sync {
     /// Returns `tandem.synchronous` and `tandem.delay` of a follower's status.
     async fn status(&self, services: &CcrServices, context: &Context, index: &str) -> (Option<SynchronousStatus>, Option<DelayStatus>);
 
+    /// Notes for the record of a promotion outside groups that the leader behind `alias` has not said what it has.
+    async fn note_silent_leader(&self, services: &CcrServices, alias: &str);
+
     /// Adds to the report of a promotion what the note in `before` says, and any doubt about it.
     fn add_note(&self, services: &CcrServices, before: &ClusterState, promoted: &mut Promoted);
 }

@@ -6,9 +6,10 @@ use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use tandem_common::units::iso_time;
+use tandem_common::wording::plain;
 use tandem_common::{Action, Result};
 use tandem_failover::readiness::trials::{FailedTrial, Trials};
-use tandem_failover::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem};
+use tandem_failover::readiness::{self, Differences, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, Problem, StandbyReadiness};
 use tandem_security::access;
 use tandem_state::last_readiness::LastReadiness;
 
@@ -17,13 +18,17 @@ const STATUS: Action = Action("indices:admin/plugins/replication/index/status_ch
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_replication/_readiness", STATUS, &[&["max_lag"]], of_cluster),
+        Route::typed(&[Method::GET], "/_plugins/_replication/_readiness", STATUS, &[&["max_lag", "include_standbys"]], of_cluster),
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_readiness", STATUS, &[&["max_lag"]], of_group),
     ]
 }
 
 async fn of_cluster(app: App, call: Call) -> Result<Json<ReadinessJson>> {
     let leaders = readiness::of_cluster(&app.services, &call.context, call.params.time("max_lag")?.unwrap_or(LAG_MAX)).await;
+    let standbys = match call.params.bool("include_standbys", false)? {
+        true => Some(readiness::of_standbys(&app.services, &call.context).await.into_iter().map(StandbyReadinessJson::of).collect()),
+        false => None,
+    };
     let leader = |leader: &LeaderReadiness| LeaderReadinessJson {
         findings: FindingsJson { ready: leader.is_ready(), ..FindingsJson::of(&leader.findings) },
         not_covered: leader.not_covered.clone(),
@@ -33,6 +38,7 @@ async fn of_cluster(app: App, call: Call) -> Result<Json<ReadinessJson>> {
         ready: !leaders.is_empty() && leaders.iter().all(LeaderReadiness::is_ready),
         leaders: leaders.iter().map(leader).collect(),
         retired: retired(&app, &call, None),
+        standbys,
     })
 }
 
@@ -48,6 +54,27 @@ struct ReadinessJson {
     ready: bool,
     leaders: Vec<LeaderReadinessJson>,
     retired: Vec<RetiredNameJson>,
+    /// With `include_standbys`: what the followers of the groups that this cluster leads say. It does not count in `ready`.
+    standbys: Option<Vec<StandbyReadinessJson>>,
+}
+
+/// What the follower of a group says to its leader.
+#[response]
+struct StandbyReadinessJson {
+    group: String,
+    cluster_name: String,
+    ready: bool,
+    /// Why it could not be asked.
+    not_asked: Option<String>,
+    problems: Vec<ProblemJson>,
+    only_in_standby: Vec<String>,
+}
+
+impl StandbyReadinessJson {
+    fn of(StandbyReadiness { group, cluster_name, error, problems, only_in_standby }: StandbyReadiness) -> Self {
+        let (ready, not_asked) = (error.is_none() && problems.is_empty(), error.as_deref().map(plain));
+        Self { group, cluster_name, ready, not_asked, problems: in_plain_words(&problems), only_in_standby }
+    }
 }
 
 #[response]
@@ -67,6 +94,8 @@ struct FindingsJson {
     last_known: Option<LastKnownJson>,
     /// What a promotion now would be without, in sentences.
     will_be_missing: Vec<String>,
+    /// The one of them that says that writes since the last contact may be missing.
+    late_writes: Option<String>,
     ready: bool,
     problems: Vec<ProblemJson>,
     lag: ReadinessLagJson,
@@ -100,7 +129,7 @@ impl TrialsJson {
     fn of(trials: &Trials) -> Self {
         const LISTED_MAX: usize = 100;
         let failed =
-            |one: &FailedTrial| FailedTrialJson { trial: one.kind.name(), subject: one.subject.clone(), reason: one.reason.clone() };
+            |one: &FailedTrial| FailedTrialJson { trial: one.kind.name(), subject: one.subject.clone(), reason: plain(&one.reason) };
         Self {
             tried_at: iso_time(trials.tried_at_millis),
             age_seconds: trials.age.as_secs_f64(),
@@ -129,13 +158,17 @@ impl LastKnownJson {
             problems: problems_of(kept),
             lag: ReadinessLagJson { operations: kept.lag_operations, seconds: kept.lag_millis as f64 / 1e3 },
             not_covered: kept.not_covered.clone(),
-            not_followed: kept.not_followed.clone(),
+            not_followed: kept.not_followed.iter().map(|(index, why)| (index.clone(), plain(why))).collect(),
         }
     }
 }
 
 pub(super) fn problems_of(kept: &LastReadiness) -> Vec<ProblemJson> {
-    kept.problems.iter().cloned().map(|(kind, reason)| ProblemJson { kind, reason }).collect()
+    in_plain_words(&kept.problems)
+}
+
+fn in_plain_words(problems: &[(String, String)]) -> Vec<ProblemJson> {
+    problems.iter().map(|(kind, reason)| ProblemJson { kind: kind.clone(), reason: plain(reason) }).collect()
 }
 
 #[response]
@@ -152,7 +185,11 @@ struct ReadinessLagJson {
 
 impl FindingsJson {
     fn of(findings: &Findings) -> Self {
-        let problem = |problem: &Problem| ProblemJson { kind: problem.kind.to_owned(), reason: problem.reason.clone() };
+        // The other kinds keep the reasons that earlier releases gave.
+        let problem = |Problem { kind, reason }: &Problem| ProblemJson {
+            kind: (*kind).to_owned(),
+            reason: if matches!(*kind, "rejoin" | "trial") { plain(reason) } else { reason.clone() },
+        };
         let of_kind = |(kind, differences): (String, Differences)| (kind, DifferencesJson::of(differences));
         Self {
             leader_alias: findings.leader_alias.clone(),
@@ -160,6 +197,7 @@ impl FindingsJson {
             reachable: findings.is_reachable,
             last_known: findings.last_known.as_ref().map(LastKnownJson::of),
             will_be_missing: findings.will_be_missing.clone(),
+            late_writes: findings.late_writes.clone(),
             ready: findings.problems.is_empty(),
             problems: findings.problems.iter().map(problem).collect(),
             lag: ReadinessLagJson { operations: findings.lag.operations, seconds: findings.lag.seconds },
@@ -193,6 +231,8 @@ struct GroupReadinessJson {
     group: String,
     synchronous: Option<String>,
     takeover: TakeoverJson,
+    /// The indices of a standby that its leader does not have.
+    only_in_standby: Vec<String>,
     retired: Vec<RetiredNameJson>,
 }
 
@@ -215,6 +255,7 @@ impl GroupReadinessJson {
                 would_happen: takeover.would_happen,
                 reason: takeover.reason.clone(),
             },
+            only_in_standby: group.only_in_standby.clone(),
             retired: retired(app, call, Some(&group.name)),
         }
     }

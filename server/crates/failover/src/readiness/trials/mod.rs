@@ -12,11 +12,10 @@ mod rounds;
 pub(crate) use leader::{needs_of_standby, run_for_follower};
 pub(crate) use rounds::{HANDLERS, start};
 
-use super::{Findings, NAMED_MAX, Source, members, named, with_rest};
+use super::{Findings, NAMED_MAX, Source, left_out, with_rest};
 use plan::Scope;
 use rounds::Want;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::trials::{About, Kind};
 use tandem_common::{Context, Subject};
@@ -24,7 +23,7 @@ use tandem_following::{CcrServices, roles};
 use tandem_proto::history::WatchedIndex;
 use tandem_security::access;
 use tandem_state::ClusterState;
-use tandem_state::groups::{Group, HELD_PREFIX};
+use tandem_state::groups::Group;
 
 /// A result that is older than this does not count.
 const AGE_MAX: Duration = Duration::from_secs(120);
@@ -129,18 +128,7 @@ impl Findings {
         if !group.options.standby {
             return;
         }
-        let followed: BTreeSet<&str> = state.replications.values().map(|entry| entry.leader_uuid.as_str()).collect();
-        let is_left_out = |index: &&WatchedIndex| {
-            group.rule.follower_of(&index.name).is_some()
-                && !members::is_covered(group, index)
-                && !index.name.starts_with(HELD_PREFIX)
-                && index.leader_cluster != state.cluster_uuid
-                && !followed.contains(index.uuid.as_str())
-        };
-        let all: Vec<&WatchedIndex> = listed.iter().filter(is_left_out).collect();
-        if !all.is_empty() {
-            let shown: Vec<String> = all.iter().filter(|index| is_shown(&index.name)).map(|index| index.name.clone()).collect();
-            let names = named(&shown, all.len());
+        if let Some(names) = left_out::in_leader(state, group, listed, is_shown) {
             self.add("not_covered", format!("the pattern leaves out indices that are hidden or begin with a dot: {names}"));
         }
     }
