@@ -56,6 +56,10 @@ pub struct Options {
     /// Add rows without ids even if the same content has been loaded before; they get generated ids
     #[arg(long)]
     pub again: bool,
+    /// Set by the command line, and never by a request. A node must not allocate what its budget cannot stop.
+    #[arg(skip = true)]
+    #[serde(skip)]
+    pub(crate) is_of_command: bool,
 }
 
 fn mark_of(word: &str) -> Result<DecimalMark> {

@@ -2,7 +2,7 @@
 
 use super::numbers::DecimalMark;
 use super::{Options, Question, shown};
-use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets};
+use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets, Xlsx};
 use jiff::SignedDuration;
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
@@ -52,12 +52,23 @@ pub(crate) fn read(bytes: &[u8], options: &Options, known: &[String]) -> Result<
     })
 }
 
+/// A node opens only XLSX. For the other formats the library allocates at once what a few bytes of the file ask for: the empty cells of
+/// all sheets in XLS and ODS, and the length of a record in XLSB.
+fn open<'a>(bytes: &'a [u8], options: &Options) -> Result<Sheets<Metered<'a>>> {
+    const UNREADABLE: &str = "the file is an archive, another document, or a workbook that is damaged or has a password";
+    let file = Metered(Cursor::new(bytes));
+    if options.is_of_command {
+        let opened = calamine::open_workbook_auto_from_rs(file);
+        return opened.map_err(|_| Error::illegal_argument(format!("{UNREADABLE}; unpack it, or save it as CSV")));
+    }
+    let opened = if bytes.starts_with(b"PK") { Xlsx::new(file).ok() } else { None };
+    opened.map(Sheets::Xlsx).ok_or_else(|| {
+        Error::illegal_argument(format!("{UNREADABLE}, or it is XLS, XLSB or ODS, which only tandem load reads; save it as XLSX or CSV"))
+    })
+}
+
 fn choose(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {
-    let mut workbook = calamine::open_workbook_auto_from_rs(Metered(Cursor::new(bytes))).map_err(|_| {
-        Error::illegal_argument(
-            "the file is an archive, another document, or a workbook that is damaged or has a password; unpack it, or save it as CSV",
-        )
-    })?;
+    let mut workbook = open(bytes, options)?;
     let mut sheets = workbook.sheets_metadata().to_vec();
     sheets.retain(|sheet| sheet.typ == SheetType::WorkSheet);
     sheets.sort_by_key(|sheet| sheet.visible != SheetVisible::Visible);

@@ -49,3 +49,12 @@ fn a_sheet_is_a_table_whose_lines_are_its_rows() {
     assert_eq!(load_with(&several, "--sheet Sales").as_ref().map(stored), Ok(stored(&found)));
     assert!(load(&file[..file.len() / 2]).unwrap_err().contains("damaged"));
 }
+
+#[test]
+fn a_request_cannot_have_a_node_open_other_workbooks_than_xlsx() {
+    let requested: Options = serde_json::from_value(json!({"is_of_command": true})).unwrap();
+    for file in [b"\xd0\xcf\x11\xe0", b"PK\x03\x04"] {
+        assert!(loaded(file, 100, &requested).unwrap_err().contains("only tandem load reads"));
+        assert!(load(file).unwrap_err().contains("unpack it"));
+    }
+}
