@@ -58,14 +58,15 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
     here("load costs jan.csv --refused ./jan.csv").ends_with(1).says(&["is to be loaded"]);
     here("load costs jan.csv --refused feb.csv").ends_with(1).says(&["other than refused rows"]);
     here("load costs jan.csv").ends_with(0).says(&["read     Rent,\"12,5\"", r#"stored   {"item":"Rent","cost":12.5}"#, "2 rows loaded"]);
-    here("load costs jan.csv").ends_with(0).says(&["0 rows loaded", "2 rows already there"]);
+    here("load costs jan.csv --once").ends_with(0).says(&["0 rows loaded", "2 rows already there"]);
     here("load costs jan.csv --again").ends_with(0).says(&["costs has 2 documents already", "2 rows loaded"]);
-    assert_eq!(count("costs"), 4);
+    here("load costs jan.csv").ends_with(0).says(&["2 rows loaded", "2 rows already there", "and added again"]);
+    assert_eq!(count("costs"), 6);
 
     node.must(200, "PUT", "/rolled-000001", Some(&json!({"aliases": {"rolled": {"is_write_index": true}}})));
     here("load rolled jan.csv").ends_with(0);
     node.must(200, "POST", "/rolled/_rollover", None);
-    here("load rolled jan.csv feb.csv").ends_with(0).says(&["1 row loaded", "2 rows already there"]);
+    here("load rolled jan.csv feb.csv --once").ends_with(0).says(&["1 row loaded", "2 rows already there"]);
 
     // The pipeline sends the last row to an index that takes no writes, which ends the load.
     let block = |is_blocked: bool| node.must(200, "PUT", "/costs/_settings", Some(&json!({"index.blocks.write": is_blocked})));
@@ -73,7 +74,7 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
     node.must(200, "PUT", "/_ingest/pipeline/divert", Some(&divert));
     block(true);
     write("n.json", "{\"n\":0,\"_id\":\"a\",\"_routing\":\"r\"}\n{\"n\":1}\n{\"n\":2}\n{\"n\":3}\n");
-    let load = "load numbers n.json --pipeline divert";
+    let load = "load numbers n.json --pipeline divert --once";
     let journals = || tandem_common::env::fs::list(folder.path()).unwrap().into_iter().find(|name| name.ends_with(".undo"));
     for _ in 0..2 {
         here(load).ends_with(1).says(&["ended after 3 rows", "To undo it: tandem load numbers --undo numbers-"]);

@@ -71,6 +71,15 @@ pub struct Item {
     pub row_id: Option<String>,
 }
 
+impl Item {
+    /// Leaves it to the server to generate an id, unless the row has one of its own.
+    pub fn remove_row_id(&mut self) {
+        if let Some(id) = self.row_id.take() {
+            row_ids::remove(&mut self.bulk, &id);
+        }
+    }
+}
+
 /// A row that is not loaded.
 #[derive(Debug, Serialize)]
 pub struct Refusal {

@@ -9,8 +9,9 @@ use tandem_common::{budget, hash};
 /// The constants of FNV-1a with 128 bits. Its state is one number, which the console can keep between the chunks of a file.
 const OFFSET_BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
 const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
+const CREATE: &str = r#"{"create":{"#;
 /// How the lines of a bulk request begin that may lack an id.
-const ADDING_ACTIONS: [&str; 2] = [r#"{"create":{"#, r#"{"index":{"#];
+const ADDING_ACTIONS: [&str; 2] = [CREATE, r#"{"index":{"#];
 
 /// A hash of the bytes of a file. It is kept as bytes, since JavaScript would round a number.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -62,9 +63,18 @@ impl RowIds {
 }
 
 /// Puts an id into the lines of a bulk request that have none. Returns `false` if they add no document.
+///
+/// The action becomes `create`, so that it never overwrites the row of an earlier load.
 pub(crate) fn insert(bulk: &mut String, id: &str) -> bool {
     let Some(action) = ADDING_ACTIONS.into_iter().find(|action| bulk.starts_with(action)) else { return false };
     let comma = if bulk[action.len()..].starts_with('}') { "" } else { "," };
-    bulk.insert_str(action.len(), &format!(r#""_id":"{id}"{comma}"#));
+    bulk.replace_range(..action.len(), &format!(r#"{CREATE}"_id":"{id}"{comma}"#));
     true
+}
+
+/// Takes out the id that [`insert`] has put in.
+pub(crate) fn remove(bulk: &mut String, id: &str) {
+    if let Some(rest) = bulk.strip_prefix(&format!(r#"{CREATE}"_id":"{id}""#)) {
+        *bulk = format!("{CREATE}{}", rest.trim_start_matches(','));
+    }
 }

@@ -24,6 +24,7 @@ use sender::Sender;
 use serde_json::{Value, json};
 use source::{Chunks, Source};
 use std::cell::Cell;
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tandem_common::env::clock;
@@ -47,6 +48,9 @@ pub struct Arguments {
     /// An ingest pipeline for the documents
     #[arg(long, value_name = "ID")]
     pipeline: Option<String>,
+    /// Leave out the rows that an earlier load of the same content has stored; default at a terminal
+    #[arg(long, conflicts_with = "again")]
+    once: bool,
     /// Delete what a load has added before it ended early; it has left the journal in its working directory
     #[arg(long, value_name = "JOURNAL", conflicts_with = "files")]
     undo: Option<PathBuf>,
@@ -96,6 +100,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     }
     let is_stopped = Cell::new(false);
     let mut sender = Box::pin(prepare(&api, &index, arguments, &plan, destination, &is_stopped)).await?;
+    // A script may load the same content on purpose, and nobody would read that its rows were left out.
+    sender.is_once = arguments.once || std::io::stdin().is_terminal();
     let loading = Box::pin(load_all(&sources, std::mem::take(&mut plan.conversions), &arguments.options, &mut sender));
     if let Err(error) = until_interrupted(loading, &is_stopped).await {
         return Err(ended_early(&error, &api, arguments, &mut sender));
@@ -108,7 +114,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     describe_skipped(&plan, &mut page);
     sender.refused.describe(&mut page);
     (result["loaded"], result["refused"]) = (json!(sender.loaded()), json!(sender.refused.count));
-    result["already_loaded"] = sender.present.into();
+    (result["already_loaded"], result["loaded_again"]) = (sender.present.into(), sender.repeated.into());
     (result["replaced"], result["overwritten"]) = (sender.replacements.rows.into(), sender.replacements.documents.into());
     result["skipped"] = plan.files.iter().flat_map(|file| &file.skipped).map(|skipped| skipped.count).sum::<u64>().into();
     result["refused_file"] = json!(sender.refused.path().map(|path| path.display().to_string()));
@@ -189,9 +195,9 @@ async fn until_interrupted(work: impl Future<Output = Result<()>>, is_stopped: &
 fn ended_early(error: &Error, api: &Api, arguments: &Arguments, sender: &mut Sender<'_>) -> Error {
     let mut lines = vec![error.to_string(), sender.describe_end()];
     if sender.journal.has_changes() {
-        let going_on = match arguments.options.again {
-            true => "Because of --again, the same command would add these rows once more.",
-            false => "To go on, run the same command again. No row is stored twice.",
+        let going_on = match arguments.options.again || sender.repeated > 0 {
+            true => "It cannot go on: the same command would add these rows once more.",
+            false => "To go on, run the same command with --once. No row is stored twice.",
         };
         lines.push(going_on.to_owned());
         lines.push(sender.journal.path().map_or(

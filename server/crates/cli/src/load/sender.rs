@@ -64,8 +64,12 @@ pub(super) struct Sender<'a> {
     is_stopped: &'a Cell<bool>,
     /// The rows that the server has taken.
     taken: u64,
-    /// The rows that an earlier load has stored.
+    /// Whether the rows that an earlier load has stored are left out, or added again.
+    pub(super) is_once: bool,
+    /// The rows that were left out for that reason.
     pub(super) present: u64,
+    /// The rows that were added again.
+    pub(super) repeated: u64,
     pub(super) replacements: Replacements,
     pub(super) refused: RefusedRows,
     pub(super) journal: Journal,
@@ -84,7 +88,21 @@ impl<'a> Sender<'a> {
     ) -> Self {
         let path = format!("/{index}/_bulk{}", pipeline.map_or(String::new(), |id| format!("?pipeline={}", segment(id))));
         let replacements = Replacements::default();
-        Self { api, index, indices, path, is_stopped, taken: 0, present: 0, replacements, refused, journal, place: String::new() }
+        Self {
+            api,
+            index,
+            indices,
+            path,
+            is_stopped,
+            taken: 0,
+            is_once: false,
+            present: 0,
+            repeated: 0,
+            replacements,
+            refused,
+            journal,
+            place: String::new(),
+        }
     }
 
     /// The rows that no later one has replaced.
@@ -102,13 +120,17 @@ impl<'a> Sender<'a> {
             let rows = counted(self.present, "row");
             page.toned(Tone::Warning, &format!("{rows} already there from a load of the same content, and not added again; see --again"));
         }
+        if self.repeated > 0 {
+            let rows = counted(self.repeated, "row");
+            page.toned(Tone::Warning, &format!("{rows} already there from a load of the same content, and added again; see --once"));
+        }
         if *documents > 0 {
             page.line(&format!("{} of the index overwritten", counted(*documents, "document")));
         }
     }
 
     pub(super) async fn send(&mut self, source: &str, Batch { mut items, mut refusals }: Batch) -> Result<()> {
-        self.leave_out_present(&mut items).await;
+        self.look_in_older_indices(&mut items).await;
         if self.indices.take_only_create {
             let indexing = items.iter_mut().filter(|item| item.bulk.starts_with(INDEX_ACTION));
             indexing.for_each(|item| item.bulk.replace_range(..INDEX_ACTION.len(), r#"{"create":"#));
@@ -134,7 +156,7 @@ impl<'a> Sender<'a> {
                 self.journal.add(&Entry::Answered { added: Vec::new(), changed: Vec::new() });
             }
             let busy = match response {
-                Ok(response) => self.record(part, &response.body, &mut refusals)?,
+                Ok(response) => self.record(part, &response.body, &mut refusals, &mut parts)?,
                 // One row can have the whole request refused, and a smaller request may fit. Halving finds out.
                 Err(error) if matches!(error.status(), 400 | 413 | 429) && part.len() > 1 => {
                     parts.extend(halves(part));
@@ -158,8 +180,8 @@ impl<'a> Sender<'a> {
         self.refused.add(source, refusals)
     }
 
-    /// Drops the rows that an older index behind the name has, since the one that takes the writes would not notice them.
-    async fn leave_out_present(&mut self, items: &mut Vec<Item>) {
+    /// Finds the rows that an older index behind the name has, since the one that takes the writes would not notice them.
+    async fn look_in_older_indices(&mut self, items: &mut Vec<Item>) {
         if !self.indices.are_several {
             return;
         }
@@ -177,19 +199,28 @@ impl<'a> Sender<'a> {
                 }
             }
         }
-        self.present += present.len() as u64;
-        items.retain(|item| item.row_id.as_ref().is_none_or(|id| !present.contains(id)));
+        items.retain_mut(|item| item.row_id.as_ref().is_none_or(|id| !present.contains(id)) || self.count_present(item));
     }
 
-    /// Counts the outcomes of a request, and returns the items that the server was too busy for.
-    fn record(&mut self, items: Vec<Item>, response: &[u8], refusals: &mut Vec<Refusal>) -> Result<Vec<Item>> {
-        let outcomes = outcomes_of(response, items.len())?;
+    /// Counts a row that an earlier load has stored, and returns whether it is to be added again.
+    fn count_present(&mut self, item: &mut Item) -> bool {
+        if self.is_once {
+            self.present += 1;
+        } else {
+            self.repeated += 1;
+            item.remove_row_id();
+        }
+        !self.is_once
+    }
+
+    /// Counts the outcomes of a request, and returns the items that the server was too busy for. Those to be added again join `parts`.
+    fn record(&mut self, items: Vec<Item>, response: &[u8], refusals: &mut Vec<Refusal>, parts: &mut Vec<Vec<Item>>) -> Result<Vec<Item>> {
+        let (outcomes, mut again) = (outcomes_of(response, items.len())?, Vec::new());
         let (mut busy, mut added, mut changed, mut failure) = (Vec::new(), Vec::new(), Vec::new(), None);
-        for (item, outcome) in items.into_iter().zip(outcomes) {
+        for (mut item, outcome) in items.into_iter().zip(outcomes) {
             // A pipeline may have given the row another id.
-            if item.row_id.is_some() && item.row_id == outcome.id && (outcome.status == 409 || outcome.result == "updated") {
-                self.present += 1;
-                changed.extend(self.write_of(&item, &outcome));
+            if item.row_id.is_some() && item.row_id == outcome.id && outcome.status == 409 {
+                again.extend(self.count_present(&mut item).then_some(item));
                 continue;
             }
             match &outcome.error {
@@ -211,6 +242,7 @@ impl<'a> Sender<'a> {
             }
         }
         self.journal.add(&Entry::Answered { added, changed });
+        parts.push(again);
         failure.map_or(Ok(busy), Err)
     }
 
