@@ -103,8 +103,12 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     // A script may load the same content on purpose, and nobody would read that its rows were left out.
     sender.is_once = arguments.once || std::io::stdin().is_terminal();
     let loading = Box::pin(load_all(&sources, std::mem::take(&mut plan.conversions), &arguments.options, &mut sender));
-    if let Err(error) = until_interrupted(loading, &is_stopped).await {
-        return Err(ended_early(&error, &api, arguments, &mut sender));
+    let mut interruption = Interruption::listen()?;
+    if let Err(error) = until_interrupted(loading, &mut interruption, &is_stopped).await {
+        let error = ended_early(&error, &api, arguments, &mut sender);
+        let Some(code) = interruption.exit_code() else { return Err(error) };
+        complain(&error.to_string());
+        return Ok(code);
     }
     sender.journal.remove();
     destination::refresh(&api, &index).await;
@@ -180,8 +184,7 @@ async fn prepare<'a>(
 }
 
 /// The first Ctrl-C lets the request that is under way finish, so that the journal has its answer. The second ends the work at once.
-async fn until_interrupted(work: impl Future<Output = Result<()>>, is_stopped: &Cell<bool>) -> Result<()> {
-    let mut interruption = Interruption::listen()?;
+async fn until_interrupted(work: impl Future<Output = Result<()>>, interruption: &mut Interruption, is_stopped: &Cell<bool>) -> Result<()> {
     let twice = async {
         interruption.arrives().await;
         is_stopped.set(true);
