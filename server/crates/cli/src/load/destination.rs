@@ -23,6 +23,8 @@ pub(super) struct Indices {
     pub(super) are_several: bool,
     /// Data streams and append-only indices refuse the action `index`.
     pub(super) take_only_create: bool,
+    /// Nothing can be deleted from one of them.
+    pub(super) is_append_only: bool,
     /// The routing that an alias gives to the documents of each index.
     pub(super) routings: Vec<(String, String)>,
 }
@@ -38,10 +40,12 @@ impl Indices {
             let (_, alias) = entries(&found["aliases"]).find(|(alias, _)| segment(alias) == index)?;
             Some((name.to_owned(), alias["index_routing"].as_str()?.to_owned()))
         };
+        let is_append_only = setting(APPEND_ONLY.key).iter().any(|value| value == "true");
         Self {
             uuids: setting(INDEX_UUID.key),
             are_several: entries(&mappings).count() > 1,
-            take_only_create: is_stream || setting(APPEND_ONLY.key).iter().any(|value| value == "true"),
+            take_only_create: is_stream || is_append_only,
+            is_append_only,
             routings: entries(&aliases).filter_map(routing).collect(),
         }
     }

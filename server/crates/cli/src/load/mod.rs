@@ -203,13 +203,15 @@ fn ended_early(error: &Error, api: &Api, arguments: &Arguments, sender: &mut Sen
             false => "To go on, run the same command with --once. No row is stored twice.",
         };
         lines.push(going_on.to_owned());
-        lines.push(sender.journal.path().map_or(
-            "It cannot be undone: the working directory did not take its journal.".to_owned(),
-            |path| {
-                let words = format!("load {} --undo {}", quoted(&arguments.index), quoted(&path.display().to_string()));
-                format!("To undo it: {}", api.command(&words))
-            },
-        ));
+        let mut obstacle = "the working directory did not take its journal";
+        if sender.indices.is_append_only {
+            obstacle = "the index is append-only";
+            sender.journal.remove();
+        }
+        lines.push(sender.journal.path().map_or(format!("It cannot be undone: {obstacle}."), |path| {
+            let words = format!("load {} --undo {}", quoted(&arguments.index), quoted(&path.display().to_string()));
+            format!("To undo it: {}", api.command(&words))
+        }));
     } else {
         sender.journal.remove();
     }

@@ -58,7 +58,7 @@ pub(super) struct Sender<'a> {
     api: &'a Api,
     /// As a path segment.
     index: &'a str,
-    indices: Indices,
+    pub(super) indices: Indices,
     path: String,
     /// Once it is set, no further request is sent.
     is_stopped: &'a Cell<bool>,
