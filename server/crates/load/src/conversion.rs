@@ -9,7 +9,7 @@ use super::reader::{Content, Reader};
 use super::row_ids::{self, RowIds};
 use super::survey::{FirstRow, Parts, Survey};
 use super::{Options, bulk};
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use tandem_common::Result;
@@ -43,6 +43,8 @@ pub struct Conversion {
     pub(crate) readings: IndexMap<String, Reading>,
     /// The formats of the date fields that do not take ISO 8601.
     pub(crate) stored_formats: IndexMap<String, String>,
+    /// The fields with `ignore_malformed`, which get a cell that does not fit as text.
+    pub(crate) lenient: IndexSet<String>,
     /// `None` if the server generates the ids.
     row_ids: Option<RowIds>,
 }
@@ -119,7 +121,7 @@ impl Conversion {
     /// # Errors
     /// The file is no longer the one that was surveyed.
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<Batch> {
-        let (converter, mut batch) = (Converter::new(&self.readings, &self.stored_formats, options)?, Batch::default());
+        let (converter, mut batch) = (Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?, Batch::default());
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
             let row_id = self.row_ids.as_mut().filter(|_| !matches!(row.content, Ok(Content::Skipped(_)))).map(|ids| ids.advance(line));
@@ -137,7 +139,7 @@ impl Conversion {
 
     /// Converts the rows that a survey has kept.
     pub(crate) fn preview(&self, survey: &Survey, options: &Options) -> Result<Vec<Preview>> {
-        let converter = Converter::new(&self.readings, &self.stored_formats, options)?;
+        let converter = Converter::new(&self.readings, &self.stored_formats, &self.lenient, options)?;
         let preview = |FirstRow { line, text, parts }: &FirstRow| {
             let cells: Vec<Cow<'_, str>> = if let Parts::Cells(cells) = parts { cells.iter().map(Cow::from).collect() } else { Vec::new() };
             let content = match parts {

@@ -19,6 +19,7 @@ pub(crate) struct Converter<'a> {
     fields: IndexMap<&'a str, Field<'a>>,
     /// The date fields and their parents.
     date_paths: IndexSet<&'a str>,
+    lenient: &'a IndexSet<String>,
     id: Option<&'a str>,
     zone: Option<TimeZone>,
     iso: DateFormat,
@@ -47,6 +48,7 @@ impl<'a> Converter<'a> {
     pub(crate) fn new(
         readings: &'a IndexMap<String, Reading>,
         stored_formats: &IndexMap<String, String>,
+        lenient: &'a IndexSet<String>,
         options: &'a Options,
     ) -> Result<Self> {
         let field = |(name, reading): (&'a String, &'a Reading)| {
@@ -59,7 +61,7 @@ impl<'a> Converter<'a> {
         let fields: IndexMap<&str, Field<'_>> = readings.iter().map(field).collect::<Result<_>>()?;
         let date_paths = fields.iter().filter(|(_, field)| field.is_date()).flat_map(|(name, _)| prefixes(name)).collect();
         let zone = options.time_zone.as_deref().map(parse_zone).transpose()?;
-        Ok(Self { fields, date_paths, id: options.id.as_deref(), zone, iso: DateFormat::new("strict_date_optional_time")? })
+        Ok(Self { fields, date_paths, lenient, id: options.id.as_deref(), zone, iso: DateFormat::new("strict_date_optional_time")? })
     }
 
     /// Returns the id that a row overwrites and its lines; `None` if it has no data; or why it is refused.
@@ -108,21 +110,22 @@ impl<'a> Converter<'a> {
             }
             source.extend((source.len() > 1).then_some(b','));
             source.extend_from_slice(field.key.as_bytes());
-            let not = |what: &str| format!("{} in {} is not {what}", shown(cell), shown(name));
-            let json = match field.reading {
+            let (json, kind) = match field.reading {
                 Reading::Text | Reading::Verbatim | Reading::Metadata => {
                     serde_json::to_writer(&mut source, cell.as_ref()).map_err(|error| error.to_string())?;
                     continue;
                 }
-                Reading::Boolean => Cow::Borrowed(if read_boolean(cell).ok_or_else(|| not("true or false"))? { "true" } else { "false" }),
+                Reading::Boolean => (read_boolean(cell).map(|is| Cow::Borrowed(if is { "true" } else { "false" })), "true or false"),
                 Reading::Whole(mark) => {
-                    numbers::read(cell, *mark).filter(|number| number.is_whole).ok_or_else(|| not("a whole number"))?.json
+                    (numbers::read(cell, *mark).filter(|number| number.is_whole).map(|number| number.json), "a whole number")
                 }
-                Reading::Number(mark) => numbers::read(cell, *mark).ok_or_else(|| not("a number"))?.json,
+                Reading::Number(mark) => (numbers::read(cell, *mark).map(|number| number.json), "a number"),
                 Reading::Date(..) | Reading::Serial(_) => {
-                    Cow::Owned(Value::from(self.date(field, cell).ok_or_else(|| not("a date"))?).to_string())
+                    (self.date(field, cell).map(|date| Cow::Owned(Value::from(date).to_string())), "a date")
                 }
             };
+            let json = json.or_else(|| self.lenient.contains(*name).then(|| Cow::Owned(Value::from(cell.to_string()).to_string())));
+            let json = json.ok_or_else(|| format!("{} in {} is not {kind}", shown(cell), shown(name)))?;
             source.extend_from_slice(json.as_bytes());
         }
         source.push(b'}');

@@ -285,6 +285,7 @@ impl<'a> Planner<'a> {
     fn reading(&mut self, column: &Column<'_>, field_type: &str, conversion: &mut Conversion) -> Reading {
         let (name, is_whole) = (column.name, WHOLE_TYPES.contains(&field_type));
         let known = definition_of(self.destination.mapping, name);
+        conversion.lenient.extend((known["ignore_malformed"] == true).then(|| name.to_owned()));
         if is_whole || FRACTION_TYPES.contains(&field_type) {
             let is_imposed = !known.is_null() || self.given.contains_key(name);
             if let Some(code) = column.tally.code.as_ref().filter(|_| !known.is_null()) {
