@@ -9,11 +9,16 @@ const LOOKAHEAD_ROWS: usize = 8;
 /// A longer first line of a file with one column may be a line like the others.
 const NAME_WORDS_MAX: usize = 4;
 
+/// From this many rows on, the order of a column is no accident.
+const SORTED_ROWS_MIN: usize = 10;
+
 /// Where a table begins.
 pub(crate) struct Start {
     /// Among the rows of the sample.
     pub(crate) position: usize,
     pub(crate) is_header: bool,
+    /// Whether it is the header only because nothing speaks against that.
+    pub(crate) is_assumed: bool,
     pub(crate) question: Option<Question>,
 }
 
@@ -41,7 +46,9 @@ impl Votes {
                 (Kind::Text, _) if row.cells.len() == 1 && !usual.is_value() && cell.split(' ').count() > NAME_WORDS_MAX => {
                     votes.hints += 1
                 }
-                (Kind::Text, Kind::Text | Kind::Empty) => votes.hints += usize::from(recurs() || is_like_column(cell, column, below)),
+                (Kind::Text, Kind::Text | Kind::Empty) => {
+                    votes.hints += usize::from(recurs() || is_like_column(cell, column, below) || begins_order(cell, column, below))
+                }
                 (_, Kind::Text) => votes.hints += 1,
                 (_, Kind::Empty) if !below.is_empty() => votes.hints += 1,
                 _ if kind == usual || usual == Kind::Empty => votes.data += 1,
@@ -82,6 +89,16 @@ fn is_like_column(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
     own.contains(&true) && 2 * below.iter().filter(|row| digits(row.cell(column)) == own).count() > below.len()
 }
 
+/// Whether a column is nearly sorted and a cell would be its first, as `Aachen` above `Aalen`.
+fn begins_order(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
+    let precedes = |one: &str, other: &str| one.to_lowercase() < other.to_lowercase();
+    let ascents = || below.windows(2).filter(|pair| precedes(pair[0].cell(column), pair[1].cell(column))).count();
+    below.len() >= SORTED_ROWS_MIN
+        && cell.chars().next() == below[0].cell(column).chars().next()
+        && precedes(cell, below[0].cell(column))
+        && 5 * ascents() >= 4 * below.len()
+}
+
 fn counts_up(row: &Row<'_>) -> bool {
     let numbers = (0..row.cells.len()).filter(|column| row.kind(*column).is_value()).map(|column| row.cell(column).parse::<u32>().ok());
     let numbers: Option<Vec<u32>> = numbers.collect();
@@ -94,7 +111,7 @@ pub(crate) fn find(rows: &[Row<'_>], known: &[String]) -> Start {
     let first = first_full_row(rows);
     let named = rows.iter().take(first + 1).position(|row| is_known(row) && row.filled() > 1);
     if let Some(position) = named.or(is_known(&rows[first]).then_some(first)).filter(|at| !Votes::of(&rows[*at..]).is_data()) {
-        return Start { position, is_header: true, question: None };
+        return Start { position, is_header: true, is_assumed: false, question: None };
     }
     let full = below_titles(rows, first);
     let mut position = full;
@@ -121,7 +138,7 @@ pub(crate) fn find(rows: &[Row<'_>], known: &[String]) -> Start {
         let text = format!("{} in line {} may name the columns, or be data", shown(row.text), row.line);
         (is_header && !votes.is_header() && votes.data + votes.hints > 0).then(|| Question::new(text, choices([row.line, 0])))
     };
-    Start { position, is_header, question }
+    Start { position, is_header, is_assumed: is_header && !votes.is_header() && question.is_none(), question }
 }
 
 /// A spreadsheet pads a title with delimiters, so a table begins with a row that fills most columns.

@@ -89,6 +89,7 @@ impl Plan {
             let doubts =
                 survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
             plan.doubts(destination).extend(doubts);
+            plan.warnings.extend(survey.reader.table.warning(&survey.name));
         }
         // An answer about the layout changes the columns, so nothing is asked about them before.
         let layout_questions = plan.questions.len();

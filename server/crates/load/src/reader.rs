@@ -73,7 +73,7 @@ pub(crate) struct Reader {
     text: String,
     lines_read: u64,
     format: Option<Format>,
-    table: Table,
+    pub(crate) table: Table,
     body: Body,
     records: Records,
     pub(crate) export: Option<ExportHeader>,

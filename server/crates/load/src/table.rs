@@ -17,6 +17,7 @@ pub(crate) struct Table {
     /// The cells of the header; none if there is no header.
     pub(crate) header: Vec<String>,
     pub(crate) header_line: u64,
+    is_header_assumed: bool,
     /// The names of the fields.
     pub(crate) columns: Vec<String>,
     /// What the first cells of each column look like.
@@ -50,11 +51,11 @@ impl Table {
             return Err(Error::illegal_argument(format!("the file is XML or HTML: it begins with {}", shown(top.text))));
         }
         let start = match options.header_line {
-            Some(line) => Start { position: 0, is_header: line > 0, question: None },
+            Some(line) => Start { position: 0, is_header: line > 0, is_assumed: false, question: None },
             None => header::find(&rows, known),
         };
         let (first, below) = (&rows[start.position], &rows[start.position + 1..]);
-        let mut table = Table { delimiter, first_line: first.line, ..Table::default() };
+        let mut table = Table { delimiter, first_line: first.line, is_header_assumed: start.is_assumed, ..Table::default() };
         let (names, data) = if start.is_header {
             table.header = first.cells.iter().map(|cell| cell.to_string()).collect();
             table.header[0] = table.header[0].trim_start_matches("# ").to_owned();
@@ -68,6 +69,12 @@ impl Table {
         };
         (table.columns, table.kinds) = (field_names(&names), column_kinds(names.len(), first_block(data)));
         Ok((table, question.or(start.question)))
+    }
+
+    /// Says so if nothing shows that the header is one.
+    pub(crate) fn warning(&self, file: &str) -> Option<Question> {
+        let text = format!("{file}: line {} is taken for the names of the columns, but may be data", self.header_line);
+        self.is_header_assumed.then(|| Question::new(text, [("header-line", self.header_line), ("header-line", 0)]))
     }
 
     pub(crate) fn describe(&self) -> String {

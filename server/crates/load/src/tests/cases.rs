@@ -48,6 +48,7 @@ fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
         ("a,b\nx,1\ny,2\n\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 5"),
         ("name,city\nAl,Rome\nBo,Oslo\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 4"),
         ("Al,OK\nBo,OK\nCy,LATE\n", "--header-line 1 --header-line 0"),
+        ("Aachen\nAalen\nBonn\nCelle\nEssen\nGera\nHof\nJena\nKiel\nMainz\nTrier\n", "--header-line 1 --header-line 0"),
         ("1,5\n2,25\n", "--delimiter , --delimiter none"),
         ("x  y\n1  2\n30 4\n", "--delimiter spaces"),
         ("2024-03-05 10:15:01,123 INFO started, at last\n2024-03-05 10:15:02,004 WARN slow\n", "--format lines"),
