@@ -48,6 +48,15 @@ scenarios:
       - {do: GET /ingest-files/_doc/1, status: 200, match: {_source: {attachment: {content_type: application/pdf}}}}
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 
+  - name: a file that cannot be read runs on_failure where there is one
+    steps:
+      - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data}}], on_failure: [{set: {field: why, value: '{{_ingest.on_failure_message}}'}}]}, status: 200}
+      - do: POST /_ingest/pipeline/ingest-files/_simulate
+        body: {docs: [{_source: {data: 'JVBERi0xLjQgdG9ybg=='}}]}
+        status: 200
+        match: {docs.0.doc._source.why: 'Error parsing document in field [data]'}
+      - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
+
   - name: an unknown property is refused
     steps:
       - {do: PUT /_ingest/pipeline/ingest-files, body: {processors: [{attachment: {field: data, properties: [pages]}}]}, status: 400, match: {error.property_name: properties}}

@@ -163,7 +163,7 @@ pub(super) fn unreadable(reason: impl Display) -> Error {
 
 /// Returns the error for a file that needs a password.
 pub(super) fn encrypted() -> Error {
-    unreadable("the file is encrypted")
+    Error::named("encrypted_document_exception", 400, "Unable to process: document is encrypted")
 }
 
 /// Returns the encoding of a Windows code page.

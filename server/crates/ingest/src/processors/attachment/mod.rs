@@ -2,7 +2,7 @@
 //!
 //! Libraries read the containers: ZIP, compound files, PDF objects, XML, HTML and the headers of mail. The walks through their contents are ours, because they
 //! must stop at `indexed_chars` and stay within the budget of the request. A file that cannot be read gives what was read
-//! until then, and the reason in `tandem.unread`.
+//! until then, and the reason in `tandem.unread`, unless an `on_failure` waits for it.
 
 mod compound;
 mod extracted;
@@ -69,7 +69,11 @@ pub(super) fn build(config: &mut Config<'_>) -> Result<Change> {
             Some((path, value)) => value.as_i64().ok_or_else(|| cannot_cast(path, &value, "java.lang.Integer"))?,
             None => chars.into(),
         };
-        let extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX))?;
+        let extracted = extract(&bytes, usize::try_from(chars).unwrap_or(usize::MAX), document.has_failure_handler);
+        let extracted = extracted.map_err(|cause| match cause.status() {
+            429 => cause,
+            _ => Error::Parse { reason: format!("Error parsing document in field [{}]", field.path), cause: Some(Box::new(cause)) },
+        })?;
         drop(bytes);
         if removes_binary {
             document.remove(&field.path);
@@ -92,12 +96,12 @@ fn file_bytes(field: &Field, document: &Document) -> Result<Option<Vec<u8>>> {
     decoded.map(Some).map_err(|error| because(format!("field [{}] is not base64", field.path), Error::illegal_argument(error.to_string())))
 }
 
-/// Fails only for a lack of memory.
-fn extract(bytes: &[u8], chars_max: usize) -> Result<Extracted> {
+/// Fails only for a lack of memory, unless the pipeline has a handler for failures.
+fn extract(bytes: &[u8], chars_max: usize, has_handler: bool) -> Result<Extracted> {
     let mut out = Extracted::new(chars_max);
     let outcome = read_file(bytes, &mut out);
-    out.note_failure(outcome)?;
-    Ok(out)
+    let outcome = if has_handler { outcome } else { out.note_failure(outcome) };
+    outcome.map(|()| out)
 }
 
 /// Reads a file of any format, also one that is attached to a message.
