@@ -80,6 +80,17 @@ impl Item {
             row_ids::remove(&mut self.bulk, &id);
         }
     }
+
+    /// Gives an `index` action of a bulk file its name back, which it has lost for the sake of its row id. Returns whether it is one.
+    pub fn restore_index_action(&mut self) -> bool {
+        let is_index = self.row_id.is_some()
+            && matches!(bulk::action(&self.row, true), Some((_, Some(Ok(Content::Action(name, ..))))) if name == "index");
+        if is_index {
+            self.remove_row_id();
+            self.bulk = self.bulk.replacen("create", "index", 1);
+        }
+        is_index
+    }
 }
 
 /// A row that is not loaded.

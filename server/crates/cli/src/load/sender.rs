@@ -223,6 +223,10 @@ impl<'a> Sender<'a> {
                 again.extend(self.count_present(&mut item).then_some(item));
                 continue;
             }
+            if outcome.status == 409 && item.restore_index_action() {
+                again.push(item);
+                continue;
+            }
             match &outcome.error {
                 None => {
                     self.taken += 1;
