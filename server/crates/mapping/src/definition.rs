@@ -98,8 +98,8 @@ pub(crate) fn named_bool(value: &Value, name: &str) -> Result<bool> {
         .map_err(|cause| Error::IllegalArgument { reason: format!("Could not convert [{name}] to boolean"), cause: Some(Box::new(cause)) })
 }
 
-fn parse_dynamic(value: &Value) -> Result<Dynamic> {
-    match value.as_str().map(str::to_lowercase).as_deref() {
+fn parse_dynamic(value: &Value, rules: &MappingRules) -> Result<Dynamic> {
+    match value.as_str().map(|name| if rules.is_for_command { name.to_owned() } else { name.to_lowercase() }).as_deref() {
         Some("strict") => Ok(Dynamic::Strict),
         Some("strict_allow_templates") => Ok(Dynamic::StrictAllowTemplates),
         _ => Ok(if named_bool(value, "dynamic.dynamic")? { Dynamic::True } else { Dynamic::False }),
@@ -119,7 +119,7 @@ impl Definition {
         for (key, value) in fields {
             match key.as_str() {
                 "properties" => parse_properties(value, rules, "", &mut definition.root.children)?,
-                "dynamic" => definition.root.dynamic = Some(parse_dynamic(value)?),
+                "dynamic" => definition.root.dynamic = Some(parse_dynamic(value, rules)?),
                 "enabled" => definition.root.enabled = Some(named_bool(value, "enabled.enabled")?),
                 "date_detection" => definition.options.date_detection = Some(named_bool(value, "date_detection")?),
                 "numeric_detection" => definition.options.numeric_detection = Some(named_bool(value, "numeric_detection")?),
@@ -294,7 +294,7 @@ fn parse_object(
     for (key, value) in body {
         match key.as_str() {
             "type" => {}
-            "dynamic" => object.dynamic = Some(parse_dynamic(value)?),
+            "dynamic" => object.dynamic = Some(parse_dynamic(value, rules)?),
             "enabled" => object.enabled = Some(named_bool(value, "enabled.enabled")?),
             "properties" => parse_properties(value, rules, path, &mut object.children)?,
             // These have no effect on an object that is not nested.

@@ -7,6 +7,9 @@ use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 /// A longer path does not fit into the 64 kB of a term or of a column's name, together with the suffixes that the index adds.
 pub const PLAIN_PATH_BYTES_MAX: usize = 65_000;
 
+/// The mapping parameters whose value is an integer.
+const INTEGER_PARAMETERS: &[&str] = &["dimension", "ignore_above", "max_input_length", "max_shingle_size", "position_increment_gap"];
+
 /// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
 pub fn level_3_feature(body: &Value) -> Option<String> {
     use FieldType::{Completion, GeoShape, Join, KnnVector, Percolator, RankFeature, RankFeatures, XyPoint, XyShape};
@@ -19,9 +22,22 @@ pub fn level_3_feature(body: &Value) -> Option<String> {
     })
 }
 
-/// Names the first field in the JSON of a mapping whose name ends in a dot. Releases below feature level 11 cannot parse it.
-pub fn level_11_dotted_name(body: &Value) -> Option<String> {
+/// Whether a mapping parameter is `dynamic` in capitals, or an integer with a fraction such as `256.0`.
+pub fn is_loosely_written(key: &str, value: &Value) -> bool {
+    match value {
+        Value::String(text) => key == "dynamic" && text.contains(char::is_uppercase),
+        Value::Number(number) => number.as_i64().is_none() && INTEGER_PARAMETERS.contains(&key),
+        _ => false,
+    }
+}
+
+/// Names the first part of the JSON of a mapping that releases below feature level 11 cannot parse: a field name that ends in a dot, or a
+/// parameter that [`is_loosely_written`].
+pub fn level_11_spelling(body: &Value) -> Option<String> {
     find_in_fields(body, |definition| {
+        if let Some((key, value)) = definition.as_object()?.iter().find(|(key, value)| is_loosely_written(key, value)) {
+            return Some(format!("the value [{value}] of [{key}]"));
+        }
         let name = definition["properties"].as_object()?.keys().find(|name| name.ends_with('.'))?;
         Some(format!("the field name [{name}]"))
     })
@@ -33,7 +49,7 @@ pub fn level_11_template_field(body: &Value) -> Option<String> {
     let mut names = root["properties"].as_object().into_iter().flat_map(|properties| properties.keys());
     let has_nested = || find_in_fields(root, |definition| (definition["type"] == "nested").then(String::new)).is_some();
     let fatal = names.find(|name| name.starts_with('-') || name.as_str() == "_primary_term" || (name.as_str() == "_root" && has_nested()));
-    fatal.map(|name| format!("the field name [{name}]")).or_else(|| level_11_dotted_name(root))
+    fatal.map(|name| format!("the field name [{name}]")).or_else(|| level_11_spelling(root))
 }
 
 /// Visits the definitions of all fields and dynamic templates.
@@ -135,6 +151,20 @@ mod tests {
             let mapping = Mapping::parse(&body, &MappingRules::default()).unwrap();
             assert_eq!(mapping.level_11_fatal_field().is_some(), is_fatal, "{name}");
             assert_eq!(level_11_template_field(&body).is_some(), is_fatal, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_loosely_written_parameter_is_refused_in_a_command_as_earlier_releases_refuse_it() {
+        for (field, is_loose) in [
+            (json!({"type": "object", "dynamic": "STRICT"}), true),
+            (json!({"type": "keyword", "ignore_above": 256.0}), true),
+            (json!({"type": "scaled_float", "scaling_factor": 100.0}), false),
+        ] {
+            let body = json!({"properties": {"a": field}});
+            assert!(Mapping::parse(&body, &MappingRules::default()).is_ok(), "{body}");
+            assert_eq!(Mapping::parse(&body, &MappingRules::of_command(&tandem_common::Settings::new())).is_err(), is_loose, "{body}");
+            assert_eq!(level_11_spelling(&body).is_some(), is_loose, "{body}");
         }
     }
 

@@ -23,8 +23,10 @@ pub(crate) fn read_parameter(
         Kind::ExplicitBool(_) if field_type.is_spatial() => Some(named_bool(value, &format!("{field}.{}", parameter.name))?.into()),
         Kind::ExplicitBool(_) => Some(plain_bool(value)?.into()),
         Kind::Int(default) | Kind::ExplicitInt(default) => {
+            let without_fraction =
+                || -> Option<i64> { value.to_string().strip_suffix(".0").filter(|_| !rules.is_for_command)?.parse().ok() };
             let number = match value {
-                Value::Number(number) => match number.as_i64().or_else(|| number.to_string().strip_suffix(".0")?.parse().ok()) {
+                Value::Number(number) => match number.as_i64().or_else(without_fraction) {
                     Some(number) => number,
                     None => return Err(Error::illegal_argument(format!("{number} is not an integer value"))),
                 },

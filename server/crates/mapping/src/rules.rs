@@ -108,7 +108,8 @@ impl MappingRules {
     }
 
     /// Returns the rules for a merge inside a Raft command. The merge must give the same result on every release, and earlier releases
-    /// reject whitespace-only field names, trailing dots, [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`] and `icu_collation_keyword`.
+    /// reject whitespace-only field names, trailing dots, [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`], `icu_collation_keyword`, and what
+    /// [`is_loosely_written`](crate::is_loosely_written).
     pub fn of_command(settings: &Settings) -> Self {
         MappingRules { is_for_command: true, ..Self::from_settings(settings) }
     }

@@ -12,7 +12,7 @@ use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result, ShardId, json};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::field_types::COLLATION_TYPE;
-use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules};
+use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules, is_loosely_written};
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, PutMapping, ReplaceMapping};
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -114,7 +114,7 @@ async fn submit(cluster: &ClusterService, context: &Context, uuids: Vec<IndexUui
     cluster.submit(context, Command::PutMapping(PutMapping { uuids, body })).await.map(|_| ())
 }
 
-/// Whether a body has a field name that is blank or ends in a dot, or an analyzer or field type that earlier releases lack.
+/// Whether a body has a field name that is blank or ends in a dot, or an analyzer, field type or spelling that earlier releases lack.
 fn is_beyond_commands(body: &Value) -> bool {
     let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
     let is_added = |name: &str| ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
@@ -122,6 +122,7 @@ fn is_beyond_commands(body: &Value) -> bool {
         key.ends_with('.')
             || key.split('.').any(is_blank)
             || value == COLLATION_TYPE
+            || is_loosely_written(key, value)
             || (key.ends_with("analyzer") && value.as_str().is_some_and(is_added))
     })
 }

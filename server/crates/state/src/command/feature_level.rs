@@ -5,7 +5,7 @@ use super::snapshots::SnapshotCommand;
 use super::{Command, NewTemplate, new_mappings};
 use crate::ClusterState;
 use tandem_common::{IndexUuid, Result, feature_level};
-use tandem_mapping::{Mapping, level_3_feature, level_11_dotted_name};
+use tandem_mapping::{Mapping, level_3_feature, level_11_spelling};
 
 impl Command {
     /// Rejects a command that needs a higher feature level than the cluster has.
@@ -45,7 +45,7 @@ fn level_11_field(command: &Command, state: &ClusterState) -> Option<String> {
     }
     // A template keeps its JSON. All other mappings have lost the dots at the end of their names.
     if let Command::PutTemplate(command) = command {
-        return level_11_dotted_name(match &command.template {
+        return level_11_spelling(match &command.template {
             NewTemplate::Component(component) => component.template.mappings.as_ref()?,
             NewTemplate::Composable(composable) => composable.template.as_ref()?.mappings.as_ref()?,
             NewTemplate::Legacy(legacy) => &legacy.mappings,
