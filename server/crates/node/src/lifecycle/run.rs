@@ -34,6 +34,8 @@ pub(super) struct RunEnd {
     pub(super) at_most: Option<Duration>,
     /// The number of checks since the progress was last recorded.
     checks: u32,
+    /// Since when this cluster manager has seen the index under its present policy.
+    managed_since: Instant,
 }
 
 enum Next {
@@ -61,7 +63,8 @@ impl<'a> Runner<'a> {
 
     pub(super) async fn run(&self, uuid: &IndexUuid, before: Option<RunEnd>) -> RunEnd {
         let checks = before.map_or(0, |before| before.checks.saturating_add(1));
-        let mut rest = RunEnd { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), checks };
+        let managed_since = before.map_or_else(clock::now, |before| before.managed_since);
+        let mut rest = RunEnd { revision: 0, since: clock::now(), at_most: Some(Duration::MAX), checks, managed_since };
         for _ in 0..STEPS_MAX {
             let state = self.services.cluster.state();
             let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
@@ -69,6 +72,9 @@ impl<'a> Runner<'a> {
                 break;
             }
             rest.revision = managed.revision;
+            if managed.progress.state.is_none() || managed.change.is_some() {
+                rest.managed_since = clock::now();
+            }
             match Box::pin(Turn { runner: self, index, managed, rest: &mut rest }.take()).await {
                 Ok(Next::GoOn) => continue,
                 Ok(Next::Wait(at_most)) => rest.at_most = at_most,
@@ -143,7 +149,9 @@ impl Turn<'_> {
     async fn attempt(&mut self, action: &Action) -> Result<Next> {
         let (runner, index, managed) = (self.runner, self.index, self.managed);
         if let (ActionKind::Delete, Some(current)) = (&action.kind, &managed.progress.action) {
-            let left = delete_grace(runner.services).saturating_sub(since(current.start_time, clock::wall_millis()));
+            // The start of the action also counts, because it outlasts a change of the cluster manager.
+            let managed_for = clock::now().saturating_duration_since(self.rest.managed_since);
+            let left = delete_grace(runner.services).saturating_sub(managed_for.max(since(current.start_time, clock::wall_millis())));
             if !left.is_zero() {
                 let text = format!("Pending deletion; remove or change the policy to keep the index [index={}]", index.name);
                 return self.wait(&managed.progress, message(&text), Some(left)).await;

@@ -18,7 +18,7 @@ use tandem_state::lifecycle::ManagedIndex;
 
 /// How many indices run at a time.
 const RUNS_MAX: usize = 16;
-/// How many check intervals pass between the start of a `delete` action and the deletion.
+/// How many check intervals an index must have had its policy before that deletes it.
 const CHECKS_BEFORE_DELETE: u32 = 30;
 /// The minimum time between two passes over all indices.
 const PASS_PAUSE: Duration = Duration::from_millis(50);
@@ -52,7 +52,7 @@ fn check_interval(services: &CcrServices) -> Duration {
     ISM_CHECK_INTERVAL.get(&services.cluster_settings()).unwrap_or(Duration::MAX).min(job_interval(services))
 }
 
-/// How long a `delete` action waits, so that a policy on the wrong index can be removed. By default it is the time between two of
+/// How long a new policy deletes nothing, so that a policy on the wrong index can be removed. By default it is the time between two of
 /// OpenSearch's steps.
 pub(super) fn delete_grace(services: &CcrServices) -> Duration {
     check_interval(services).saturating_mul(CHECKS_BEFORE_DELETE).min(job_interval(services))
