@@ -16,6 +16,9 @@ use tandem_common::settings::{Setting, Settings};
 use tandem_common::{Action, Error, Result, blocking, cache, log, units};
 use tandem_query::AggregationLimits;
 
+/// The default CPU time of a step is multiplied by this, so that an unoptimised build refuses no more than a release does.
+const BUILD_SLOWDOWN: u32 = if cfg!(debug_assertions) { 20 } else { 1 };
+
 /// A body counts twice: once raw and once parsed.
 pub const OVERHEAD: u64 = 2;
 /// How far `cluster:` actions may exceed the limit, so that operators can still reach an overloaded node.
@@ -59,7 +62,9 @@ impl RequestMemory {
                 request: limit(SINGLE_REQUEST_LIMIT)?,
                 total: heap,
                 resident: resident_limit(heap, total),
-                step: MAX_STEP_CPU_TIME.get(settings),
+                step: MAX_STEP_CPU_TIME
+                    .explicit(settings)
+                    .unwrap_or_else(|| MAX_STEP_CPU_TIME.get(settings).map(|time| time * BUILD_SLOWDOWN)),
             },
         })
     }

@@ -308,8 +308,13 @@ impl Aggregations {
     /// # Errors
     /// The bucket limit or the memory limit is exceeded, or a pipeline aggregation has invalid input.
     pub fn reduce(&self, partials: Vec<Partial>, limits: Limits, scripts: &StoredScripts) -> Result<(Vec<AggregationResult>, Held)> {
+        // Merging takes time for each shard's result, however few buckets remain.
+        const BUCKETS_PER_PARTIAL: usize = 2_000;
         let reducing = Reducing { scripts: scripts.clone(), ..Reducing::new(limits) };
-        let answers = budget::Step::new("the final reduction of the aggregations").run(|| self.tree.finish(partials, &reducing))?;
+        let answers = budget::Step::new("the final reduction of the aggregations").run(|| {
+            budget::grant(partials.len() * BUCKETS_PER_PARTIAL, budget::Per::Result);
+            self.tree.finish(partials, &reducing)
+        })?;
         Ok((answers, Held::new(reducing.memory)))
     }
 }

@@ -43,6 +43,9 @@ use tandem_common::{Error, Result, Settings};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
 
+/// A highlighted source gets this many times the CPU time of another, because it is analyzed again, often for several subfields.
+const HIGHLIGHT_WEIGHT: usize = 10;
+
 /// Loads the hits for `top_docs`, in the same order. `shard` and `now_millis` must be those used in the query phase. At the
 /// timeout of the search, only the first hits are returned.
 ///
@@ -210,7 +213,7 @@ impl<'s> Fetcher<'s> {
         let is_loaded = is_identified || self.highlighter.is_some();
         let document = if is_loaded { self.loader.load(leaf, top_doc.doc)? } else { Document::unloaded(top_doc.doc) };
         budget::grant(1, Per::Result);
-        budget::grant(document.source.len(), Per::Byte);
+        budget::grant(document.source.len() * if self.highlighter.is_some() { HIGHLIGHT_WEIGHT } else { 1 }, Per::Byte);
         let number = |column| Ok::<_, Error>(leaf.view.numbers_named(leaf.segment, column)?.and_then(|column| column.first(document.root)));
         if self.visible.is_off() && source.shows_source() && !source.source.shows_all() {
             return Err(Error::illegal_argument(format!(
