@@ -50,6 +50,20 @@ scenarios:
         match: {aggregations.distinct.value: 2}
         length: {aggregations.pages.buckets: 2, aggregations.steps.buckets: 4, aggregations.part.buckets: 2}
 
+  - name: points, ranges and gaps take nulls and extra keys
+    steps:
+      - {do: GET /lenient/_count, body: {query: {geo_distance: {at: {lat: null, lon: null, geohash: s00000000}, distance: 1km}}}, status: 200, match: {count: 1}}
+      - do: GET /lenient/_count
+        body: {query: {span_near: {clauses: [{span_term: {t: red}}, {span_gap: {t: null}}, {span_term: {t: fox}}]}}}
+        status: 200
+      - do: GET /lenient/_search
+        body:
+          aggs:
+            near: {geo_distance: {field: at, origin: {lat: 0, lon: 0, name: home}, ranges: [{key: null, to: 10}]}}
+            high: {range: {field: n, ranges: [null, {from: 2}]}}
+        status: 200
+        match: {aggregations.near.buckets.0.key: '*-10.0', aggregations.near.buckets.0.doc_count: 1, aggregations.high.buckets.0.doc_count: 1}
+
   - name: archived settings can be removed, and index settings by a pattern
     steps:
       - {do: PUT /_cluster/settings, body: {persistent: {archived.some.setting: null}}, status: 200}

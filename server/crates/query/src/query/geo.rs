@@ -168,6 +168,7 @@ fn read_center(field: &str, object: &Node<'_>, center: &mut GeoPoint) -> Result<
     for part in object.fields() {
         let (part, value) = part?;
         match part {
+            _ if value.is_null() => {}
             "lat" => center.latitude = number(value)?,
             "lon" => center.longitude = number(value)?,
             "geohash" => *center = GeoPoint::read(&Value::from(text(value)?), false)?,

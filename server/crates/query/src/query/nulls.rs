@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use tandem_common::json::{Node, NodeValue};
 
 /// The queries whose key is the name of a field, with the options below it.
-const KEYED_BY_FIELD: [&str; 15] = [
+const KEYED_BY_FIELD: [&str; 16] = [
     "common",
     "fuzzy",
     "intervals",
@@ -17,6 +17,7 @@ const KEYED_BY_FIELD: [&str; 15] = [
     "prefix",
     "range",
     "regexp",
+    "span_gap",
     "term",
     "terms",
     "terms_set",

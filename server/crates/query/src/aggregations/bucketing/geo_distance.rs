@@ -38,6 +38,7 @@ impl DistanceRange {
                 _ => Err(Error::illegal_argument(format!("[{key}] of a range of distances must be a number"))),
             };
             match key {
+                "key" if value.is_null() => {}
                 "key" => name = Some(text_of(value)?),
                 "from" => from = end()?,
                 "to" => to = end()?,
@@ -76,7 +77,13 @@ impl GeoDistanceAggregation {
     pub(in crate::aggregations) fn read(name: &str, params: Params<'_>) -> Result<Self> {
         let values = ValuesParams::read(&params)?;
         let origin = params.get("origin")?.map(|node| {
-            let point = node.to_value().and_then(|value| GeoPoint::read(&value, true));
+            let point = node.to_value().and_then(|mut value| {
+                // OpenSearch reads only these two keys.
+                if let Some(fields) = value.as_object_mut().filter(|fields| fields.contains_key("lat") && fields.contains_key("lon")) {
+                    fields.retain(|key, _| key == "lat" || key == "lon");
+                }
+                GeoPoint::read(&value, true)
+            });
             point.map_err(|cause| params.failed("origin", node, cause))
         });
         let origin = origin.transpose()?;
@@ -94,7 +101,7 @@ impl GeoDistanceAggregation {
             Some(kind) => return Err(params.refused("distance_type", Error::illegal_argument(format!("No geo distance for [{kind}]")))),
         };
         let mut ranges = Vec::new();
-        for item in params.list("ranges")?.unwrap_or_default() {
+        for item in params.list("ranges")?.into_iter().flatten().filter(|item| !item.is_null()) {
             ranges.push(DistanceRange::read(item).map_err(|cause| failed_at("geo_distance", "ranges", item.close, cause))?);
         }
         let keyed = params.flag("keyed")?.unwrap_or(false);

@@ -76,7 +76,7 @@ impl IpRangeAggregation {
         // Parse `missing` as an IP address even if the field is unmapped.
         values.value_type.get_or_insert_with(|| "ip".to_owned());
         let mut ranges = Vec::new();
-        for item in params.list("ranges")?.unwrap_or_default() {
+        for item in params.list("ranges")?.into_iter().flatten().filter(|item| !item.is_null()) {
             ranges.push(AddressRange::read(item).map_err(|cause| failed_at("ip_range", "ranges", item.close, cause))?);
         }
         // An unbounded `to` sorts last.

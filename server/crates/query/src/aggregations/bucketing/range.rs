@@ -52,7 +52,7 @@ impl RangeAggregation {
         let values = ValuesParams::read(&params)?;
         let mut ranges = Vec::new();
         if let Some(node) = params.get("ranges")? {
-            for item in params.list("ranges")?.unwrap_or_default() {
+            for item in params.list("ranges")?.into_iter().flatten().filter(|item| !item.is_null()) {
                 ranges.push(read(&params, item).map_err(|cause| params.failed("ranges", node, cause))?);
             }
         }

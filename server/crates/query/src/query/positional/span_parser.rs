@@ -101,6 +101,7 @@ impl Parser<'_> {
 
     fn gap(&mut self) -> Result<SpanKind> {
         match single_field(self.name, self.body, &mut self.common)? {
+            Some((_, width)) if width.is_null() => Ok(SpanKind::Gap { width: 0 }),
             Some((_, width)) => Ok(SpanKind::Gap { width: integer(width)?.max(0) }),
             None => Err(Error::illegal_argument("[span_gap] field name is null or empty")),
         }

@@ -74,10 +74,13 @@ fn read_indexed(object: &Node<'_>) -> Result<Option<Source>> {
     for entry in object.fields() {
         let (key, value) = entry?;
         match key {
+            _ if value.is_null() => {}
             "index" => index = text(value)?,
             "path" => path = text(value)?,
             "id" => id = Some(text(value)?),
             "routing" => routing = Some(text(value)?),
+            // Such as `type`, which older clients send.
+            _ if !value.is_object() && !value.is_array() => {}
             _ => return Err(unsupported(key, value)),
         }
     }
