@@ -112,7 +112,7 @@ fn view(node: &TestNode, index: &str, preference: &str, accepted: &Accepted) -> 
             && search(node, &target, &json!({"match_all": {}})).1 == accepted.ids
     });
     let stats = node.must(200, "GET", &format!("/{index}/_stats/docs"), None);
-    assert_eq!(stats["_all"]["total"]["docs"]["set_aside"].as_u64().unwrap_or(0), 0, "{target}");
+    assert_eq!(stats["_all"]["total"]["docs"]["tandem"]["set_aside"].as_u64().unwrap_or(0), 0, "{target}");
     let by_name = |name: &String| {
         let found = search(node, &target, &json!({"exists": {"field": name}}));
         assert!(matches!(found.0, 200 | 400), "{target}: status {} for {name:?}", found.0);

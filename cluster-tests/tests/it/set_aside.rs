@@ -40,7 +40,7 @@ fn the_leader_and_the_follower_keep_the_document_count_it_and_go_on() {
         let found = node.must(200, "GET", "/i/_doc/bad", None);
         assert_eq!((&found["_source"], &found["_version"]), (&bad, &json!(2)));
         assert_eq!(node.must(200, "GET", "/i/_count?q=tag:*", None)["count"], 1);
-        assert_eq!(node.must(200, "GET", "/i/_stats/docs", None)["_all"]["primaries"]["docs"]["set_aside"], 1);
+        assert_eq!(node.must(200, "GET", "/i/_stats/docs", None)["_all"]["primaries"]["docs"]["tandem"]["set_aside"], 1);
         assert_eq!(
             findings(node, "set_aside")[0]["message"],
             "[i] has set aside 1 document whose fields could not be indexed, such as [bad]"

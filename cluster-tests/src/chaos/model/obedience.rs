@@ -34,7 +34,7 @@ impl Director<'_> {
         for region in Region::CONTENDERS {
             let found = self.insist("reading the document", || operator.send(region, "GET", &target, None))?;
             let stats = self.insist("counting it", || operator.send(region, "GET", &format!("/{SOURCE}/_stats/docs"), None))?;
-            if found["_source"] != source || stats["_all"]["primaries"]["docs"]["set_aside"] != 1 {
+            if found["_source"] != source || stats["_all"]["primaries"]["docs"]["tandem"]["set_aside"] != 1 {
                 return Err(Violation::new(
                     Kind::Diverged,
                     format!("in {}, the document is not set aside: {found} {stats}", region.name()),

@@ -31,7 +31,7 @@ pub(super) async fn find(api: &Api) -> Result<Vec<SetAside>> {
     let mut found = Vec::new();
     for (index, stats) in entries(&stats["indices"]) {
         // A replica of an earlier release may have set aside what its primary has indexed.
-        let counts = ["primaries", "total"].map(|copies| number(&stats[copies]["docs"]["set_aside"]));
+        let counts = ["primaries", "total"].map(|copies| number(&stats[copies]["docs"]["tandem"]["set_aside"]));
         let Some(documents) = counts.into_iter().find(|count| *count > 0) else { continue };
         let mut ids = Vec::new();
         if found.len() < SEARCHED_MAX

@@ -40,9 +40,9 @@ impl MetricsJson {
 
     pub(crate) fn of(stats: &ShardStats, asked: &StatsSelection) -> Self {
         let has = |metric: &'static str| asked.metrics.contains(&metric);
-        let set_aside = (stats.set_aside_docs > 0).then_some(stats.set_aside_docs);
+        let tandem = (stats.set_aside_docs > 0).then_some(OwnDocsJson { set_aside: stats.set_aside_docs });
         Self {
-            docs: has("docs").then_some(DocsJson { count: stats.docs, deleted: stats.deleted_docs, set_aside }),
+            docs: has("docs").then_some(DocsJson { count: stats.docs, deleted: stats.deleted_docs, tandem }),
             store: has("store").then_some(StoreJson { size_in_bytes: stats.store_bytes, reserved_in_bytes: 0 }),
             indexing: has("indexing").then(|| IndexingJson::of(stats)),
             get: has("get").then(|| GetStatsJson::of(stats)),
@@ -79,7 +79,12 @@ impl MetricsJson {
 pub(crate) struct DocsJson {
     count: u64,
     deleted: u64,
-    set_aside: Option<u64>,
+    tandem: Option<OwnDocsJson>,
+}
+
+#[response]
+struct OwnDocsJson {
+    set_aside: u64,
 }
 
 #[response]
