@@ -124,6 +124,14 @@ fn files_of_earlier_releases_are_replayed_into_data_streams_and_other_indices() 
     assert_eq!(node.must(200, "GET", &format!("{LOST}/retried"), None)["writes"][0]["conflict"], "deleted");
     node.must(200, "POST", &format!("{LOST}/retried/_discard"), None);
 
+    // An index that was made anew loses another write to the same id, under the same numbers.
+    let folder = node.data().join("dropped/retried");
+    let line = json!({"reason": "dropped", "_id": "d", "_seq_no": 0, "_primary_term": 1, "_version": 1, "_source": {"n": 777}});
+    std::fs::write(folder.join("shard-0-1700000000001-0000abce.ndjson"), format!("{line}\n")).unwrap();
+    assert_eq!(node.must(200, "GET", &format!("{LOST}/retried"), None)["writes"][0]["lost"]["_source"]["n"], 777);
+    node.must(400, "DELETE", &format!("{LOST}/retried"), None);
+    assert_eq!(node.must(200, "POST", &format!("{LOST}/retried/_discard"), None)["discarded"], 1);
+
     // This is what a replay leaves that is interrupted between its write and its mark.
     std::fs::remove_file(node.data().join("dropped/.ds-logs-000001/shard-0-1700000000000-0000abcd.marks")).unwrap();
     assert_eq!(replay(&node, "_replay", &json!({})), [0, 2, 0, 0, 0]);

@@ -10,16 +10,25 @@ use tandem_common::NodeId;
 pub enum Branch {
     /// By the lowest op term that was dropped, in a file that does not record its fork.
     Term(u64),
-    /// By the sequence number of the fork.
-    Fork(i64),
+    /// By the fork, and by the op term: a shard can lose writes twice at one fork, but not twice under one term.
+    Fork {
+        /// The sequence number of the fork.
+        seq_no: i64,
+        /// The lowest op term that was dropped.
+        op_term: u64,
+        /// A hash of the history of the fork. An index that is made anew has another.
+        history: u64,
+    },
 }
 
-/// The lost operations on one document have one key, in all copies.
+/// Operations on a document have one key only if their files show that they were lost together. Then the last stands for all.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Key {
     pub id: String,
     pub shard: u32,
     pub branch: Branch,
+    /// The sequence number and a hash of the line, if the file does not record its fork. Only the same line is a copy then.
+    pub line: Option<(i64, u64)>,
 }
 
 /// Orders the operations of one key.
@@ -78,7 +87,7 @@ pub struct FileSummary {
     pub name: String,
     pub shard: u32,
     pub branch: Branch,
-    /// Equal for files with the same operations and marks.
+    /// Equal for files with the same lines and marks.
     pub digest: u64,
     pub counts: Counts,
     pub unreadable_lines: u64,
@@ -131,7 +140,7 @@ mod tests {
 
     fn entry(id: &str, seq_no: i64, mark: Mark) -> Entry {
         Entry {
-            key: Key { id: id.into(), shard: 0, branch: Branch::Fork(3) },
+            key: Key { id: id.into(), shard: 0, branch: Branch::Fork { seq_no: 3, op_term: 1, history: 0 }, line: None },
             rank: Rank { is_brought_back: false, op_term: 1, seq_no },
             mark,
             operations: 1,

@@ -99,8 +99,9 @@ impl Saved {
 
     fn set_marks(&self, marks: &[(Key, Rank, Mark)]) -> Result<()> {
         let mut changes = Vec::new();
-        for (key, rank, mark) in marks.iter().filter(|(key, ..)| (key.shard, key.branch) == (self.shard, self.table.branch)) {
-            let row = self.table.find(&key.id).filter(|row| row.rank <= *rank && self.mark_of(row) < *mark);
+        for (key, rank, mark) in marks {
+            let row = self.table.find(&key.id).filter(|row| self.table.key(row, self.shard) == *key);
+            let row = row.filter(|row| row.rank <= *rank && self.mark_of(row) < *mark);
             changes.extend(row.map(|row| (row.line as u64, *mark as u8)));
         }
         if changes.is_empty() {
@@ -147,7 +148,7 @@ fn summaries(services: &CcrServices, index: Option<String>) -> Result<Vec<FileSu
             for row in &file.table.rows {
                 let mark = file.mark_of(row);
                 counts.count(mark);
-                (&row.id, row.rank, mark).hash(&mut hasher);
+                (row.digest, mark).hash(&mut hasher);
             }
             found.push(FileSummary {
                 node: services.cluster.local_node().name.clone(),
@@ -172,14 +173,14 @@ fn entries(services: &CcrServices, index: &str, ids: &[String], after: Option<&K
     let mut found: Vec<Entry> = Vec::new();
     for file in open_all(services, index)? {
         let table = &*file.table;
-        let is_before = |row: &Row| after.is_some_and(|key| (&row.id, file.shard, table.branch) <= (&key.id, key.shard, key.branch));
+        let is_before = |row: &Row| after.is_some_and(|key| table.key(row, file.shard) <= *key);
         let rows: Vec<&Row> = if ids.is_empty() {
             table.rows[table.rows.partition_point(is_before)..].iter().take(size).collect()
         } else {
             ids.iter().filter_map(|id| table.find(id)).filter(|row| !is_before(row)).take(size).collect()
         };
         found.extend(rows.into_iter().map(|row| Entry {
-            key: Key { id: row.id.clone(), shard: file.shard, branch: table.branch },
+            key: table.key(row, file.shard),
             rank: row.rank,
             mark: file.mark_of(row),
             operations: row.operations,

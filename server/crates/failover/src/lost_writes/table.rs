@@ -1,10 +1,11 @@
 //! Reads a file of lost writes, of any release, into a table of its documents that is sorted by id. Pure.
 
-use super::entry::{Branch, Rank};
+use super::entry::{Branch, Key, Rank};
 use crate::peers::replay::ForkPoint;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use tandem_common::Checkpoint;
+use tandem_common::hash::murmur3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -50,6 +51,8 @@ pub(super) struct Row {
     pub(super) rank: Rank,
     pub(super) operations: u32,
     pub(super) is_new: bool,
+    /// A hash of its line.
+    pub(super) digest: u64,
     /// The number of its line, from 0.
     pub(super) line: usize,
     pub(super) offset: u64,
@@ -78,12 +81,17 @@ impl Table {
             let rank = Rank { is_brought_back: line.reason == Reason::BroughtBack, op_term: line.op_term, seq_no: line.seq_no };
             let is_new = line.created || (line.reason == Reason::Dropped && line.version == 1);
             recorded = recorded.or(line.fork);
-            rows.push(Row { id: line.id, rank, operations: 1, is_new, line: number, offset, length: bytes.len() });
+            let digest = murmur3(bytes.trim_ascii());
+            rows.push(Row { id: line.id, rank, operations: 1, is_new, digest, line: number, offset, length: bytes.len() });
         }
         let first = rows.iter().map(|row| row.rank).filter(|rank| !rank.is_brought_back).min();
+        let op_term = first.map_or(0, |rank| rank.op_term);
         let (branch, fork) = match recorded {
-            Some(fork) => (Branch::Fork(fork.seq_no.0), ForkPoint::At(fork)),
-            None => (Branch::Term(first.map_or(0, |rank| rank.op_term)), ForkPoint::Before(first.map_or(i64::MAX, |rank| rank.seq_no))),
+            Some(fork) => {
+                let history = murmur3(fork.history.as_str().as_bytes());
+                (Branch::Fork { seq_no: fork.seq_no.0, op_term, history }, ForkPoint::At(fork))
+            }
+            None => (Branch::Term(op_term), ForkPoint::Before(first.map_or(i64::MAX, |rank| rank.seq_no))),
         };
         rows.sort_unstable_by(|one, other| one.id.cmp(&other.id).then(other.rank.cmp(&one.rank)));
         rows.dedup_by(|earlier, last| {
@@ -96,6 +104,11 @@ impl Table {
         });
         rows.shrink_to_fit();
         Table { rows, branch, fork, unreadable_lines }
+    }
+
+    pub(super) fn key(&self, row: &Row, shard: u32) -> Key {
+        let line = matches!(self.branch, Branch::Term(_)).then_some((row.rank.seq_no, row.digest));
+        Key { id: row.id.clone(), shard, branch: self.branch, line }
     }
 
     pub(super) fn find(&self, id: &str) -> Option<&Row> {
@@ -127,5 +140,26 @@ mod tests {
         let row = table.find("b").unwrap();
         let line = Line::parse(&contents.as_bytes()[row.offset as usize..][..row.length]).unwrap();
         assert_eq!(line.source.unwrap().get(), r#"{"n": 2.50}"#);
+    }
+
+    #[test]
+    fn writes_of_two_files_have_one_key_only_if_they_were_lost_together() {
+        let key = |(history, op_term, seq_no, value): (Option<&str>, u64, i64, u32)| {
+            let fork = history.map(|history| serde_json::json!({"history": history, "seq_no": 20}));
+            let line = serde_json::json!({
+                "reason": "dropped", "_id": "x", "_seq_no": seq_no, "_primary_term": op_term, "_version": 1, "fork": fork, "_source": {"v": value},
+            });
+            let table = Table::of(line.to_string().as_bytes());
+            table.key(&table.rows[0], 0)
+        };
+        for (one, other, is_same) in [
+            ((Some("h"), 1, 23, 1), (Some("h"), 1, 21, 2), true),
+            ((Some("h"), 1, 23, 1), (Some("made anew"), 1, 21, 2), false),
+            ((Some("h"), 1, 23, 1), (Some("h"), 3, 21, 2), false),
+            ((None, 1, 21, 1), (None, 1, 21, 1), true),
+            ((None, 1, 21, 1), (None, 1, 21, 2), false),
+        ] {
+            assert_eq!(key(one) == key(other), is_same, "{one:?} {other:?}");
+        }
     }
 }
