@@ -92,7 +92,7 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
 
     let report = west.must(200, "DELETE", REHEARSAL, None);
     assert_eq!((&report["ended_by"], &report["tried"]["total"]["writes"]), (&json!("request"), &json!(4)), "{report}");
-    assert_eq!(report["would_have_lost"]["leader_reachable"], true, "{report}");
+    assert_eq!(report["would_have_lost"]["lag_known"], true, "{report}");
     assert!(report["would_have_lost"]["trials"]["count"].as_u64() > Some(0), "{report}");
     west.must(400, "PUT", "/drill-orders/_doc/late", Some(&json!({})));
     assert_no_branch(&east);
@@ -145,6 +145,15 @@ fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_
         all["rehearsals"].as_array().unwrap().iter().any(|one| one["scheduled"] == true && one["ended_by"] == "ttl")
     });
     west.must(200, "DELETE", &format!("{REHEARSAL}/_schedule"), None);
+
+    // A paused group has no lag, and that is no evidence.
+    eventually(LIMIT, "no rehearsal runs", || newest_report(&west)["ended_at"].is_string());
+    west.must(200, "POST", &format!("{GROUP}/_pause"), None);
+    write(&east, "shop-b", "unseen");
+    open(&west);
+    let report = west.must(200, "DELETE", REHEARSAL, None);
+    let lost = &report["would_have_lost"];
+    assert_eq!((&lost["acknowledged_writes"], &lost["lag_known"]), (&json!(true), &json!(false)), "{report}");
 }
 
 #[test]

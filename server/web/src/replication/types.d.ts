@@ -112,6 +112,7 @@ export type Rehearsal = {
   would_have_lost?: {
     acknowledged_writes: boolean;
     leader_reachable: boolean;
+    lag_known: boolean;
     lag_operations: number;
     problems: { reason: string }[];
     trials?: { count: number };

@@ -186,6 +186,9 @@ fn add_losses(page: &mut Page, lost: &Value) {
         Some(true) if lost["leader_reachable"] == false => {
             page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.")
         }
+        Some(true) if lost["lag_known"] == false => {
+            page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
+        }
         Some(true) => {
             let operations = counted(number(&lost["lag_operations"]), "operation");
             page.toned(
@@ -193,7 +196,7 @@ fn add_losses(page: &mut Page, lost: &Value) {
                 &format!("A takeover would have lost {operations}, of the last {}.", millis(number(&lost["lag_millis"]))),
             );
         }
-        Some(false) => page.line("A takeover would have lost no acknowledged write of the indices that follow."),
+        Some(false) => page.line("A takeover would have lost no acknowledged write of the group."),
         None => {}
     }
     if let Some(count) = lost["trials"]["count"].as_u64() {

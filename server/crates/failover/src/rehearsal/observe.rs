@@ -43,6 +43,7 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
     let mut assessment = Assessment {
         at_millis: clock::wall_millis(),
         is_reachable: findings.is_reachable,
+        is_lag_known: findings.is_reachable && findings.not_followed.is_empty(),
         lag_operations: findings.lag.operations,
         lag_millis: (findings.lag.seconds * 1000.0) as u64,
         synchronous: group.synchronous.clone(),

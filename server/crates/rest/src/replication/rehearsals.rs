@@ -151,6 +151,8 @@ struct WouldHaveLostJson {
     leader_reachable: bool,
     /// Whether the leader may have acknowledged writes that this cluster lacked.
     acknowledged_writes: bool,
+    /// False if the leader did not answer or an index did not follow. The lag is then a lower bound.
+    lag_known: bool,
     lag_operations: i64,
     lag_millis: u64,
     synchronous: Option<String>,
@@ -262,8 +264,9 @@ impl WouldHaveLostJson {
         Self {
             at: iso_time(assessment.at_millis),
             leader_reachable: assessment.is_reachable,
-            acknowledged_writes: assessment.synchronous.as_deref() != Some("complete")
-                && (assessment.lag_operations > 0 || !assessment.is_reachable),
+            acknowledged_writes: !assessment.is_lag_known
+                || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
+            lag_known: assessment.is_lag_known,
             lag_operations: assessment.lag_operations,
             lag_millis: assessment.lag_millis,
             synchronous: assessment.synchronous.clone(),

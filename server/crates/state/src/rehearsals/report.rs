@@ -42,6 +42,9 @@ pub struct Assessment {
     pub at_millis: i64,
     /// Whether the leader answered. Otherwise the lag is only what was known.
     pub is_reachable: bool,
+    /// Whether every index of the group followed and had heard from the leader. Otherwise the lag is a lower bound.
+    #[serde(default)]
+    pub is_lag_known: bool,
     /// The operations of the leader that this cluster lacked.
     pub lag_operations: i64,
     /// The age of the oldest of them.
