@@ -18,6 +18,11 @@ fn newest_report(node: &TestNode) -> Value {
     node.must(200, "GET", REPORTS, None)["rehearsals"][0].take()
 }
 
+fn switch_to(node: &TestNode) {
+    let switched = node.must(200, "POST", &format!("{GROUP}/_switchover?wait_for_completion=true&timeout={}s", LIMIT.as_secs()), None);
+    assert_eq!(switched["state"], "done", "{switched}");
+}
+
 /// Returns the sorted ids of the documents that an expression finds.
 fn ids(node: &TestNode, indices: &str) -> Vec<String> {
     node.must(200, "POST", &format!("/{indices}/_refresh"), None);
@@ -99,6 +104,14 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     assert_no_branch(&west);
 
     open(&west);
+    // While the cluster with the branch leads, its follower forwards nothing under the prefix.
+    east.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.west.seeds": [west.seed()]}})));
+    switch_to(&west);
+    for target in ["/drill-orders/_doc/via", "/drill-day-1/_doc/via?pipeline=redirect", "/drill-fresh/_doc/via"] {
+        east.must(400, "PUT", target, Some(&json!({})));
+    }
+    west.must(404, "GET", "/drill-fresh", None);
+    switch_to(&east);
     write(&east, "drill-orders-000001", "namesake");
     eventually(LIMIT, "the real index has the name", || has(&west, "drill-orders-000001", "namesake"));
     assert_eq!(ids(&west, "drill-*"), ["namesake"]);

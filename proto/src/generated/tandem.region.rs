@@ -188,6 +188,9 @@ pub struct WatchGroupResponse {
     /// The group's `alone_after` and when it was set, in JSON; empty if it never was, or if the caller is below feature level 11.
     #[prost(bytes = "bytes", tag = "24")]
     pub alone_after: ::prost::bytes::Bytes,
+    /// The prefixes of this cluster's rehearsals, reports and schedules; empty if the caller is below feature level 11.
+    #[prost(string, repeated, tag = "25")]
+    pub rehearsal_prefixes: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     /// Never zero. If it equals `seen`, nothing has changed and the fields below are empty.
     #[prost(fixed64, tag = "4")]
     pub fingerprint: u64,

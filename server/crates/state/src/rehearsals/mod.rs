@@ -10,7 +10,7 @@ pub use report::{Activity, Assessment, Contents, Observed, TrialResult};
 use crate::{ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::BRANCH_PREFIX;
@@ -24,6 +24,8 @@ pub struct Rehearsals {
     pub all: Vec<Arc<Rehearsal>>,
     /// The schedules, by group.
     pub schedules: BTreeMap<String, Schedule>,
+    /// The prefixes of the leader of each group that forwards writes. A branch stays open when its cluster takes over.
+    pub of_leaders: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// What a request or a schedule asks for.
@@ -126,9 +128,15 @@ impl Rehearsal {
 }
 
 impl Rehearsals {
-    /// Whether there is neither a rehearsal nor a schedule.
+    /// Whether there is no rehearsal, no schedule and no prefix of a leader.
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty() && self.schedules.is_empty()
+        self.all.is_empty() && self.schedules.is_empty() && self.of_leaders.is_empty()
+    }
+
+    /// Iterates over the prefixes of all rehearsals, reports and schedules.
+    pub fn prefixes(&self) -> impl Iterator<Item = &str> {
+        let scheduled = self.schedules.values().map(|schedule| &schedule.terms);
+        self.all.iter().map(|one| &one.terms).chain(scheduled).map(|terms| terms.prefix.as_str())
     }
 
     /// Iterates over the rehearsals that have not ended.

@@ -58,19 +58,37 @@ impl ClusterState {
         terms.map(|terms| terms.prefix.as_str()).find(reserves)
     }
 
-    /// Returns the prefix that a name or a wildcard has, of any rehearsal, report or schedule. Nothing under it is forwarded to a leader.
+    /// Returns the prefix that a name or a wildcard has, of any rehearsal, report or schedule, here or in a leader. Nothing under it is
+    /// forwarded to a leader.
     pub fn rehearsed_prefix(&self, name: &str) -> Option<&str> {
-        let scheduled = self.rehearsals.schedules.values().map(|schedule| &schedule.terms);
-        let terms = self.rehearsals.all.iter().map(|one| &one.terms).chain(scheduled);
-        terms.map(|terms| terms.prefix.as_str()).find(|prefix| is_under(prefix, name))
+        self.rehearsals.prefixes().find(|prefix| is_under(prefix, name)).or_else(|| self.leaders_prefix(name))
+    }
+
+    /// Returns the prefix under which a leader that this cluster forwards to has a name in a branch, or reserves it. A name that exists
+    /// here is real, since no branch is replicated.
+    fn leaders_prefix(&self, name: &str) -> Option<&str> {
+        let forwards = |group: &str| self.groups.get(group).is_some_and(|group| group.is_followed() && group.options.forward_writes);
+        let prefixes = self.rehearsals.of_leaders.iter().filter(|(group, _)| forwards(group)).flat_map(|(_, prefixes)| prefixes);
+        prefixes.map(String::as_str).find(|prefix| {
+            is_under(prefix, name)
+                && !index_names::exists(self, name)
+                && (index_names::exists(self, &unprefixed(prefix, name)) || self.real_name_under(prefix).is_none())
+        })
     }
 
     /// Refuses a write to a name under the prefix of a former branch, if it leads to a group that this cluster follows. The leader may
-    /// have taken a name of the branch, and nothing tells its application from the test application.
+    /// have taken a name of the branch, and nothing tells its application from the test application. Also refuses a write to a
+    /// branch of the leader, which no pipeline here could confine.
     ///
     /// # Errors
     /// `illegal_argument_exception`.
     pub fn refuse_former_branch(&self, name: &str) -> Result<()> {
+        if let Some(prefix) = self.leaders_prefix(name).filter(|_| self.rehearsal_over(name).is_none()) {
+            return Err(Error::illegal_argument(format!(
+                "[{name}] has the prefix [{prefix}] of a rehearsal in the cluster that leads, so a write to it is not forwarded. Send it \
+                 there; GET /_plugins/_replication/_rehearsals there lists the rehearsals"
+            )));
+        }
         let Some(prefix) = self.rehearsed_prefix(name).filter(|_| !self.is_rehearsal_name(name) || index_names::exists(self, name)) else {
             return Ok(());
         };

@@ -97,6 +97,11 @@ fn refuse_items(permissions: &mut Permissions<'_>, bulk: &mut ShardBulk) -> Vec<
 async fn create(services: &Services, context: &Context, name: &str, path: &[String]) -> Result<()> {
     bulk::require_auto_create(services, context, name)?;
     let state = services.cluster.state();
+    // The caller may not know the prefix yet, and would wait in vain for the index.
+    if state.rehearsal_over(name).is_some() {
+        let here = &state.cluster_name;
+        return Err(Error::illegal_argument(format!("[{name}] is in the branch of a rehearsal in cluster [{here}]; send the write there")));
+    }
     if !index_names::exists(&state, name) {
         match names::group_for_new(&state, name) {
             Some(group) => names::create_on_leader(services, context, group, name, path).await?,

@@ -7,6 +7,7 @@
 
 mod compare;
 mod plan;
+mod prefixes;
 mod replacements;
 mod serve;
 mod streams;

@@ -2,6 +2,7 @@
 
 use super::super::serve::{follows_caller, read_group, visible_indices};
 use super::super::{alone_after, submit};
+use super::prefixes;
 use crate::standby;
 use bytes::Bytes;
 use std::hash::{Hash, Hasher};
@@ -75,13 +76,15 @@ pub async fn answer_watch_group(
             submit(services, &own(), GroupCommand::KeepOpen(closed)).await?;
             continue;
         }
+        let rehearsal_prefixes = prefixes::offered(&state, &group, request.feature_level);
         let mut response = wire::WatchGroupResponse {
             cluster_uuid: state.cluster_uuid.clone(),
             cluster_name: state.cluster_name.clone(),
             version: state.version,
             position: lineage::write(state.position().as_ref()),
             alone_after: alone_after::offered(&state, &group, request.feature_level)?,
-            fingerprint: fingerprint(&state, &group, &indices),
+            fingerprint: fingerprint(&state, &group, &indices, &rehearsal_prefixes),
+            rehearsal_prefixes,
             ..wire::WatchGroupResponse::default()
         };
         if group.options.standby {
@@ -101,9 +104,10 @@ pub async fn answer_watch_group(
 }
 
 /// Covers the version that a synchronous follower has to confirm, too: a change may be undone before the follower has seen it.
-fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadata>]) -> u64 {
+fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadata>], prefixes: &[String]) -> u64 {
     let mut hasher = std::hash::DefaultHasher::new();
     indices.iter().for_each(|index| state.metadata_digest(index).hash(&mut hasher));
+    prefixes.iter().for_each(|prefix| prefix.hash(&mut hasher));
     let own = state.groups.get(&group.name).filter(|own| own.peer.uuid == group.peer.uuid);
     own.and_then(|own| own.awaited_metadata()).map(|part| part.changed).hash(&mut hasher);
     hasher.finish().max(1)

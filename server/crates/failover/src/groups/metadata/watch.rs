@@ -1,6 +1,7 @@
 //! The follower's call of `Region.WatchGroup`.
 
 use super::super::{alone_after, leader_calls};
+use super::prefixes;
 use crate::standby;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -98,6 +99,7 @@ pub(super) async fn watch(
     leader_calls::check_peer(group, &response.cluster_uuid, &response.cluster_name)?;
     lineage::require_answered(taken, (&response.cluster_uuid, &response.cluster_name), &response.position)?;
     alone_after::take(services, &group.name, &response.alone_after).await?;
+    prefixes::take(services, &group.name, &response.rehearsal_prefixes).await?;
     if response.fingerprint == cursor.seen {
         return Ok(None);
     }

@@ -14,6 +14,7 @@ use super::{DeleteIndex, Facts};
 use crate::ClusterState;
 use crate::rehearsals::{Ending, Observed, Phase, Rehearsal, Schedule, Terms};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 
@@ -46,6 +47,8 @@ pub enum RehearsalCommand {
     Forget(String),
     /// Puts or deletes the schedule of a group.
     Schedule(String, Option<Schedule>),
+    /// Records the prefixes that the leader of a group has.
+    NoteLeader(String, BTreeSet<String>),
     /// Runs a schedule.
     Due {
         /// The group.
@@ -92,6 +95,11 @@ impl RehearsalCommand {
             }
             Self::Forget(id) => Arc::make_mut(&mut state.rehearsals).all.retain(|one| one.id != *id),
             Self::Schedule(group, schedule) => begin::put_schedule(state, group, schedule.as_ref())?,
+            Self::NoteLeader(group, prefixes) => {
+                let of_leaders = &mut Arc::make_mut(&mut state.rehearsals).of_leaders;
+                of_leaders.insert(group.clone(), prefixes.clone());
+                of_leaders.retain(|group, prefixes| !prefixes.is_empty() && state.groups.contains_key(group));
+            }
             Self::Due { group, id, due_millis, next_millis } => begin::run_schedule(state, facts, id, group, (*due_millis, *next_millis))?,
         }
         Ok(())

@@ -100,6 +100,21 @@ fn a_prefix_stays_reserved_until_its_report_is_deleted() {
 }
 
 #[test]
+fn a_follower_forwards_no_write_under_a_prefix_of_its_leader_unless_real_names_use_it() {
+    let mut state = follower();
+    Arc::make_mut(state.groups.get_mut("all").unwrap()).options.forward_writes = true;
+    let note = |prefixes: &[&str]| RehearsalCommand::NoteLeader("all".into(), prefixes.iter().map(|one| (*one).to_owned()).collect());
+    run(&mut state, note(&["drill-", "ord"])).unwrap();
+    for (name, is_taken) in
+        [("drill-orders", false), ("drill-new", false), (".ds-drill-a-000001", false), ("orders", true), ("ordeal", true)]
+    {
+        assert_eq!(state.confine_write(name, "audit".into()).is_ok(), is_taken, "{name}");
+    }
+    run(&mut state, note(&[])).unwrap();
+    assert!(state.rehearsals.is_empty() && state.refuse_former_branch("drill-new").is_ok());
+}
+
+#[test]
 fn a_branch_gives_way_to_a_follower_of_its_name_to_a_full_disk_and_to_the_shard_limit() {
     let mut state = rehearsing();
     let index = CreateIndex { uuid: IndexUuid("real".into()), ..create("drill-orders", 1, 0) };

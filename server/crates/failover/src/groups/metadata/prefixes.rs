@@ -1,0 +1,35 @@
+//! Tells a follower the prefixes of its leader's rehearsals. Its pipelines run before it forwards a write, so only it can refuse one that
+//! was meant for a branch.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tandem_common::{Action, Context, Result, Subject, feature_level};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::rehearsals::RehearsalCommand;
+use tandem_state::groups::Group;
+
+const ACTION: Action = Action("internal:replication/group/prefixes");
+/// The timeout of the commit.
+const COMMIT_LIMIT: Duration = Duration::from_secs(10);
+
+/// On the leader: returns the sorted prefixes for a follower at this feature level.
+pub(super) fn offered(state: &ClusterState, group: &Group, level: u32) -> Vec<String> {
+    let is_needed = group.options.forward_writes && level >= feature_level::REHEARSALS;
+    let prefixes: BTreeSet<&str> = state.rehearsals.prefixes().filter(|_| is_needed).collect();
+    prefixes.into_iter().map(str::to_owned).collect()
+}
+
+/// On the follower: records them, unless it has them. A former leader does so before it follows again.
+#[tandem_common::boxed]
+pub(super) async fn take(services: &CcrServices, group: &str, offered: &[String]) -> Result<()> {
+    let state = services.cluster.state();
+    let is_known = state.rehearsals.of_leaders.get(group).into_iter().flatten().eq(offered);
+    if is_known || !state.groups.contains_key(group) {
+        return Ok(());
+    }
+    let context = Context::with_timeout(Subject::Node, ACTION, COMMIT_LIMIT);
+    let command = RehearsalCommand::NoteLeader(group.to_owned(), offered.iter().cloned().collect());
+    services.cluster.submit(&context, Command::Rehearsal(Box::new(command))).await.map(drop)
+}
