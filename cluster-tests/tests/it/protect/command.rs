@@ -3,11 +3,13 @@
 use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready};
 use crate::cli::{at, command, findings, run};
 use crate::lost_writes::{LOST, save};
+use crate::metadata::deleted::deleted_path;
 use serde_json::{Value, json};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 const PROTECTION: &str = "/_plugins/_replication/_protection";
+const DELETED: &str = "/_plugins/_replication/_deleted";
 const PASSWORD: &str = "Of-1-long-passphrase!";
 
 #[test]
@@ -55,6 +57,16 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
     let replayed = apps[0].must(200, "POST", &format!("{LOST}/orders/_replay"), None);
     assert_eq!(replayed["written"], 1, "{replayed}");
     assert_eq!(apps[1].must(200, "GET", "/orders/_doc/lost", None)["_source"]["by"], "east");
+    // And a user that the leader has no record of, for whoever may create users.
+    let late = "/_plugins/_security/api/internalusers/late";
+    west.must(201, "PUT", late, Some(&json!({"password": PASSWORD})));
+    eventually(LIMIT, "the standby has the user", || east.json("GET", late, None).is_ok_and(|(status, _)| status == 200));
+    west.must(200, "DELETE", late, None);
+    let record = west.must(200, "GET", DELETED, None)["deleted"].take();
+    let record = record.as_array().unwrap().iter().find(|one| one["name"] == "late").unwrap();
+    west.must(200, "DELETE", &format!("{DELETED}/{}", record["id"].as_str().unwrap()), None);
+    east.must(200, "POST", &format!("{}/_restore", deleted_path(&clusters.east, "late")), None);
+    west.must(200, "GET", late, None);
     let again = clusters.protect("--json").ends_with(0).json();
     assert_eq!((&again["leader"], &again["steps"]), (&json!("west"), &json!([])));
 

@@ -2,11 +2,14 @@
 
 use super::RestoreRequest;
 use crate::peers::calls::{RestoreOnLeader, call};
+use crate::relay;
 use serde_json::Value;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::security::caller::{CONFIG_UPDATE, Caller, require_full_admin};
 use tandem_action::security::needs_admin_level;
+use tandem_common::security::User;
 use tandem_common::settings::catalogue::STANDBY_ALLOWED_CLUSTERS;
 use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_following::{CcrServices, roles};
@@ -67,23 +70,30 @@ pub(super) async fn restore(
     definition: &Change,
     request: RestoreRequest,
 ) -> Result<()> {
-    require(services, context, definition, Need::Create)?;
     let command = RestoreDefinition { definition: definition.clone(), overwrite: request.overwrite, if_digest: request.if_digest };
-    let (is_privileged, what) = (has_admin_level(services, state, &command)?, format!("{} [{}]", definition.kind, definition.name));
-    if let Ok(caller) = Caller::of(services, context) {
-        // A policy runs with the permissions of the user who stored it.
-        let is_others = author_of(definition).is_some_and(|author| author != caller.user.name);
-        if is_others || (is_privileged && !caller.is_admin(services, context, CONFIG_UPDATE)) {
-            require_full_admin(services, context, &what)?;
-        }
-    }
+    authorize(services, context, state, &command)?;
     let Some(group) = state.followed_standby_group() else { return commit(services, context, context, command).await };
-    let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command);
+    let user = Caller::of(services, context).ok().filter(|_| group.options.forward_requests).map(|caller| caller.user);
+    let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command, user);
     call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
     let is_back =
         |now: &ClusterState| Definitions::of_cluster(now).change(&definition.kind, &definition.name).is_like(definition).then_some(());
     if group.is_paused() || services.cluster.wait_for(&own(context), is_back).await.is_none() {
         context.warnings.extend([format!("it is restored on the leader [{}], and has not arrived here yet", group.peer.name)]);
+    }
+    Ok(())
+}
+
+/// Requires that the user may restore a definition in this cluster.
+fn authorize(services: &CcrServices, context: &Context, state: &ClusterState, command: &RestoreDefinition) -> Result<()> {
+    let definition = &command.definition;
+    require(services, context, definition, Need::Create)?;
+    let is_privileged = has_admin_level(services, state, command)?;
+    let Ok(caller) = Caller::of(services, context) else { return Ok(()) };
+    // A policy runs with the permissions of the user who stored it.
+    let is_others = author_of(definition).is_some_and(|author| author != caller.user.name);
+    if is_others || (is_privileged && !caller.is_admin(services, context, CONFIG_UPDATE)) {
+        require_full_admin(services, context, &format!("{} [{}]", definition.kind, definition.name))?;
     }
     Ok(())
 }
@@ -108,8 +118,14 @@ fn author_of(definition: &Change) -> Option<String> {
 /// On the leader: restores a definition for its standby, which has checked its user.
 ///
 /// # Errors
-/// The definition has the admin level. This cluster has not deleted it, and the standby may not store definitions here.
-pub(crate) async fn restore_for_standby(services: &CcrServices, context: &Context, command: RestoreDefinition) -> Result<()> {
+/// The definition has the admin level. This cluster has not deleted it, and neither the standby nor the `user` that it forwards
+/// requests for may store it here.
+pub(crate) async fn restore_for_standby(
+    services: &CcrServices,
+    context: &Context,
+    command: RestoreDefinition,
+    user: Option<Arc<User>>,
+) -> Result<()> {
     let (state, asked) = (services.cluster.state(), &command.definition);
     let Change { kind, name, .. } = asked;
     let present = Definitions::of_cluster(&state).change(kind, name);
@@ -123,6 +139,13 @@ pub(crate) async fn restore_for_standby(services: &CcrServices, context: &Contex
         let reason =
             format!("{kind} [{name}] has the admin level; restore it on the leader [{}], or after a promotion", state.cluster_name);
         return Err(Error::named("security_exception", 403, reason));
+    }
+    // Unlike `require_cluster`, this audits no refusal.
+    let may_put = access::Caller::of(&services.access, context).is_none_or(|caller| caller.grants.allows_cluster(roles::PUT_DEFINITIONS));
+    if let Some(user) = user.filter(|_| !is_known && !may_put) {
+        let asked = relay::admit_user(services, context, &user)?;
+        authorize(services, &asked, &state, &command)?;
+        return commit(services, &asked, &own(context), command).await;
     }
     if !is_known && access::require_cluster(&services.access, context, &[roles::PUT_DEFINITIONS]).is_err() {
         let reason = format!(

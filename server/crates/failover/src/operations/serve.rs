@@ -67,9 +67,9 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
         }
         Call::RunTrials(role, asked) => calls::RunTrials::reply(&trials::run_for_follower(services, context, state, &role, &asked).await?),
         Call::GetReadiness(group) => calls::GetReadiness::reply(&readiness::answer_leader(services, caller, &group).await?),
-        Call::RestoreOnLeader(role, command) => {
+        Call::RestoreOnLeader(role, command, user) => {
             standby_group(services, context, state, caller, &role)?;
-            calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command).await?)
+            calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command, user).await?)
         }
         Call::CompareSplits(report) => calls::CompareSplits::reply(&two_leaders::answer(services, context, caller, report).await?),
         Call::ReplayLost(batch) => calls::ReplayLost::reply(&lost_writes::answer(services, context, *batch).await?),

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::trials::{Failing, Trial};
 use tandem_common::json::to_bytes;
+use tandem_common::security::User;
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_proto::region as wire;
@@ -93,8 +94,8 @@ calls! {
     RunTrials(role: String, trials: Vec<Trial>) -> Vec<Option<Failing>>, "RunTrials";
     /// The readiness of the follower of a group, for its leader. Needs feature level 11.
     GetReadiness(group: String) -> Verdict, "Readiness";
-    /// Restores a deleted definition, for the standby with this `leader_cluster_role`.
-    RestoreOnLeader(role: String, command: RestoreDefinition) -> (), "RestoreDefinition";
+    /// Restores a deleted definition, for the standby with this `leader_cluster_role`. One that forwards requests names its user.
+    RestoreOnLeader(role: String, command: RestoreDefinition, user: Option<Arc<User>>) -> (), "RestoreDefinition";
     /// Compares lost writes with the documents of the leader, and writes them. Needs feature level 11.
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
 }

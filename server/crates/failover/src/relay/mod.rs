@@ -13,6 +13,7 @@ mod serve;
 pub use catch_up::show_on_standby;
 pub use purpose::{Kind, Purpose};
 pub use route::forward;
+pub(crate) use serve::admit_user;
 pub use serve::{ACTION, Handler, answer};
 
 use crate::lead;

@@ -49,8 +49,7 @@ pub async fn answer<H: Handler>(
         Call::Run(purpose, request) => (purpose, *request),
         Call::CatchUp(wanted) => return wanted.reach(services, &group.name).await.and_then(|()| encode(&Reply::CaughtUp)),
     };
-    require_consent(&state, &group.peer)?;
-    access::require_cluster(&services.access, context, &[ACTION.0])?;
+    require_forwarder(services, context, &state, &group.peer)?;
     if purpose.kind != Kind::Context && Role::of(services, context, &state, group) != Role::Leads {
         return encode(&Reply::NotLeading);
     }
@@ -62,6 +61,21 @@ pub async fn answer<H: Handler>(
         Err(error) => Reply::Failed(error),
     };
     encode(&reply)
+}
+
+/// Returns the context in which another kind of call is checked as its user, like a forwarded request.
+///
+/// # Errors
+/// The caller may not forward requests.
+pub(crate) fn admit_user(services: &CcrServices, context: &Context, user: &User) -> Result<Context> {
+    let state = services.cluster.state();
+    require_forwarder(services, context, &state, &shared_group(&state, context, &state.cluster_uuid)?.peer)?;
+    Ok(Context { subject: Subject::User(Arc::new(as_known_here(user, &state.cluster_uuid))), ..context.clone() })
+}
+
+fn require_forwarder(services: &CcrServices, context: &Context, state: &ClusterState, peer: &Peer) -> Result<()> {
+    require_consent(state, peer)?;
+    access::require_cluster(&services.access, context, &[ACTION.0])
 }
 
 fn encode(reply: &Reply) -> Result<wire::RelayResponse> {
