@@ -1,6 +1,6 @@
 //! Rehearsals between real processes: a branch holds one moment, nothing leaves it, and a takeover does not notice it.
 
-use crate::groups::{clusters, create, definition, has, syncing, write};
+use crate::groups::{clusters, create, definition, has, status_when, syncing, write};
 use crate::lead::regions::{self, GROUP, LIMIT, Regions};
 use crate::lost_writes::{LOST, save};
 use serde_json::{Value, json};
@@ -133,6 +133,16 @@ fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_
     create(&east, "shop-b");
     west.must(200, "PUT", GROUP, Some(&definition(&east, &west)));
     syncing(&west, 2);
+    // A paused group reports no lag, and that is no evidence.
+    status_when(&west, "the group has a common checkpoint", |status| status["tandem"]["group"]["common"].is_object());
+    west.must(200, "POST", &format!("{GROUP}/_pause"), None);
+    open(&west);
+    let report = west.must(200, "DELETE", REHEARSAL, None);
+    let lost = &report["would_have_lost"];
+    assert_eq!((&lost["acknowledged_writes"], &lost["lag_known"]), (&json!(true), &json!(false)), "{report}");
+    west.must(200, "POST", &format!("{GROUP}/_resume"), None);
+    syncing(&west, 2);
+
     let (id, client, is_done) = (|number: usize| format!("{number:05}"), east.client(), AtomicBool::new(false));
     let opened = std::thread::scope(|scope| {
         // Each write begins after the one before was acknowledged, so a moment has the first ones and no gap.
@@ -158,15 +168,6 @@ fn a_branch_holds_one_moment_of_a_group_that_is_written_to_and_a_schedule_opens_
         all["rehearsals"].as_array().unwrap().iter().any(|one| one["scheduled"] == true && one["ended_by"] == "ttl")
     });
     west.must(200, "DELETE", &format!("{REHEARSAL}/_schedule"), None);
-
-    // A paused group has no lag, and that is no evidence.
-    eventually(LIMIT, "no rehearsal runs", || newest_report(&west)["ended_at"].is_string());
-    west.must(200, "POST", &format!("{GROUP}/_pause"), None);
-    write(&east, "shop-b", "unseen");
-    open(&west);
-    let report = west.must(200, "DELETE", REHEARSAL, None);
-    let lost = &report["would_have_lost"];
-    assert_eq!((&lost["acknowledged_writes"], &lost["lag_known"]), (&json!(true), &json!(false)), "{report}");
 }
 
 #[test]

@@ -147,7 +147,8 @@ mod tests {
         let key = |(history, op_term, seq_no, value): (Option<&str>, u64, i64, u32)| {
             let fork = history.map(|history| serde_json::json!({"history": history, "seq_no": 20}));
             let line = serde_json::json!({
-                "reason": "dropped", "_id": "x", "_seq_no": seq_no, "_primary_term": op_term, "_version": 1, "fork": fork, "_source": {"v": value},
+                "reason": "dropped", "_id": "x", "_seq_no": seq_no, "_primary_term": op_term, "_version": 1,
+                "fork": fork, "_source": {"v": value},
             });
             let table = Table::of(line.to_string().as_bytes());
             table.key(&table.rows[0], 0)
