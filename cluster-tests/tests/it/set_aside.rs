@@ -5,7 +5,7 @@ use crate::cli::findings;
 use serde_json::{Value, json};
 use std::fs;
 use std::time::Duration;
-use tandem_cluster_tests::process::{TestNode, eventually, follow};
+use tandem_cluster_tests::process::{TestNode, eventually, follow, level};
 use tandem_common::checked_file;
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -14,6 +14,11 @@ const LIMIT: Duration = Duration::from_secs(60);
 fn create_panicking(node: &mut TestNode) {
     let properties = json!({"n": {"type": "long"}, "tag": {"type": "keyword"}});
     node.must(200, "PUT", "/i", Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": properties}})));
+    retype(node);
+}
+
+/// Restarts a node, with another type for `n` in the stored schema of its only index.
+fn retype(node: &mut TestNode) {
     node.terminate();
     let path = fs::read_dir(node.data().join("indices")).unwrap().next().unwrap().unwrap().path().join("0/index/meta.json");
     let mut meta: Value = serde_json::from_slice(&checked_file::unseal(&path, &fs::read(&path).unwrap()).unwrap()).unwrap();
@@ -46,6 +51,27 @@ fn the_leader_and_the_follower_keep_the_document_count_it_and_go_on() {
             "[i] has set aside 1 document whose fields could not be indexed, such as [bad]"
         );
     }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_follower_that_cannot_index_what_its_leader_has_indexed_is_not_ready() {
+    let (leader, mut follower) = (TestNode::start(NODE, "indexed"), TestNode::start(NODE, "indexed-follower"));
+    leader.must(
+        200,
+        "PUT",
+        "/i",
+        Some(&json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"n": {"type": "long"}}}})),
+    );
+    follow(&leader, &follower, "i", "i");
+    level(&follower, "i", -1);
+    retype(&mut follower);
+    leader.must(201, "PUT", "/i/_doc/1?refresh=true", Some(&json!({"n": 1})));
+    eventually(LIMIT, "readiness names both trials", || {
+        let _ = follower.client().json("POST", "/i/_refresh", None);
+        let readiness = follower.must(200, "GET", "/_plugins/_replication/_readiness", None).to_string();
+        [r#""trial":"field_types""#, r#""trial":"set_aside""#, r#""ready":false"#].iter().all(|part| readiness.contains(part))
+    });
 }
 
 #[test]

@@ -13,6 +13,7 @@
 mod analyze;
 mod check;
 mod fields;
+mod fit;
 mod in_memory;
 mod names;
 

@@ -78,6 +78,8 @@ kinds! {
     IndexBlock: "index_block", One, Index, "indices would refuse reads or writes";
     Copies: "copies", One, Index, "indices have too few copies for a write";
     Analyzers: "analyzers", Data, Index, "the analyzers of indices cannot be built";
+    FieldTypes: "field_types", Data, Index, "indices have fields that searches do not find";
+    SetAside: "set_aside", Data, Index, "indices have set aside documents that the leader has indexed";
     Write: "write", Data, Document, "indices would refuse a document that the leader takes";
     Pipeline: "pipeline", Serving, Definitions, "ingest pipelines fail";
     GeoipDatabase: "geoip_database", Serving, Definitions, "geoip databases cannot be loaded";
@@ -98,6 +100,6 @@ impl Kind {
     /// Whether it often fails in a healthy cluster, so that a failure means nothing without the leader's outcome. Many pipelines need a
     /// field that the trial's document lacks, and a legacy template may rest on another.
     pub fn needs_comparison(self) -> bool {
-        matches!(self, Kind::IndexBlock | Kind::Write | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
+        matches!(self, Kind::IndexBlock | Kind::SetAside | Kind::Write | Kind::Pipeline | Kind::LegacyTemplate | Kind::Snapshots)
     }
 }

@@ -10,6 +10,7 @@ mod node;
 #[cfg(test)]
 mod not_compared;
 mod settings;
+mod stored;
 mod write;
 
 pub use catalogue::{About, Kind};
@@ -38,7 +39,7 @@ pub struct Trial {
     /// The name of the index, definition, file, connection or setting; empty if the trial is about the cluster.
     pub subject: String,
     /// What the leader has there: the UUID of the cluster behind a connection, the value of a setting, or the UUID of a
-    /// snapshot. A write that has failed has the id of its document here.
+    /// snapshot. A write that has failed has the id of its document here, and a failed `set_aside` its shard and count.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub wanted: String,
 }
@@ -98,8 +99,8 @@ pub async fn run(services: &Services, context: &Context, trials: &[Trial]) -> Re
     let mut failures = Failures::new();
     for (trial, (count, node, reason)) in failed {
         let tried_on = state.nodes.values().filter(|node| trial.kind.nodes().has(node, here)).count();
-        // Only the node of one primary tries a write.
-        let is_partial = count < tried_on && trial.kind != Kind::Write;
+        // Only the nodes that have a copy try these.
+        let is_partial = count < tried_on && !matches!(trial.kind, Kind::Write | Kind::FieldTypes | Kind::SetAside);
         let failure = if is_partial { (Failing::Somewhere, format!("on node [{node}]: {reason}")) } else { (Failing::Everywhere, reason) };
         failures.insert(trial, failure);
     }

@@ -1,7 +1,7 @@
 //! Runs trials on this node: those that compute one after the other on one thread, and those that wait for something outside together.
 
 use super::indices::IndexTrials;
-use super::{Kind, NODE_LIMIT, Trial, settings, write};
+use super::{Kind, NODE_LIMIT, Trial, settings, stored, write};
 use crate::{Services, notifications};
 use serde_json::Value;
 use std::path::Path;
@@ -66,6 +66,11 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::IndexBlock => Some(indices.blocks(name)),
             Kind::Copies => Some(indices.copies(name)),
             Kind::Analyzers => Some(indices.analyzers(name)),
+            Kind::FieldTypes => Some(stored::field_types(services, state, name)),
+            Kind::SetAside => {
+                outcomes.extend(stored::set_aside(services, state, &trial).into_iter().map(|(failed, error)| (failed, Some(Err(error)))));
+                continue;
+            }
             Kind::Write => Some(write::run(services, state, name, &mut trial.wanted)),
             Kind::Pipeline => Some(run_pipeline(&services.ingest, state, name)),
             Kind::GeoipDatabase => Some(load_database(name)),

@@ -137,7 +137,7 @@ fn address(index: bool, column: bool) -> TypeOfField {
 }
 
 /// Returns how a leaf is indexed, if it is.
-fn type_of(leaf: &LeafField, has_room_for_norms: bool, analysis: &AnalyzerRegistry) -> Option<TypeOfField> {
+pub(super) fn type_of(leaf: &LeafField, has_room_for_norms: bool, analysis: &AnalyzerRegistry) -> Option<TypeOfField> {
     use TypeOfField::{Bool, F64, I64, Str, U64};
     let options = leaf.is_in_index().then(|| leaf.options())?;
     Some(match leaf.field_type {

@@ -14,6 +14,7 @@
 
 pub mod digest;
 mod messages;
+mod rebuild;
 pub(crate) mod saved;
 mod seq_no_set;
 mod source;

@@ -2,12 +2,13 @@
 //!
 //! This order of steps makes it safe:
 //!
-//! 1. All operations of this copy are committed and durable. Its files are hard-linked, never modified.
+//! 1. All operations of this copy are committed and durable. Its files are hard-linked or read, never modified.
 //! 2. Documents above the shared history are written to the saved file before they are dropped.
 //! 3. The whole generation is durable before it is marked complete.
 //! 4. The switch writes one small file. A crash before it leaves the current generation, a crash after it the new one.
 
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, Tombstone};
+use super::rebuild::Rebuild;
 use super::saved::{Reason, SavedFile};
 use super::source::{document_at, find_operations, visit_live};
 use super::{FETCH_DOCUMENTS, SeqNoSet};
@@ -26,7 +27,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::fs;
-use tandem_common::{Checkpoint, Error, PrimaryTerm, Result, SeqNo, checked_file, planted};
+use tandem_common::{Checkpoint, Error, PrimaryTerm, Result, SeqNo, checked_file, log, planted};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::Mapping;
 use tantivy::DocAddress;
@@ -93,6 +94,8 @@ struct Work {
     generation: u64,
     whole_log: bool,
     engine: Engine,
+    /// Set if `engine` has begun empty.
+    rebuild: Option<Rebuild>,
     /// Whether documents are tried before they are indexed.
     screens: bool,
     /// The live documents of the current generation: `live` within the shared history, `above` after it.
@@ -117,7 +120,7 @@ fn inconsistent_response(detail: impl std::fmt::Display) -> Error {
 }
 
 impl Work {
-    /// Links the files of the durable commit and opens them as the next generation.
+    /// Links the files of the durable commit and opens them as the next generation. If their schema does not fit, it begins empty.
     fn open(inner: &Inner, begin: DeltaBegin, order: DeltaOptions, files: &FilesLease) -> Result<Work> {
         let DeltaOptions { id, mapping, saved, whole_log } = order;
         let base = inner.base.clone();
@@ -131,21 +134,29 @@ impl Work {
         let store = generation::store(&base, number);
         let (from, to) = (index_folder(&inner.path), index_folder(&store));
         fs::create_folders(&to)?;
-        for name in &files.commit.files {
-            fs::hard_link(&from.join(name), &to.join(name))?;
-        }
-        fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta())?;
-        let (mut engine, _) = Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?;
+        let present = ShardSearcher::clone(&inner.searcher.load());
+        let replacement = present.schema.replacement_for(&mapping, &inner.analysis);
+        let rebuild = replacement.is_some().then(Rebuild::new);
+        let mut engine = if let Some(schema) = replacement {
+            log::info!(shard = %inner.shard, "the mapping has dropped or changed a field, so the documents are indexed again");
+            let payload = CommitPayload::new(SeqNo::NONE, mapping.version, begin.lineage.clone());
+            Engine::create(&to, &inner.shard, schema, &inner.analysis, &payload)?
+        } else {
+            for name in &files.commit.files {
+                fs::hard_link(&from.join(name), &to.join(name))?;
+            }
+            fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta())?;
+            Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?.0
+        };
         engine.set_codec(inner.codec());
         engine.set_graph_threshold(inner.settings.load().graph_threshold);
-        let present = ShardSearcher::clone(&inner.searcher.load());
-        engine.check_types(&mapping)?;
         let mut work = Work {
             id,
             base,
             generation: number,
             whole_log,
             engine,
+            rebuild,
             screens: inner.screens(),
             live: SeqNoSet::default(),
             above: Vec::new(),
@@ -224,7 +235,19 @@ impl Work {
             self.engine.remove_operation(seq_no, document.as_ref().map(|document| document.id.as_str()))?;
             self.report.removed += 1;
         }
+        if let Some(rebuild) = &mut self.rebuild {
+            rebuild.kept = self.live.without(&gone);
+        }
         Ok(live.without(&self.live))
+    }
+
+    /// Adds some of the documents that stay to a generation that has begun empty. Returns whether there were any.
+    fn add_kept(&mut self) -> Result<bool> {
+        let Some(rebuild) = &mut self.rebuild else { return Ok(false) };
+        let (batch, version) = (rebuild.next_batch(&self.present)?, self.begin.mapping_version);
+        let records: Vec<_> = batch.iter().map(|(document, origin)| Record::of_document(document, version, *origin)).collect();
+        self.insert_records(&records)?;
+        Ok(!records.is_empty())
     }
 
     /// Adds the source's documents above the shared history. Their sequence numbers must ascend, starting at `from` or later.
@@ -263,8 +286,12 @@ impl Work {
 
     fn insert(&mut self, documents: &[DeltaDocument]) -> Result<()> {
         let records: Vec<_> = documents.iter().map(|document| Record::of_document(document, self.begin.mapping_version, None)).collect();
+        self.insert_records(&records)
+    }
+
+    fn insert_records(&mut self, records: &[Record<'_>]) -> Result<()> {
         if self.screens {
-            self.engine.screen(&records);
+            self.engine.screen(records);
         }
         records.iter().try_for_each(|record| self.engine.insert_document(record))
     }
@@ -356,9 +383,8 @@ impl IndexShard {
     /// Builds the next generation of the store from this copy's documents and the source's. Searches continue on the current generation.
     ///
     /// # Errors
-    /// [`Error::HistoryMismatch`] if the shared history is not what the source claims; [`Error::IllegalArgument`] if a field has a
-    /// different type here; [`Error::IllegalState`] if the mapping is too old or the copied translog is missing or incomplete; any error of
-    /// the peer. The current generation is unchanged.
+    /// [`Error::HistoryMismatch`] if the shared history is not what the source claims; [`Error::IllegalState`] if the mapping is too
+    /// old or the copied translog is missing or incomplete; any error of the peer. The current generation is unchanged.
     ///
     /// # Cancel safety
     /// Dropping the call ends the attempt; the next one starts over.
@@ -393,6 +419,7 @@ impl IndexShard {
         })
         .await?;
         let (work, wanted) = compare(work, peer).await?;
+        let work = add_kept(work).await?;
         let work = add_above(work, peer).await?;
         let work = add_shared(work, peer, wanted).await?;
         let mut work = add_tombstones(work, peer).await?;
@@ -471,6 +498,15 @@ async fn compare(work: Box<Work>, peer: &impl DeltaPeer) -> Result<(Box<Work>, S
         from = check_advances(chunk.next, start)?;
     }
     step(work, move |work| work.compare(&live)).await
+}
+
+async fn add_kept(work: Box<Work>) -> Result<Box<Work>> {
+    let mut has_more = work.rebuild.is_some();
+    let mut work = work;
+    while has_more {
+        (work, has_more) = step(work, Work::add_kept).await?;
+    }
+    Ok(work)
 }
 
 async fn add_above(work: Box<Work>, peer: &impl DeltaPeer) -> Result<Box<Work>> {

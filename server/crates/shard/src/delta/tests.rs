@@ -377,7 +377,7 @@ async fn the_switch_is_rejected_if_the_copy_was_activated_or_written_to() {
 }
 
 #[tokio::test]
-async fn a_field_of_another_type_is_refused() {
+async fn a_field_of_another_type_has_the_documents_indexed_again() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (old, new) = diverged(&here, &there).await;
     let typed = |kind: &str| {
@@ -385,11 +385,13 @@ async fn a_field_of_another_type_is_refused() {
         Arc::new(old.mapping().merge(&body, &MappingRules::default()).unwrap())
     };
     let (long, keyword) = (typed("long"), typed("keyword"));
-    old.set_mapping(long.clone());
+    old.set_mapping(long);
     let pinned = new.begin_delta(old.request_delta("back", "delta").await.unwrap()).await.unwrap();
-    let refused = old.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&old, keyword)).await.unwrap_err();
-    assert!(matches!(&refused, Error::IllegalArgument { reason, .. } if reason.contains("[field]")), "{refused}");
-    old.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&old, long)).await.unwrap();
+    let prepared = old.prepare_delta(pinned.begin().clone(), &pinned, delta_options(&old, keyword.clone())).await.unwrap();
+    assert_eq!((prepared.report.dropped, prepared.report.fetched), (2, 2), "only what this copy has replaced or deleted is fetched");
+    let switched = old.switch_generation(&prepared, OpenShard { mapping: keyword, ..here.open_shard() }).await.unwrap();
+    assert_eq!(digest(&switched).await, digest(&new).await);
+    assert_eq!(switched.searcher().schema.mistyped_leaf(), None);
 }
 
 #[tokio::test]

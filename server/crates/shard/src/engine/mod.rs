@@ -263,22 +263,6 @@ impl Engine {
         self.writer.as_mut().ok_or_else(|| Error::internal("no index writer"))
     }
 
-    /// Rejects a mapping in which a field's type differs from its type in the index.
-    pub(crate) fn check_types(&self, mapping: &Arc<Mapping>) -> Result<()> {
-        let fresh = ShardSchema::derive_with(mapping.clone(), None, &self.analysis);
-        let present = ShardSchema::derive_with(mapping.clone(), Some(self.schema.tantivy()), &self.analysis);
-        for (number, leaf) in (0..).zip(mapping.leaves()) {
-            let types = |schema: &ShardSchema| {
-                let fields = [schema.leaf_field(number), schema.second_field(number)];
-                fields.map(|field| field.map(|field| schema.tantivy().get_field_entry(field).field_type().clone()))
-            };
-            if types(&present) != types(&fresh) {
-                return Err(Error::illegal_argument(format!("field [{}] is of another type in the present index", leaf.path)));
-            }
-        }
-        Ok(())
-    }
-
     /// Flushes the index with `payload`, which ties it to another translog. No merge is running afterwards.
     pub(crate) fn adopt(&mut self, payload: CommitPayload) -> Result<ShardSearcher> {
         self.applied = payload.checkpoint;

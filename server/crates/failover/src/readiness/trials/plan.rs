@@ -76,7 +76,8 @@ impl Plan {
         let mut pipelines = Vec::new();
         for index in indices.iter().filter(|index| index.state == IndexState::Open) {
             let Some(there) = state.replications.get(&index.name).map(|entry| entry.leader_name()) else { continue };
-            for kind in [Kind::IndexBlock, Kind::Copies, Kind::Write].into_iter().chain(file_users.has(index).then_some(Kind::Analyzers)) {
+            let kinds = [Kind::IndexBlock, Kind::Copies, Kind::FieldTypes, Kind::SetAside, Kind::Write];
+            for kind in kinds.into_iter().chain(file_users.has(index).then_some(Kind::Analyzers)) {
                 self.trials.insert(Trial::of(kind, &index.name), there.to_owned());
             }
             if let Some((stream, (stream_there, _))) = state.stream_writing_to(&index.name).zip(split_backing_name(there)) {
