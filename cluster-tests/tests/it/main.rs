@@ -29,6 +29,7 @@ mod lead;
 mod lifecycle;
 mod limits;
 mod long_polls;
+mod lost_fields;
 mod lost_writes;
 mod mappings;
 mod members;

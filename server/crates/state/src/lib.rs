@@ -26,6 +26,7 @@ pub mod last_readiness;
 pub mod lead;
 pub mod lifecycle;
 pub mod lineage;
+pub mod lost_parts;
 pub mod migration;
 pub mod nesting;
 pub mod node_filters;

@@ -29,6 +29,7 @@ export const STATES = {
   deleted: ["warn", "May have been deleted since"],
   unknown: ["warn", "May have changed since"],
   index_missing: ["warn", "The index is gone"],
+  field_type: ["warn", "A field has another type now"],
 };
 
 const COUNTS = { written: "written", present: "present already", discarded: "discarded", conflicts: "in conflict", failed: "failed" };

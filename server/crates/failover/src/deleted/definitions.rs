@@ -1,6 +1,6 @@
 //! Restores a deleted definition, and says who may.
 
-use super::RestoreRequest;
+use super::{RestoreRequest, parts};
 use crate::peers::calls::{RestoreOnLeader, call};
 use crate::relay;
 use serde_json::Value;
@@ -18,6 +18,7 @@ use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::definitions::{Change, Definitions, Guard, Kind};
+use tandem_state::lost_parts::Part;
 use tandem_state::standby::OWN_ADMINISTRATOR;
 
 /// The timeout for the leader's commit, and for this cluster to take it.
@@ -36,6 +37,9 @@ fn guard(definition: &Change) -> Guard {
 
 /// Whether the user may see that a definition was deleted.
 pub(super) fn is_shown(services: &CcrServices, context: &Context, definition: &Change) -> bool {
+    if let Some(part) = Part::of(definition) {
+        return parts::is_shown(services, context, part, &definition.name);
+    }
     match guard(definition) {
         Guard::Permission(prefix, create, _) => {
             access::Caller::of(&services.access, context).is_none_or(|user| user.grants.allows_cluster(&format!("{prefix}/{create}")))
@@ -48,6 +52,9 @@ pub(super) fn is_shown(services: &CcrServices, context: &Context, definition: &C
 
 /// Requires the permission of the request that creates or deletes such a definition.
 pub(super) fn require(services: &CcrServices, context: &Context, definition: &Change, need: Need) -> Result<()> {
+    if let Some(part) = Part::of(definition) {
+        return parts::require(services, context, part, &definition.name);
+    }
     match guard(definition) {
         Guard::Permission(prefix, create, delete) => {
             let action = format!("{prefix}/{}", if matches!(need, Need::Create) { create } else { delete });

@@ -7,6 +7,7 @@ use tandem_common::{Action, Context, IndexUuid, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::{Command, DeleteIndex};
+use tandem_state::lost_parts::LostPart;
 use tandem_state::rehearsals::{Ending, Phase};
 
 const ACTION: Action = Action("internal:replication/deleted/purge");
@@ -59,8 +60,9 @@ fn expired(state: &ClusterState, now_millis: i64) -> Vec<Command> {
     let is_due = |at_millis| state.expiry_of(at_millis).is_some_and(|expiry| expiry <= now_millis);
     let indices = state.purgeable_indices().into_iter().filter(|(at_millis, _)| is_due(*at_millis));
     let uuids: Vec<IndexUuid> = indices.map(|(_, uuid)| uuid.clone()).collect();
-    let ids: Vec<String> =
-        state.deleted_definitions.0.iter().filter(|one| !one.is_lost && is_due(one.at_millis)).map(|one| one.id.clone()).collect();
+    let due = state.deleted_definitions.0.iter().filter(|one| is_due(one.at_millis));
+    let settled = due.filter(|one| !one.is_lost || LostPart::in_state(&one.definition, state).is_some_and(|part| part.is_back()));
+    let ids: Vec<String> = settled.map(|one| one.id.clone()).collect();
     let indices = (!uuids.is_empty()).then_some(Command::DeleteIndex(DeleteIndex { uuids }));
     indices.into_iter().chain((!ids.is_empty()).then_some(Command::PurgeDefinitions(ids))).collect()
 }

@@ -1,6 +1,6 @@
 //! The definitions that this cluster gave up to follow after a failover, each beside the one that it has now.
 
-use super::definitions;
+use super::{definitions, parts};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use tandem_following::CcrServices;
 use tandem_security::access::Caller;
 use tandem_state::definitions::{Change, Definitions, Guard, Kind};
 use tandem_state::deleted::DeletedDefinition;
+use tandem_state::lost_parts::LostPart;
 
 /// The kinds whose contents may be shown. All others may hold a secret.
 const SHOWN: [Kind; 11] = [
@@ -52,6 +53,10 @@ pub fn lost_definitions(services: &CcrServices, context: &Context) -> Vec<LostDe
     }
     let (now, mut found) = (Definitions::of_cluster(&state), Vec::new());
     for record in records {
+        if let Some(part) = LostPart::in_state(&record.definition, &state) {
+            found.extend(parts::listed(record, part));
+            continue;
+        }
         let other = now.change(&record.definition.kind, &record.definition.name);
         if other.is_like(&record.definition) {
             continue;

@@ -4,6 +4,7 @@
 mod definitions;
 mod expiry;
 mod lost;
+mod parts;
 
 pub(crate) use definitions::restore_for_standby;
 pub use expiry::start;
@@ -18,6 +19,7 @@ use tandem_following::{CcrServices, roles};
 use tandem_security::access;
 use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
 use tandem_state::deleted::DeletedDefinition;
+use tandem_state::lost_parts::LostPart;
 use tandem_state::retired::Retired;
 use tandem_state::{ClusterState, resolve};
 
@@ -90,8 +92,11 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
         Found::Definition(_) if request.index.is_some() || request.include_aliases.is_some() => {
             Err(Error::illegal_argument("[index] and [include_aliases] do not apply to a definition"))
         }
-        Found::Definition(DeletedDefinition { definition, .. }) => {
-            definitions::restore(services, context, &state, definition, request).await?;
+        Found::Definition(record @ DeletedDefinition { definition, .. }) => {
+            match LostPart::in_state(definition, &state) {
+                Some(found) => parts::restore(services, context, record, found, request).await?,
+                None => definitions::restore(services, context, &state, definition, request).await?,
+            }
             Ok((definition.kind.clone(), definition.name.clone()))
         }
     }

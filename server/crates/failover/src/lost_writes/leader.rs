@@ -2,6 +2,7 @@
 
 use super::INDEX;
 use super::files::CompareWrites;
+use super::parts::{self, Obstacles};
 use super::verdict::{first_after_fork, is_to_be_written, judge};
 use crate::peers::calls::{CALL_LIMIT, ReplayLost, call};
 use crate::peers::replay::{Batch, Conflict, Current, LostWrite, Mode, Outcome, Verdict};
@@ -37,15 +38,24 @@ const HISTORY_READ_BYTES: usize = 4 << 20;
 pub(super) async fn submit(services: &CcrServices, context: &Context, batch: Batch) -> Result<Vec<Outcome>> {
     let state = services.cluster.state();
     let Some(index) = state.indices.get(&batch.index).filter(|index| !index.is_branch()) else {
+        if batch.restore.is_some() {
+            return Err(Error::IndexNotFound { index: batch.index });
+        }
         return Ok(vec![Outcome::from(Verdict::Conflict(Conflict::IndexMissing)); batch.writes.len()]);
     };
     if let Some(entry) = state.replications.get(&index.name).filter(|entry| entry.follows(index)) {
         return pass_on(services, context, entry, batch).await;
     }
+    if let Some(request) = batch.restore.as_ref().filter(|_| batch.mode == Mode::Write) {
+        return parts::restore_here(services, context, index, request).await.map(|()| Vec::new());
+    }
     if index.state == IndexState::Close {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
     }
     resolve::refuse_blocked(&index.name, if batch.mode == Mode::Compare { state.read_blocks(index) } else { state.write_blocks(index) })?;
+    let obstacles = parts::put_lost_fields(services, context, &batch).await;
+    let with_fields = services.cluster.state().index_by_uuid(&index.uuid).cloned();
+    let index = with_fields.as_ref().unwrap_or(index);
     let mut by_shard: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
     for (position, write) in batch.writes.iter().enumerate() {
         by_shard.entry(resolve::shard_of(index, &write.id, write.routing.as_deref())).or_default().push(position);
@@ -53,7 +63,7 @@ pub(super) async fn submit(services: &CcrServices, context: &Context, batch: Bat
     let (mut outcomes, mut shown_bytes) = (BTreeMap::new(), 0);
     for (shard, positions) in by_shard {
         let writes: Vec<LostWrite> = positions.iter().map(|position| batch.writes[*position].clone()).collect();
-        let found = on_shard(services, context, (index, shard), &batch, writes).await;
+        let found = on_shard(services, context, (index, shard), (&batch, &obstacles), writes).await;
         let mut found = found.unwrap_or_else(|error| vec![Outcome::from(Verdict::Failed(error)); positions.len()]);
         found.iter_mut().for_each(|outcome| limit_source(outcome, &mut shown_bytes));
         outcomes.extend(positions.into_iter().zip(found));
@@ -113,11 +123,12 @@ async fn on_shard(
     services: &CcrServices,
     context: &Context,
     (index, shard): (&Arc<IndexMetadata>, u32),
-    batch: &Batch,
+    (batch, obstacles): (&Batch, &Obstacles),
     writes: Vec<LostWrite>,
 ) -> Result<Vec<Outcome>> {
     let key = (index.uuid.clone(), shard);
     let mut outcomes = compare(services, context, &key, writes.clone()).await?;
+    writes.iter().zip(&mut outcomes).for_each(|(write, outcome)| obstacles.hold_back(write, outcome));
     let is_chosen = |position: &usize| batch.mode != Mode::Compare && is_to_be_written(&outcomes[*position], batch.overwrite);
     let chosen: Vec<usize> = (0..outcomes.len()).filter(is_chosen).collect();
     let results = if batch.mode == Mode::Write && !chosen.is_empty() {

@@ -8,6 +8,7 @@ mod entry;
 mod files;
 mod leader;
 mod nodes;
+mod parts;
 mod replay;
 mod table;
 mod verdict;
@@ -18,6 +19,7 @@ pub use entry::{Counts, Mark};
 pub(crate) use files::HANDLERS;
 pub(crate) use leader::answer;
 pub use nodes::NodeFailure;
+pub(crate) use parts::restore_part;
 pub use replay::{Item, Page, ReplayRequest, Report, Selection, discard, read, replay};
 pub use walk::Cursor;
 

@@ -3,6 +3,7 @@
 use super::entry::{Entry, Mark};
 use super::files::SetMarks;
 use super::nodes::{NodeFailure, Nodes};
+use super::parts::lost_fields;
 use super::walk::{Cursor, ENTRIES_MAX, Walk};
 use super::{DELETE, INDEX, READ, files_of, leader, readable_files, require};
 use crate::peers::replay::{Batch, ForkPoint, LostWrite, Mode, Outcome, Overwrite, Verdict};
@@ -126,7 +127,8 @@ pub async fn read(
     let (count, mut outcomes) = (writes.len(), Vec::new());
     if count > 0 {
         // The files can be read while the leader is away.
-        let compared = leader::submit(services, context, Batch { index: index.to_owned(), writes, ..Batch::default() }).await;
+        let batch = Batch { index: index.to_owned(), writes, lost_fields: lost_fields(&state, index), ..Batch::default() };
+        let compared = leader::submit(services, context, batch).await;
         outcomes = compared.unwrap_or_else(|error| vec![Outcome::from(Verdict::Failed(error)); count]);
     }
     let (mut outcomes, mut items) = (outcomes.into_iter(), Vec::new());
@@ -232,6 +234,7 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
         writes: page.iter().map(|(entry, write)| as_sent(&state, (&index, &target), entry, write)).collect(),
         mode: if request.is_dry_run { Mode::DryRun } else { Mode::Write },
         overwrite: request.overwrite,
+        lost_fields: if target == index { lost_fields(&state, &index) } else { Vec::new() },
         may_add_fields: access::allows_index(&services.access, context, &["indices:admin/mapping/put"], &target),
         ..Batch::default()
     };

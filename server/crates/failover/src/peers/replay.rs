@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use tandem_common::{Checkpoint, Error};
+use tandem_state::command::standby::RestoreDefinition;
+use tandem_state::definitions::Change;
 
 /// The last thing that a cluster did to a document before it gave that up.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -61,6 +63,8 @@ pub enum Conflict {
     Unknown,
     /// The index is gone.
     IndexMissing,
+    /// The document has a field that was lost with it, and that the leader has mapped as another type.
+    FieldType,
 }
 
 /// What the leader makes of a lost write.
@@ -125,6 +129,10 @@ pub(crate) struct Batch {
     pub(crate) overwrite: Overwrite,
     /// Whether the user may add fields to the mapping.
     pub(crate) may_add_fields: bool,
+    /// The fields that the index has lost with the writes.
+    pub(crate) lost_fields: Vec<Change>,
+    /// A lost part of the index, which is restored instead of any writes.
+    pub(crate) restore: Option<RestoreDefinition>,
     /// The `leader_cluster_role` of the caller.
     pub(crate) role: String,
     /// How many clusters have passed it on.

@@ -65,6 +65,7 @@ pub(super) fn add_writes(page: &mut Page, writes: &[Value]) {
             ("conflict", "changed") => (Tone::Warning, "conflict: the document has changed since".to_owned()),
             ("conflict", "deleted") => (Tone::Warning, "conflict: the document may have been deleted since".to_owned()),
             ("conflict", "index_missing") => (Tone::Warning, "conflict: the index is gone; replay --into names another".to_owned()),
+            ("conflict", "field_type") => (Tone::Warning, "conflict: a field has another type now; see `lost definitions`".to_owned()),
             ("conflict", _) => (Tone::Warning, "conflict: the document may have changed since".to_owned()),
             ("failed", _) => (Tone::Bad, format!("failed: {}", reason(&write["error"]))),
             (status, _) => (Tone::Heading, status.to_owned()),

@@ -231,5 +231,6 @@ fn conflict_name(conflict: Conflict) -> &'static str {
         Conflict::Deleted => "deleted",
         Conflict::Unknown => "unknown",
         Conflict::IndexMissing => "index_missing",
+        Conflict::FieldType => "field_type",
     }
 }

@@ -121,6 +121,12 @@ impl TakeMetadata {
         if has_replacements {
             replacements::lift(state, &before, &self.deleted);
         }
+        let mut rejoining = Vec::new();
+        for taken in &self.taken {
+            let TakeStep::Resync(resync) = &taken.step else { continue };
+            let led = state.indices.get(&resync.follower_index).filter(|index| state.is_leader_index(index));
+            rejoining.extend(led.map(|index| (Arc::clone(index), &taken.leader.aliases)));
+        }
         let mut members = Vec::new();
         for taken in &self.taken {
             let name = match &taken.step {
@@ -144,6 +150,9 @@ impl TakeMetadata {
         }
         for (taken, name) in members {
             taken.apply(state, facts, &name, contact);
+        }
+        for (index, leader_aliases) in rejoining {
+            standby::keep_given_up(state, facts, &index, leader_aliases);
         }
         for name in self.deleted.iter().filter_map(|uuid| name_of_follower(state, uuid)).collect::<Vec<_>>() {
             mark_deleted(state, &name);

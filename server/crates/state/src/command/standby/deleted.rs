@@ -2,12 +2,13 @@
 //!
 //! The leader keeps its own, because definitions change only there. So it need not take a standby's word for what it has deleted.
 
-use crate::ClusterState;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::{Command, Facts, PutTemplate};
 use crate::definitions::{Change, Definitions, Kind, Mismatch};
 use crate::deleted::{DeletedDefinition, DeletedDefinitions};
+use crate::{AliasMetadata, ClusterState, IndexMetadata, lost_parts};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{Error, Result, feature_level};
 
@@ -110,6 +111,22 @@ pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Fa
     });
     let kept = kept.collect();
     Arc::make_mut(&mut state.deleted_definitions).extend(kept);
+}
+
+/// Keeps the fields, aliases and settings that an index had `before` it began to follow a leader with these aliases.
+pub(in crate::command) fn keep_given_up(
+    state: &mut ClusterState,
+    facts: &mut Facts,
+    before: &IndexMetadata,
+    leader_aliases: &BTreeMap<String, AliasMetadata>,
+) {
+    let now = state.indices.get(&before.name).zip(state.replications.get(&before.name));
+    let Some((after, entry)) = now.filter(|_| state.feature_level >= feature_level::LOST_WRITES) else { return };
+    for definition in lost_parts::given_up(before, after, leader_aliases, &entry.overrides) {
+        let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));
+        kept.0.retain(|one| one.definition != definition);
+        kept.extend(vec![DeletedDefinition { id, definition, is_replaced: true, is_lost: true, at_millis: facts.at_millis }]);
+    }
 }
 
 /// Lets the definitions that were kept since `before` expire like deleted ones, because the new leader has had them and changed them.

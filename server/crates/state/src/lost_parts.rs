@@ -1,0 +1,232 @@
+//! The fields, aliases and settings that an index gave up to follow another.
+//!
+//! They are kept among the [deleted definitions](crate::deleted), under the name of the index. The text is an object with an entry for each
+//! field, alias or setting. Their kinds are not among those that a standby takes, because they travel with their index.
+
+use crate::allocation::filters::OF_INDEX;
+use crate::definitions::Change;
+use crate::{AliasMetadata, ClusterState, IndexMetadata};
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
+use tandem_common::{Settings, json};
+
+/// The key of an alias that a failover moves by itself.
+pub const WRITE_FLAG: &str = "is_write_index";
+
+/// The keys below which a field has others.
+const CHILDREN: [&str; 2] = ["properties", "fields"];
+
+/// Fields, aliases or settings by name.
+pub type Entries = Map<String, Value>;
+
+/// A part of the metadata of an index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// The fields of its mapping.
+    Mapping,
+    /// Its aliases.
+    Aliases,
+    /// Its settings.
+    Settings,
+}
+
+/// How lost entries compare with those that an index has now.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Comparison {
+    /// Those that it lacks. A field comes with the fields around it.
+    pub missing: Entries,
+    /// Their names; of a field, the path that its value has in a document.
+    pub missing_names: Vec<String>,
+    /// The names of those that it has in another version; of a field, with another type.
+    pub conflicts: Vec<String>,
+}
+
+/// Lost entries beside the present ones.
+#[derive(Clone, Debug)]
+pub struct LostPart {
+    /// What they are.
+    pub part: Part,
+    /// The lost entries.
+    pub lost: Entries,
+    /// The present entries of those names.
+    pub current: Entries,
+    /// How the two differ.
+    pub comparison: Comparison,
+}
+
+impl Part {
+    const ALL: [Part; 3] = [Part::Mapping, Part::Aliases, Part::Settings];
+
+    /// Returns its name as a kind of definition.
+    pub fn name(self) -> &'static str {
+        match self {
+            Part::Mapping => "index_mapping",
+            Part::Aliases => "index_aliases",
+            Part::Settings => "index_settings",
+        }
+    }
+
+    /// Returns the part that a definition is, if any.
+    pub fn of(definition: &Change) -> Option<Part> {
+        Part::ALL.into_iter().find(|part| part.name() == definition.kind)
+    }
+
+    /// Returns the permissions on an index to change it and to read it.
+    pub fn permissions(self) -> [&'static str; 2] {
+        match self {
+            Part::Mapping => ["indices:admin/mapping/put", "indices:admin/mappings/get"],
+            Part::Aliases => ["indices:admin/aliases", "indices:admin/aliases/get"],
+            Part::Settings => ["indices:admin/settings/update", "indices:monitor/settings/get"],
+        }
+    }
+
+    fn entries(self, index: &IndexMetadata) -> Entries {
+        let entries = match self {
+            Part::Mapping => index.mapping.to_json().get_mut("properties").map(Value::take).unwrap_or_default(),
+            Part::Aliases => index.aliases_json(),
+            Part::Settings => index.settings.to_flat_json(),
+        };
+        if let Value::Object(entries) = entries { entries } else { Entries::new() }
+    }
+
+    fn compare(self, lost: &Entries, present: &Entries) -> Comparison {
+        let mut found = Comparison::default();
+        if self == Part::Mapping {
+            let missing = missing_fields(lost, present, &|name| name.to_owned(), &mut found);
+            return Comparison { missing, ..found };
+        }
+        for (name, entry) in lost {
+            match present.get(name) {
+                Some(other) if without(other, &[WRITE_FLAG]) == without(entry, &[WRITE_FLAG]) => {}
+                Some(_) => found.conflicts.push(name.clone()),
+                None => {
+                    found.missing.insert(name.clone(), entry.clone());
+                    found.missing_names.push(name.clone());
+                }
+            }
+        }
+        found
+    }
+}
+
+impl LostPart {
+    /// Compares a kept definition with an index, which may be gone. Returns `None` for other kinds of definition.
+    pub fn beside(definition: &Change, index: Option<&IndexMetadata>) -> Option<LostPart> {
+        let part = Part::of(definition)?;
+        let Ok(Value::Object(lost)) = json::parse(definition.text.as_ref()?.as_bytes()) else { return None };
+        let present = index.map(|index| part.entries(index)).unwrap_or_default();
+        let current = lost.keys().filter_map(|name| Some((name.clone(), without(present.get(name)?, &[WRITE_FLAG])))).collect();
+        Some(LostPart { part, comparison: part.compare(&lost, &present), lost, current })
+    }
+
+    /// As [`Self::beside`], with the index that has its name in `state`.
+    pub fn in_state(definition: &Change, state: &ClusterState) -> Option<LostPart> {
+        Self::beside(definition, state.indices.get(&definition.name).map(|index| &**index))
+    }
+
+    /// Whether the index has all of it again.
+    pub fn is_back(&self) -> bool {
+        self.comparison.missing.is_empty() && self.comparison.conflicts.is_empty()
+    }
+
+    /// Returns the digest of the present entries.
+    pub fn current_digest(&self) -> Option<String> {
+        as_definition(self.part, "", self.current.clone()).digest()
+    }
+}
+
+/// Returns what an index has lost by becoming `after`. The aliases are compared with the leader's, since a follower may get them later.
+pub(crate) fn given_up(
+    before: &IndexMetadata,
+    after: &IndexMetadata,
+    leader_aliases: &BTreeMap<String, AliasMetadata>,
+    overrides: &Settings,
+) -> Vec<Change> {
+    let mut definitions = Vec::new();
+    for part in Part::ALL {
+        let present = match part {
+            Part::Aliases => leader_aliases.iter().map(|(name, alias)| (name.clone(), alias.to_json())).collect(),
+            Part::Mapping | Part::Settings => part.entries(after),
+        };
+        let mut had = part.entries(before);
+        if part == Part::Settings {
+            had.retain(|key, _| !is_of_one_cluster(key) && overrides.get(key).is_none());
+        }
+        let Comparison { missing: mut lost, conflicts, .. } = part.compare(&had, &present);
+        lost.extend(had.into_iter().filter(|(name, _)| conflicts.contains(name)));
+        definitions.extend((!lost.is_empty()).then(|| as_definition(part, &before.name, lost)));
+    }
+    definitions
+}
+
+/// Whether a setting is about the nodes of a cluster or its role in replication, and so is expected to change with the direction.
+fn is_of_one_cluster(key: &str) -> bool {
+    [OF_INDEX, "index.blocks.", "index.plugins.replication."].iter().any(|prefix| key.starts_with(prefix))
+        || [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)
+}
+
+fn as_definition(part: Part, index: &str, entries: Entries) -> Change {
+    Change { kind: part.name().to_owned(), name: index.to_owned(), text: Some(Value::Object(entries).to_string().into()) }
+}
+
+fn without(entry: &Value, keys: &[&str]) -> Value {
+    let Value::Object(fields) = entry else { return entry.clone() };
+    Value::Object(fields.iter().filter(|(key, _)| !keys.contains(&key.as_str())).map(|(key, value)| (key.clone(), value.clone())).collect())
+}
+
+/// Returns the fields of `lost` that `present` lacks, and notes their paths and the conflicts in `found`. As deep as a mapping.
+fn missing_fields(lost: &Entries, present: &Entries, path_of: &dyn Fn(&str) -> String, found: &mut Comparison) -> Entries {
+    let (mut missing, none) = (Entries::new(), Entries::new());
+    for (name, field) in lost {
+        let path = path_of(name);
+        let Some(other) = present.get(name) else {
+            missing.insert(name.clone(), field.clone());
+            found.missing_names.push(path);
+            continue;
+        };
+        if field["type"].as_str().unwrap_or("object") != other["type"].as_str().unwrap_or("object") {
+            found.conflicts.push(path);
+            continue;
+        }
+        for key in CHILDREN {
+            let Some(children) = field[key].as_object() else { continue };
+            // A multi-field takes the value of its parent.
+            let path_below = |child: &str| if key == "fields" { path.clone() } else { format!("{path}.{child}") };
+            let below = missing_fields(children, other[key].as_object().unwrap_or(&none), &path_below, found);
+            if !below.is_empty() {
+                missing.entry(name.clone()).or_insert_with(|| without(other, &CHILDREN))[key] = Value::Object(below);
+            }
+        }
+    }
+    missing
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn compare(part: Part, lost: &Value, present: &Value) -> (Value, Vec<String>, Vec<String>) {
+        let found = part.compare(lost.as_object().unwrap(), present.as_object().unwrap());
+        (Value::Object(found.missing), found.missing_names, found.conflicts)
+    }
+
+    #[test]
+    fn a_field_is_missing_with_its_parents_and_in_conflict_by_its_type() {
+        let (long, keyword) = (json!({"type": "long"}), json!({"type": "keyword"}));
+        let lost = json!({"o": {"properties": {"a": long, "b": long, "c": long}}, "t": {"type": "text", "fields": {"raw": keyword}}});
+        let present = json!({"o": {"properties": {"a": long, "b": keyword}}, "t": {"type": "text", "norms": false}});
+        let (missing, names, conflicts) = compare(Part::Mapping, &lost, &present);
+        assert_eq!(missing, json!({"o": {"properties": {"c": long}}, "t": {"type": "text", "norms": false, "fields": {"raw": keyword}}}));
+        assert_eq!(names, ["o.c", "t"]);
+        assert_eq!(conflicts, ["o.b"]);
+    }
+
+    #[test]
+    fn an_alias_that_has_only_stopped_taking_writes_is_not_lost() {
+        let lost = json!({"gone": {}, "rolled": {"is_write_index": true}, "routed": {"index_routing": "a"}});
+        let (missing, _, conflicts) = compare(Part::Aliases, &lost, &json!({"rolled": {"is_write_index": false}, "routed": {}}));
+        assert_eq!((missing, conflicts), (json!({"gone": {}}), vec!["routed".to_owned()]));
+    }
+}
