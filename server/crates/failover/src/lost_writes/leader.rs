@@ -7,6 +7,7 @@ use super::verdict::{first_after_fork, is_to_be_written, judge};
 use crate::peers::calls::{CALL_LIMIT, ReplayLost, call};
 use crate::peers::replay::{Batch, Conflict, Current, LostWrite, Mode, Outcome, Verdict};
 use crate::peers::{describe, retry_once};
+use crate::relay;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -94,7 +95,9 @@ pub(crate) async fn answer(services: &CcrServices, context: &Context, batch: Bat
             return Err(Error::named("security_exception", 403, reason));
         }
     }
-    submit(services, context, batch).await
+    let user = batch.user.as_ref().filter(|_| batch.restore.is_some() && state.security.is_some());
+    let as_user = user.map(|user| relay::admit_user(services, context, user)).transpose()?;
+    submit(services, as_user.as_ref().unwrap_or(context), Batch { user: None, ..batch }).await
 }
 
 async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationEntry, batch: Batch) -> Result<Vec<Outcome>> {

@@ -5,6 +5,7 @@ use crate::peers::replay::{Batch, Conflict, LostWrite, Mode, Outcome, Verdict};
 use serde_json::Value;
 use tandem_action::admin::aliases::{self, AliasAction};
 use tandem_action::admin::{put_mapping, put_settings};
+use tandem_action::security::caller::Caller;
 use tandem_common::{Context, Error, Result, json};
 use tandem_following::CcrServices;
 use tandem_security::access;
@@ -29,7 +30,10 @@ pub(super) fn lost_fields(state: &ClusterState, index: &str) -> Vec<Change> {
 /// # Errors
 /// The index is gone; its leader is unreachable or refuses; an entry is in conflict.
 pub(crate) async fn restore_part(services: &CcrServices, context: &Context, request: RestoreDefinition) -> Result<()> {
-    let batch = Batch { index: request.definition.name.clone(), mode: Mode::Write, restore: Some(request), ..Batch::default() };
+    let index = request.definition.name.clone();
+    let forwards = services.cluster.state().group_of_follower(&index).is_some_and(|group| group.options.forward_requests);
+    let user = Caller::of(services, context).ok().filter(|_| forwards).map(|caller| caller.user);
+    let batch = Batch { index, mode: Mode::Write, restore: Some(request), user, ..Batch::default() };
     leader::submit(services, context, batch).await.map(drop)
 }
 

@@ -1,6 +1,8 @@
 //! The messages with which a cluster has its leader compare and replay lost writes. Their names on the wire must not change.
 
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use tandem_common::security::User;
 use tandem_common::{Checkpoint, Error};
 use tandem_state::command::standby::RestoreDefinition;
 use tandem_state::definitions::Change;
@@ -133,6 +135,8 @@ pub(crate) struct Batch {
     pub(crate) lost_fields: Vec<Change>,
     /// A lost part of the index, which is restored instead of any writes.
     pub(crate) restore: Option<RestoreDefinition>,
+    /// The user who restores it, if the group forwards requests. The leader then checks that user instead of the connection.
+    pub(crate) user: Option<Arc<User>>,
     /// The `leader_cluster_role` of the caller.
     pub(crate) role: String,
     /// How many clusters have passed it on.
