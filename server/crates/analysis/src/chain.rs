@@ -184,7 +184,7 @@ pub(crate) fn utf16_length(text: &str) -> usize {
 impl<'t> Chain<'t> {
     /// Starts analyzing a text. Without `with_offsets`, offsets may stay in bytes if no filter reads them.
     pub(crate) fn new(analyzer: &'t Analyzer, text: &'t str, with_offsets: bool) -> Chain<'t> {
-        let passes = Passes::for_bytes(text.len());
+        let passes = Passes::for_bytes(text.len()).and_one_token(analyzer.filters.len());
         let mut text = Cow::Borrowed(text);
         let mut corrections = Vec::new();
         for filter in &analyzer.char_filters {

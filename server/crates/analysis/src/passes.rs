@@ -24,6 +24,11 @@ impl Passes {
         Passes(bytes.saturating_mul(PASSES_PER_BYTE).saturating_add(PASSES_PER_TEXT))
     }
 
+    /// Adds the passes of one token through a chain, which multiplies nothing however long it is.
+    pub(crate) fn and_one_token(self, filters: usize) -> Self {
+        Passes(self.0.saturating_add(filters))
+    }
+
     /// Runs `work`, and takes its passes from these.
     #[inline]
     pub(crate) fn count<T>(&mut self, work: impl FnOnce() -> T) -> T {
