@@ -65,6 +65,12 @@ impl Source for RestSource {
         if rule.synchronous { Err(Error::illegal_argument("[synchronous] cannot be used with a connection in rest mode")) } else { Ok(()) }
     }
 
+    /// A proxy may stand before the leader.
+    fn is_unheard(&self, error: &Error) -> bool {
+        let is_silent = matches!(error, Error::Connect { .. } | Error::Io { .. }) || error.type_name() == "socket_timeout_exception";
+        is_silent || (error.is_status() && (502..=504).contains(&error.status()))
+    }
+
     async fn take_definitions(
         &self,
         services: &CcrServices,

@@ -4,7 +4,7 @@ use super::calls::{leader_policy, lease_of, shard_ref};
 pub use super::reports::{BootstrapDetails, Lag, LeaderContact, ReplicationStatus, ShardStatus, StatusDetails, SyncingDetails};
 pub use super::services::StartRequest;
 pub use super::status::status;
-use super::{CcrServices, lineage, names, overrides, promote, retired, roles, rules};
+use super::{CcrServices, inquiry, lineage, names, overrides, retired, roles, rules};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_action::ask::ask;
@@ -161,7 +161,7 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     services.failover.check_stop(services, context, index).await?;
     // With a leader that answers, a stop is meant to leave two indices. Without one, it is a failover.
     let entry = entry_of(&state, index)?;
-    let is_failover = entry.rest.is_none() && !promote::does_leader_answer(services, &state, entry).await;
+    let is_failover = services.source_of(entry).shares_history() && !inquiry::does_leader_answer(services, &state, entry).await;
     open(services, context, index, is_failover.then_some(Occasion::from(Cause::Stop))).await
 }
 

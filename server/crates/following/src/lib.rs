@@ -19,6 +19,7 @@ pub mod definitions;
 pub mod drain;
 pub mod follow_progress;
 pub mod follower;
+mod inquiry;
 pub mod leader;
 pub mod lineage;
 pub mod mapping_trial;

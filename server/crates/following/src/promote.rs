@@ -4,15 +4,14 @@
 //! its own history. The response reports the missing operations per shard, and what the index needs and this cluster lacks.
 
 use super::drain::Drain;
-use super::leader::describe_request;
+use super::inquiry::{describe_leader, is_answer};
 pub use super::reports::{Promoted, PromotedShard};
 use super::status::{ShardStatus, of_shards};
 use super::{CcrServices, api, names, roles, withheld};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::env::{clock, rng};
+use tandem_common::env::rng;
 use tandem_common::{Context, Error, Result, join_in_batches, planted};
-use tandem_proto::history::DescribeIndexResponse;
 use tandem_security::access;
 use tandem_state::definitions::Lacks;
 use tandem_state::promotions::{Cause, Occasion};
@@ -25,8 +24,6 @@ const DESCRIBED_AT_ONCE: usize = 64;
 /// How long an index may take to become writable.
 pub const OPEN_LIMIT: Duration = Duration::from_secs(30);
 
-/// The timeout for asking the leader about an index.
-const DESCRIBE_LIMIT: Duration = Duration::from_secs(1);
 /// The permission to promote an index.
 pub const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
 
@@ -299,22 +296,6 @@ pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &
             false => "the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable",
         });
     }
-}
-
-/// Whether the leader's cluster answers a question about its index.
-#[tandem_common::boxed]
-pub(crate) async fn does_leader_answer(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> bool {
-    is_answer(describe_leader(services, state, entry).await.as_ref())
-}
-
-fn is_answer(described: Option<&Result<DescribeIndexResponse>>) -> bool {
-    matches!(described, Some(Ok(_) | Err(Error::IndexNotFound { .. })))
-}
-
-/// Asks the leader about its index. Returns `None` if there is no connection, or no answer in time.
-async fn describe_leader(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry) -> Option<Result<DescribeIndexResponse>> {
-    let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
-    clock::timeout(DESCRIBE_LIMIT, remote.describe_index(describe_request(state, entry), DESCRIBE_LIMIT)).await
 }
 
 /// Returns whether all leader shards responded, and the known checkpoints of each shard. Pure.

@@ -9,7 +9,7 @@ use std::ops::AddAssign;
 use std::sync::Arc;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, NodeId, log};
+use tandem_common::{Context, NodeId, log};
 use tandem_indices::Role;
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
 
@@ -176,15 +176,6 @@ fn leaders(services: &CcrServices, state: &ClusterState) -> Vec<(String, LeaderS
     found
 }
 
-/// Whether an error means that the leader's cluster does not answer. A proxy may stand before a REST leader.
-fn is_unheard(entry: &ReplicationEntry, error: &Error) -> bool {
-    if entry.rest.is_none() {
-        return error.is_unreachable_or_timeout();
-    }
-    let is_silent = matches!(error, Error::Connect { .. } | Error::Io { .. }) || error.type_name() == "socket_timeout_exception";
-    is_silent || (error.is_status() && (502..=504).contains(&error.status()))
-}
-
 fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, FollowerStats)> {
     let mut found = Vec::new();
     for (name, entry) in &state.replications {
@@ -216,7 +207,7 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
                 write_millis: known.write_millis,
                 bytes_behind: if behind { known.bytes_behind } else { 0 },
                 seconds_behind: known.seconds_behind().max(still),
-                unheard: u64::from(progress.failure().is_some_and(|(error, _)| is_unheard(entry, &error))),
+                unheard: u64::from(progress.failure().is_some_and(|(error, _)| services.source_of(entry).is_unheard(&error))),
             };
             found.push((name.clone(), stats));
         }

@@ -103,8 +103,8 @@ pub(crate) async fn answer(services: &CcrServices, context: &Context, batch: Bat
 async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationEntry, batch: Batch) -> Result<Vec<Outcome>> {
     let (alias, count) = (entry.leader_alias.as_str(), batch.writes.len());
     let refusal = |why: &str| Error::illegal_argument(format!("lost writes cannot be taken to the leader [{alias}]: {why}"));
-    if entry.rest.is_some() {
-        return Err(refusal("it is followed through its REST API"));
+    if !services.source_of(entry).shares_history() {
+        return Err(refusal("it shares no history with this cluster"));
     }
     if batch.hops >= HOPS_MAX {
         return Err(refusal("they have passed too many clusters"));

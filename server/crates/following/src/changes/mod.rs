@@ -118,8 +118,8 @@ tandem_action::requests! {
     ReadFeed(uuid: IndexUuid, number: u32, from: FeedPosition, limits: Limits, lease: Option<String>) -> Page, "Changes/Read" => "Changes/Page" {
         let primary = services.primary_here(&uuid, number).await?;
         let state = services.cluster.state();
-        // The follower of a REST leader has a history of its own, so no token can be ahead of it.
-        let is_follower = state.replications.values().any(|entry| entry.follower_uuid == uuid && entry.rest.is_none());
+        // No token can be ahead of a follower that has a history of its own.
+        let is_follower = state.replications.values().any(|entry| entry.follower_uuid == uuid && services.source_of(entry).shares_history());
         if is_follower && SeqNo(from.next) > primary.history().global_checkpoint.next() {
             // The token is its leader's, and this copy has not come so far.
             return Ok(Page { changes: Vec::new(), next: from, pending: 0 });

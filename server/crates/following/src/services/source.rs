@@ -67,6 +67,11 @@ pub trait Source: Sync {
         false
     }
 
+    /// Whether an error means that the leader's cluster does not answer.
+    fn is_unheard(&self, error: &Error) -> bool {
+        error.is_unreachable_or_timeout()
+    }
+
     /// Whether an existing index can share history with the leader's, and so follow it after a delta resync.
     fn shares_history(&self) -> bool {
         false
