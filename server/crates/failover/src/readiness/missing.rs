@@ -91,7 +91,7 @@ pub async fn missing_after_promotion(services: &CcrServices, context: &Context, 
 #[tandem_common::boxed]
 pub(crate) async fn missing_after_switchover(services: &CcrServices, context: &Context, alias: &str, group: Option<&str>) -> Vec<String> {
     gather(&of_cluster(services, context, LAG_MAX).await, alias, group, |findings| {
-        reasons(findings, &[ABOUT_FAILOVER, ABOUT_WRITES].concat())
+        reasons(findings, &[&ABOUT_FAILOVER[..], &ABOUT_WRITES].concat())
     })
 }
 
