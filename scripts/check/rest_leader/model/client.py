@@ -61,7 +61,8 @@ class Client:
 
     def write(self, method: str, path: str, body: object = None) -> None:
         """The request must bear being repeated. If the plain cluster refuses it, so must both addresses."""
-        status, expected = self.plain.send(method, path, body)
+        # The short timeout is for the fence. OpenSearch also applies it to the update of a mapping, and then answers 500.
+        status, expected = self.plain.send(method, path.partition("?timeout=")[0], body)
         if "result" not in expected:
             if status not in (400, 404):
                 raise Failure(f"{self.plain.name} answers {method} {path} with {status} {expected}")
