@@ -2,7 +2,7 @@
 
 use super::old::Old;
 use super::walk::migrate;
-use super::{LIMIT, MIGRATION, create, moved, sources, status_of, write};
+use super::{LIMIT, MIGRATION, create, moved, node_beside, sources, status_of, write};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster_tests::client::Request;
@@ -25,6 +25,12 @@ fn make_anew(old: &TestNode) {
     old.must(200, "DELETE", "/a", None);
     create(old, "a", 1, 0);
     old.must(201, "PUT", "/a/_doc/only", Some(&json!({})));
+}
+
+fn wait_until_given_way(node: &TestNode) {
+    eventually(LIMIT, "the migration gives way", || {
+        node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "rolled_back")
+    });
 }
 
 /// Whether a request gives an index its settings back.
@@ -142,9 +148,50 @@ fn the_fence_is_lifted_without_tandem_which_gives_way_when_it_returns() {
     }
     assert!(takes_writes(&old.node));
     node.restart();
-    eventually(LIMIT, "the migration gives way", || {
-        node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "rolled_back")
-    });
+    wait_until_given_way(&node);
     assert!(!takes_writes(&node));
     assert_eq!(settings(&old.node), before);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn an_alias_that_has_left_the_migration_stops_a_rollback() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    old.node.must(200, "PUT", "/a-1", Some(&json!({"aliases": {"a": {}}})));
+    migrate(&node, 0, &["start", "a-*", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    let swap = |from: &str, to: &str| {
+        create(&node, to, 1, 0);
+        let actions = json!([{"remove": {"index": from, "alias": "a"}}, {"add": {"index": to, "alias": "a"}}]);
+        node.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
+    };
+    swap("a-1", "b");
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the alias [a] cannot go back: it leads to [b]"));
+    old.node.must(200, "GET", "/a-1/_alias/a", None);
+    swap("b", "a-2");
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert!(takes_writes(&old.node) && !takes_writes(&node));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_finished_wave_gives_way_with_the_present_one() {
+    let old = Old::start();
+    let mut node = node_beside(&old, "");
+    one_index(&old.node);
+    create(&old.node, "b", 1, 0);
+    create(&node, "a-own", 1, 0);
+    for step in ["start a* --wait", "cutover --yes", "finish --yes", "start * --wait", "cutover --yes"] {
+        migrate(&node, 0, &Vec::from_iter(step.split(' ')));
+    }
+    node.kill();
+    migrate(&old.node, 0, &["unfence", "--yes"]);
+    node.restart();
+    wait_until_given_way(&node);
+    assert!(takes_writes(&old.node) && !takes_writes(&node));
+    node.must(403, "POST", "/a-tomorrow/_doc", Some(&json!({})));
+    node.must(201, "POST", "/a-own/_doc", Some(&json!({})));
+    migrate(&node, 0, &["start", "*", "--wait"]);
+    eventually(LIMIT, "the first wave is copied again", || is_current(&old, &node));
 }

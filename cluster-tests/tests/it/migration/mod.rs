@@ -10,6 +10,8 @@ mod night;
 mod old;
 mod planted;
 mod push;
+mod restored;
+mod streams;
 mod untidy;
 mod walk;
 mod way_back;

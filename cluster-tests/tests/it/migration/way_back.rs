@@ -1,4 +1,4 @@
-//! A rollback takes back indices that were closed, or whose names were taken again, after the cut-over.
+//! A rollback takes back what has become of the indices after the cut-over.
 
 use super::walk::migrate;
 use super::{LIMIT, MIGRATION, create, moved, sources, status_of, write};
@@ -94,4 +94,17 @@ fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
     migrate(&node, 0, &["finish", "--yes"]);
     let status = node.must(200, "GET", MIGRATION, None);
     assert!(status["indices"].as_array().unwrap().iter().any(|index| index["index"] == CLONE && index["state"] == "deleted"), "{status}");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
+    let (old, node) = moved("", two_indices);
+    node.must(200, "POST", "/_plugins/_replication/b/_push/_pause", None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the push of [b] is paused"));
+    node.must(200, "POST", "/_plugins/_replication/b/_push/_resume", None);
+    let update = json!({"dynamic": "strict", "_meta": {"v": 2}, "properties": {"later": {"type": "keyword"}}});
+    node.must(200, "PUT", "/a/_mapping", Some(&update));
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(old.node.must(200, "GET", "/a/_mapping", None), node.must(200, "GET", "/a/_mapping", None));
 }

@@ -128,12 +128,20 @@ pub struct Ledger {
     pub creating: BTreeMap<String, IndexUuid>,
     /// The closed indices here that the rollback has opened, each with whether it had a write block.
     pub reopened: BTreeMap<String, bool>,
-    /// The old indices that were closed because they were deleted here.
+    /// The old indices that were closed or blocked because they were deleted here.
     pub closed: BTreeSet<String>,
+    /// Those of them that could only be blocked, each as it was then.
+    pub only_blocked: BTreeMap<String, WriteMark>,
+    /// The selected indices that this cluster had of its own at the start. They do not go back, and all others do.
+    pub own: Option<BTreeSet<IndexUuid>>,
+    /// The aliases that the old indices have had since the cut-over.
+    pub aliases: BTreeSet<String>,
     /// The settings and definitions that the old cluster has refused, each with the reason.
     pub refused: BTreeMap<String, String>,
     /// The patterns of the migrations from the same connection that were finished before this one.
     pub waves: BTreeSet<String>,
+    /// Those migrations, oldest first.
+    pub finished: Vec<Wave>,
     /// Whether the rollback under way has done all but open the old cluster.
     pub is_ready_to_open: bool,
 }
@@ -142,6 +150,26 @@ impl Ledger {
     fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+}
+
+/// An old index at a time. It is the same later only if it has taken no write since.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WriteMark {
+    /// Its UUID.
+    pub uuid: String,
+    /// The `max_seq_no` of each primary that has answered.
+    pub max_seq_nos: Vec<(u32, i64)>,
+}
+
+/// A finished migration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wave {
+    /// Its start, which names its [`FenceRecord`].
+    pub started_millis: i64,
+    /// The names and patterns of its indices, with the exclusions.
+    pub patterns: Vec<String>,
+    /// The indices here that they select, and that were not part of it.
+    pub own: BTreeSet<IndexUuid>,
 }
 
 /// What the fence of a migration has replaced. The old cluster keeps it, so that the fence can be lifted without this one.

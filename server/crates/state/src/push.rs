@@ -1,7 +1,10 @@
 //! The pushes of indices to clusters that are reached over their REST API. How far a push has come is in its retention leases.
 
+use crate::ClusterState;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::sync::Arc;
+use tandem_common::{IndexUuid, feature_level};
 
 /// A place in the changes of one shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,4 +57,22 @@ pub struct Push {
     pub settings: Map<String, Value>,
     /// What those settings were before; null for one that was not set.
     pub former_settings: Map<String, Value>,
+    /// Whether the index no longer has operations that the target may have. Such a push stays paused.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_lost_history: bool,
+}
+
+impl ClusterState {
+    /// Pauses the push of an index for good, because the index keeps its UUID and begins another history. It uses its sequence numbers
+    /// again, so the target would take new operations for repeated ones. `event` completes "the index ...".
+    pub(crate) fn end_pushed_history(&mut self, uuid: &IndexUuid, event: &str) {
+        if self.feature_level < feature_level::MIGRATION_PATTERN {
+            return;
+        }
+        if let Some(push) = self.pushes.get_mut(uuid).map(Arc::make_mut) {
+            push.paused = Some(format!("the index {event}, so the target may have writes that it no longer has"));
+            push.has_lost_history = true;
+            push.epoch = push.epoch.wrapping_add(1);
+        }
+    }
 }

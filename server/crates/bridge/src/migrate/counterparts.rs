@@ -31,10 +31,10 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
         (Some(found), _) if found.alias != work.connection.alias() || (found.target != *name && split_backing_name(name).is_none()) => {
             return Err(failed("it is pushed to another index; delete that push".to_owned()));
         }
-        (Some(found), Some(there)) if found.target_uuid != there.target.uuid => {
-            return Err(failed("the old index was deleted and created again; delete it there, and this one is pushed anew".to_owned()));
-        }
-        (Some(found), Some(_)) => {
+        (Some(found), Some(there)) if !found.has_lost_history => {
+            if found.target_uuid != there.target.uuid {
+                return Err(failed(format!("the old index was deleted and created again; {}", way_out(work, there))));
+            }
             if push::has_not_begun(found) {
                 push::begin(services, &work.context, name).await?;
             }
@@ -65,7 +65,18 @@ async fn require_unused(work: &Work<'_>, there: &OldIndex) -> Result<()> {
     match target::max_seq_nos(&work.connection, &there.name, &there.target.uuid).await {
         Ok(shards) if !shards.is_empty() && shards.values().all(|max_seq_no| *max_seq_no < 0) => Ok(()),
         Err(error) if !is_lasting(&error) => Err(error),
-        _ => Err(failed("the old cluster has another index of that name; delete it there, and this one is pushed anew".to_owned())),
+        _ => Err(failed(format!("the old cluster has another index of that name, or another history of it; {}", way_out(work, there)))),
+    }
+}
+
+/// Says how to get an old index out of the way. A backing index comes about only with its stream, or by a rollover from the one before.
+fn way_out(work: &Work<'_>, there: &OldIndex) -> String {
+    let Some(stream) = &there.target.stream else { return "delete it there, and this one is pushed anew".to_owned() };
+    match work.services.cluster.state().data_streams.get(stream) {
+        Some(here) if here.indices.len() as u64 != here.generation => {
+            format!("reindex the data stream [{stream}] here into a new one and delete it, because it no longer has every generation")
+        }
+        _ => format!("delete the data stream [{stream}] there, and this one is pushed anew"),
     }
 }
 

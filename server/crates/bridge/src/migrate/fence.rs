@@ -14,8 +14,8 @@ use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, FencedName
 
 const SETTINGS: &str = "/_cluster/settings?flat_settings=true";
 
-fn path(migration: &Migration) -> String {
-    format!("/_ingest/pipeline/{FENCE_RECORD}{}", migration.started_millis)
+fn path(started_millis: i64) -> String {
+    format!("/_ingest/pipeline/{FENCE_RECORD}{started_millis}")
 }
 
 /// Returns the settings that block writes. Pure.
@@ -24,8 +24,8 @@ pub(super) fn write_block() -> Map<String, Value> {
 }
 
 #[tandem_common::boxed]
-async fn read(work: &Work<'_>) -> Result<Option<FenceRecord>> {
-    match work.connection.fetch(&path(work.migration)).await {
+async fn read(work: &Work<'_>, started_millis: i64) -> Result<Option<FenceRecord>> {
+    match work.connection.fetch(&path(started_millis)).await {
         Ok(answer) => Ok(answer.as_object().and_then(|pipelines| pipelines.values().next()).and_then(FenceRecord::from_pipeline)),
         Err(error) if error.status() == 404 => Ok(None),
         Err(error) => Err(error),
@@ -34,14 +34,20 @@ async fn read(work: &Work<'_>) -> Result<Option<FenceRecord>> {
 
 /// A user who may not read the record has not stored one either.
 #[tandem_common::boxed]
-async fn read_if_allowed(work: &Work<'_>) -> Result<Option<FenceRecord>> {
-    read(work).await.or_else(|error| if is_lasting(&error) { Ok(None) } else { Err(error) })
+async fn read_if_allowed(work: &Work<'_>, started_millis: i64) -> Result<Option<FenceRecord>> {
+    read(work, started_millis).await.or_else(|error| if is_lasting(&error) { Ok(None) } else { Err(error) })
 }
 
 /// Whether a person has lifted the fence, so that the old cluster takes writes.
 #[tandem_common::boxed]
 pub(super) async fn is_lifted(work: &Work<'_>) -> Result<bool> {
-    Ok(read_if_allowed(work).await?.is_some_and(|record| record.is_lifted))
+    is_lifted_of(work, work.migration.started_millis).await
+}
+
+/// The same for the migration from this connection that has started at that time.
+#[tandem_common::boxed]
+pub(super) async fn is_lifted_of(work: &Work<'_>, started_millis: i64) -> Result<bool> {
+    Ok(read_if_allowed(work, started_millis).await?.is_some_and(|record| record.is_lifted))
 }
 
 /// Returns the selected indices that were created in the old cluster since the cut-over began. Pure.
@@ -74,7 +80,7 @@ pub(super) async fn raise(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> 
 
 #[tandem_common::boxed]
 async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Result<()> {
-    let (connection, migration, stored) = (&work.connection, &*work.migration, read(work).await?);
+    let (connection, migration, stored) = (&work.connection, &*work.migration, read(work, work.migration.started_millis).await?);
     // Only a new cut-over overrules a person.
     if stored.as_ref().is_some_and(|record| record.is_lifted) && migration.phase != Phase::StoppingWrites {
         return Ok(());
@@ -87,7 +93,7 @@ async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Resul
         record.names = fenced_names(&migration.patterns, settings);
     }
     if stored.as_ref() != Some(&record) {
-        connection.json(Method::PUT, &path(migration), Some(&record.to_pipeline())).await?;
+        connection.json(Method::PUT, &path(migration.started_millis), Some(&record.to_pipeline())).await?;
     }
     let blocks: Vec<Update> = strays.iter().map(|there| there.lacking(&write_block())).collect();
     survey::put_settings(connection, blocks).await?;
@@ -160,9 +166,13 @@ fn rule(patterns: &[String], former: &str) -> Option<String> {
 /// Gives the old cluster back all that the fence and the blocks have replaced, and deletes the record.
 #[tandem_common::boxed]
 pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
-    let (connection, migration, record) = (&work.connection, &*work.migration, read_if_allowed(work).await?);
+    let (connection, migration, record) = (&work.connection, &*work.migration, read_if_allowed(work, work.migration.started_millis).await?);
     let mut updates = Vec::new();
     for (name, there) in old {
+        // A write would bring all its deleted documents back.
+        if super::only_blocked::mark_of(&migration.ledger, name).is_some_and(|mark| mark.uuid == there.target.uuid) {
+            continue;
+        }
         let noted = counterpart(old, migration, name).and(migration.indices.get(name)).map(|noted| &noted.former_settings);
         let recorded = record.as_ref().and_then(|record| record.indices.get(&there.name)).filter(|fenced| fenced.uuid == there.target.uuid);
         let former = noted.filter(|former| !former.is_empty()).or(recorded.map(|fenced| &fenced.settings));
@@ -178,7 +188,7 @@ pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
         }
     }
     // A record that stays describes the settings as they are.
-    match connection.json(Method::DELETE, &path(migration), None).await {
+    match connection.json(Method::DELETE, &path(migration.started_millis), None).await {
         Err(error) if !is_lasting(&error) => Err(error),
         _ => Ok(()),
     }

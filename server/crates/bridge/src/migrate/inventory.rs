@@ -1,7 +1,7 @@
 //! Lists the indices of an old cluster, and judges each.
 
-use super::peculiar;
 use super::plan::Item;
+use super::{only_blocked, peculiar};
 use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
@@ -27,7 +27,7 @@ pub(super) struct Listed {
     pub(super) misfit: Option<String>,
 }
 
-/// Returns the selected indices of the old cluster, by their names here. Those that were closed in place of a deletion do not count.
+/// Returns the selected indices of the old cluster, by their names here. Those that were closed or blocked in place of a deletion do not count.
 pub(super) async fn list_with_closed(
     services: &CcrServices,
     connection: &Connection,
@@ -60,7 +60,14 @@ pub(super) async fn list_with_closed(
             )
         })
     };
-    Ok(rows.as_array().into_iter().flatten().filter_map(listed).collect())
+    let mut all: BTreeMap<String, Listed> = rows.as_array().into_iter().flatten().filter_map(listed).collect();
+    if let Some(migration) = state.migrations.get(connection.alias()) {
+        let with_mark = |one: &Listed| Some((one.name_there.clone(), only_blocked::mark_of(&migration.ledger, &one.name)?.clone()));
+        let marked: BTreeMap<_, _> = all.values().filter_map(with_mark).collect();
+        let deleted = only_blocked::unchanged(connection, marked).await?;
+        all.retain(|_, one| !deleted.contains(&one.name_there));
+    }
+    Ok(all)
 }
 
 /// Whether the index of this name follows its namesake in the old cluster.

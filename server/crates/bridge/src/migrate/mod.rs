@@ -24,12 +24,14 @@ mod inventory;
 mod kept;
 mod last_writes;
 mod left_behind;
+mod only_blocked;
 mod peculiar;
 mod phases;
 pub mod plan;
 pub mod rollback;
 mod set_aside;
 pub mod status;
+mod strayed_aliases;
 mod survey;
 mod waves;
 mod way_back;
@@ -163,7 +165,10 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     // What a finished migration has copied is this cluster's own.
     let earlier = before.filter(|before| before.phase != Phase::Finished).map(|before| before.ledger.clone()).unwrap_or_default();
     let copied = earlier.copied.into_iter().chain(definition_sync::names_of(&plan.items)).collect();
-    let closed = before.map(|before| before.ledger.closed.clone()).unwrap_or_default();
+    let (closed, only_blocked) =
+        before.map(|before| (before.ledger.closed.clone(), before.ledger.only_blocked.clone())).unwrap_or_default();
+    let own = Some(way_back::own_indices(&services.cluster.state(), alias, &selection.indices));
+    let finished = before.map(|before| waves::records(&state, before)).unwrap_or_default();
     let skipped = plan.refused_indices().cloned().collect();
     let waves = before.map(|before| waves::finished(before)).unwrap_or_default();
     let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
@@ -184,7 +189,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         user: None,
         detail: None,
         failure: None,
-        ledger: Ledger { copied, closed, skipped, waves, ..Ledger::default() },
+        ledger: Ledger { copied, skipped, closed, only_blocked, own, waves, finished, ..Ledger::default() },
     };
     retry_on_conflict(context, || async {
         let state = services.cluster.state();

@@ -5,7 +5,7 @@
 
 use super::cutover::{for_each, was_blocked};
 use super::fence::{self, write_block};
-use super::phases::{Attempt, Work, failed};
+use super::phases::{Attempt, Work, failed, is_lasting};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
 use super::{Plan, Selection, closed, following, set_aside};
@@ -70,8 +70,9 @@ async fn behind(work: &Work<'_>, names: &[String], allowed: u64) -> Result<Optio
         let pending: u64 = shards.iter().map(|shard| shard.pending).sum();
         let why = shards.iter().find_map(|shard| shard.failure.as_ref()).map(|failure| format!(": {failure}")).unwrap_or_default();
         match &push.paused {
-            Some(reason) if pending > 0 => Err(failed(format!("the push of [{name}] is paused: {reason}"))),
-            _ => Ok((pending > allowed).then(|| format!("the old cluster lacks up to [{pending}] operations of [{name}]{why}"))),
+            // Also with nothing pending: the reason may be that the two indices differ.
+            Some(reason) => Err(failed(format!("the push of [{name}] is paused: {reason}; mend that, and resume it"))),
+            None => Ok((pending > allowed).then(|| format!("the old cluster lacks up to [{pending}] operations of [{name}]{why}"))),
         }
     });
     Ok(waits.await?.into_iter().flatten().next())
@@ -110,6 +111,7 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     if !has_aliases {
         return Ok(Attempt::Waiting("the aliases have not moved yet".to_owned()));
     }
+    send_mappings(work, &known).await?;
     refuse_stalled(work, &old).await?;
     work.migration.ledger.is_ready_to_open = true;
     Ok(Attempt::Done(Phase::Restoring))
@@ -121,6 +123,28 @@ async fn check(work: &mut Work<'_>) -> Result<(Survey, bool)> {
     let mut old = survey::take(work).await?;
     let mirrored = way_back::mirror(work, &mut old).await?;
     if mirrored.obstacles.is_empty() { Ok((old, mirrored.has_aliases)) } else { Err(failed(mirrored.obstacles.join("; "))) }
+}
+
+/// Sends the changes of the mappings that no document has taken along. What is refused is noted.
+#[tandem_common::boxed]
+async fn send_mappings(work: &mut Work<'_>, names: &[String]) -> Result<()> {
+    let (state, connection) = (&*work.services.cluster.state(), &work.connection);
+    let sent = for_each(names.to_vec(), |name| async move {
+        let index = state.index(&name)?;
+        let found = state.pushes.get(&index.uuid).ok_or_else(|| failed(format!("[{name}] has no push")))?;
+        match push::mapping::send_all(connection, found, &index.mapping).await {
+            Err(error) if !is_lasting(&error) => Err(error),
+            sent => Ok((format!("the mapping of [{name}]"), sent.err())),
+        }
+    });
+    let outcomes: Vec<(String, Option<Error>)> = sent.await?;
+    for (subject, refusal) in outcomes {
+        match refusal {
+            Some(error) => work.migration.ledger.refused.insert(subject, error.to_string()),
+            None => work.migration.ledger.refused.remove(&subject),
+        };
+    }
+    Ok(())
 }
 
 /// Blocks writes here once the old cluster has them all. Returns what that waits for.

@@ -1,11 +1,12 @@
-//! Frees the name of an old index that was deleted here, when another index or an alias has taken it.
+//! Frees the name of an old index that was deleted here, when another index or an alias has taken it. An index that was restored in
+//! place counts as another.
 //!
 //! The old cluster cannot rename an index, and has no undo. So the index is cloned, and gives way only when the clone has its documents.
 
 use super::closed;
 use super::phases::{Work, is_lasting};
 use super::survey::{self, OldIndex, Survey};
-use super::way_back::{blocked, require_acknowledged, selected};
+use super::way_back::{CLOSING, blocked, require_acknowledged, selected};
 use crate::{Connection, Method, encode};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
@@ -32,16 +33,17 @@ pub(super) async fn note_clones(work: &mut Work<'_>) {
     work.migration.ledger.closed.extend(clones.into_keys());
 }
 
-/// Whether an old index is the counterpart of one that was deleted here. Pure.
+/// Whether an old index is the counterpart of one that was deleted here, or that has lost its history. Pure.
 fn is_deleted(state: &ClusterState, migration: &Migration, name: &str, there: &OldIndex) -> bool {
     let is_known = match migration.ledger.old_uuids.get(name) {
         Some(uuid) => *uuid == there.target.uuid,
         None => migration.ledger.closed.contains(name) && (there.is_closed() || there.target.is_blocked()),
     };
-    is_known
-        && there.target.stream.is_none()
-        && !state.indices.get(name).is_some_and(|index| migration.has(index))
-        && state.pushes.values().all(|push| push.target_uuid != there.target.uuid)
+    let is_over = match state.pushes.values().find(|push| push.target_uuid == there.target.uuid) {
+        Some(push) => push.has_lost_history,
+        None => !state.indices.get(name).is_some_and(|index| migration.has(index)),
+    };
+    is_known && there.target.stream.is_none() && is_over
 }
 
 /// Sets aside the deleted indices whose names are in use here again, and takes them out of `old`. Returns why some stay.
@@ -56,7 +58,7 @@ pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<
         match move_to_clone(work, &name, there).await {
             Ok(()) => _ = old.remove(&name),
             Err(error) if is_lasting(&error) => {
-                obstacles.push(format!("the deleted index [{name}] keeps its name in the old cluster; delete it there: {error}"));
+                obstacles.push(format!("the former index [{name}] keeps its name in the old cluster; delete it there: {error}"));
             }
             Err(error) => return Err(error),
         }
@@ -80,7 +82,7 @@ async fn move_to_clone(work: &mut Work<'_>, name: &str, there: &OldIndex) -> Res
     work.migration.indices.remove(name);
     work.migration.ledger.old_uuids.remove(name);
     work.migration.ledger.closed.remove(name);
-    closed::close_there(work, &BTreeSet::from([clone]), "closing the indices that were deleted here").await
+    closed::close_there(work, &BTreeSet::from([clone]), CLOSING).await
 }
 
 /// Clones a blocked index, unless an earlier attempt has, and fails until the clone has as many documents. The names are encoded.

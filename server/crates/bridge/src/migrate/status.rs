@@ -84,7 +84,8 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
     let mut status = IndexStatus { index: name.clone(), state: "waiting", ..IndexStatus::default() };
     let has_moved = migration.phase.leads_here() || matches!(migration.phase, Phase::DrainingPush | Phase::Restoring);
     let Some(index) = state.indices.get(&name) else {
-        return if has_moved || !migration.indices.contains_key(&name) { IndexStatus { state: "deleted", ..status } } else { status };
+        let is_deleted = has_moved || migration.ledger.closed.contains(&name) || !migration.indices.contains_key(&name);
+        return if is_deleted { IndexStatus { state: "deleted", ..status } } else { status };
     };
     if let Some(entry) = state.replications.get(&name) {
         if entry.state != ReplicationState::Running {

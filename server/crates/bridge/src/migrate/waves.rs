@@ -1,18 +1,69 @@
 //! A move in waves: what a finished migration has moved is this cluster's own, and a later one from the same connection leaves it alone.
 
 use super::definitions::POLICY;
+use super::fence;
+use super::phases::Work;
 use super::plan::Item;
+use super::way_back::{is_led_here, selected};
 use std::collections::BTreeSet;
-use tandem_common::pattern;
+use tandem_common::{IndexUuid, Result, pattern};
 use tandem_state::ClusterState;
 use tandem_state::definitions::{Definitions, Kind};
-use tandem_state::migration::{Migration, Phase, selects};
+use tandem_state::migration::{Migration, Phase, Wave, selects, selects_index};
 use tandem_state::streams::split_backing_name;
 
 /// Returns the patterns of the waves that are finished, given the last migration. Pure.
 pub(super) fn finished(last: &Migration) -> BTreeSet<String> {
     let own = last.patterns.iter().filter(|one| last.phase == Phase::Finished && !one.starts_with('-'));
     own.chain(&last.ledger.waves).cloned().collect()
+}
+
+/// Returns those waves. Pure.
+pub(super) fn records(state: &ClusterState, last: &Migration) -> Vec<Wave> {
+    let mut waves = last.ledger.finished.clone();
+    if last.phase == Phase::Finished {
+        let moved: BTreeSet<IndexUuid> = selected(state, last).iter().map(|index| index.uuid.clone()).collect();
+        let own = state.indices.values().filter(|index| last.selects(&index.name) && !moved.contains(&index.uuid));
+        let own = own.map(|index| index.uuid.clone()).collect();
+        waves.push(Wave { started_millis: last.started_millis, patterns: last.patterns.clone(), own });
+    }
+    waves
+}
+
+/// Makes the waves whose fences a person has lifted part of this migration, so that they give way with it and can be moved again.
+#[tandem_common::boxed]
+pub(super) async fn take_in_lifted(work: &mut Work<'_>) -> Result<()> {
+    for wave in work.migration.ledger.finished.clone() {
+        if !fence::is_lifted_of(work, wave.started_millis).await? {
+            continue;
+        }
+        let (state, migration) = (work.services.cluster.state(), &mut *work.migration);
+        for index in state.indices.values().filter(|index| selects_index(&wave.patterns, &index.name) && is_led_here(&state, index)) {
+            if !wave.own.contains(&index.uuid) {
+                migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
+            }
+        }
+        migration.patterns = united(&migration.patterns, &wave.patterns);
+        migration.ledger.waves.retain(|one| !wave.patterns.contains(one));
+        migration.ledger.finished.retain(|other| *other != wave);
+        if let Some(own) = &mut migration.ledger.own {
+            own.extend(wave.own);
+        }
+    }
+    Ok(())
+}
+
+/// Returns the patterns of both, without the exclusions of either that the other selects. Pure.
+fn united(one: &[String], other: &[String]) -> Vec<String> {
+    let mut all = Vec::new();
+    for (patterns, others) in [(one, other), (other, one)] {
+        for text in patterns {
+            if !all.contains(text) && text.strip_prefix('-').is_none_or(|excluded| !selects(others, excluded)) {
+                all.push(text.clone());
+            }
+        }
+    }
+    all
 }
 
 /// Adds the exclusions that keep patterns from selecting what earlier waves have moved. Pure.
@@ -75,6 +126,14 @@ pub(super) fn keep_own_definitions(state: &ClusterState, last: &Migration, items
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn two_waves_together_exclude_only_what_neither_has_moved() {
+        let patterns = |list: &str| Vec::from_iter(list.split(',').map(str::to_owned));
+        for (one, other, expected) in [("*,-a*", "a*", "*,a*"), ("b*", "*,-b*,-mine", "b*,*,-mine"), ("a", "a", "a")] {
+            assert_eq!(united(&patterns(one), &patterns(other)), patterns(expected));
+        }
+    }
 
     #[test]
     fn a_later_wave_selects_nothing_that_an_earlier_one_has_moved() {

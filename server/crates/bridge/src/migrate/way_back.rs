@@ -4,9 +4,10 @@
 
 use super::cutover::for_each;
 use super::fence::{self, write_block};
+use super::inventory::is_followed;
 use super::phases::{Attempt, Work, is_lasting};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{closed, counterparts, creating, definition_sync, index_settings, set_aside};
+use super::{closed, counterparts, creating, definition_sync, index_settings, only_blocked, set_aside, strayed_aliases, waves};
 use crate::push::{self, target::FENCE};
 use crate::{Connection, Method};
 use serde_json::Value;
@@ -14,11 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::admin::block;
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, IndexUuid, Result};
 use tandem_failover::workflow::retry_on_conflict;
-use tandem_state::migration::{Migration, Phase};
+use tandem_state::migration::{Migration, Phase, selects_index};
 use tandem_state::resolve::IndexNames;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexState};
+
+/// The subject under which the ledger notes that the old cluster does not close indices.
+pub(super) const CLOSING: &str = "closing the indices that were deleted here";
 
 /// How far the old cluster is from being as this one.
 pub(super) struct Mirrored {
@@ -33,16 +37,26 @@ pub(super) fn present(state: &ClusterState, migration: &Migration) -> Vec<Arc<In
     migration.indices.keys().filter_map(|name| state.indices.get(name)).filter(|index| migration.has(index)).cloned().collect()
 }
 
-/// Returns those, and the selected indices that were created here since. Pure.
+/// Returns those, and the selected indices that have come about here since the start. Pure.
 pub(super) fn selected(state: &ClusterState, migration: &Migration) -> Vec<Arc<IndexMetadata>> {
     let is_new = |index: &IndexMetadata| {
-        index.creation_date >= migration.started_millis
-            && !index.is_branch()
-            && !state.replications.contains_key(&index.name)
-            && !state.is_retired(index)
+        // Without a ledger there is only the date, which a restored index takes from its snapshot.
+        migration.ledger.own.as_ref().map_or(index.creation_date >= migration.started_millis, |own| !own.contains(&index.uuid))
+            && is_led_here(state, index)
             && migration.selects(&index.name)
     };
     state.indices.values().filter(|index| migration.has(index) || is_new(index)).cloned().collect()
+}
+
+/// Whether an index is neither a follower, nor a branch, nor retired. Pure.
+pub(super) fn is_led_here(state: &ClusterState, index: &IndexMetadata) -> bool {
+    !index.is_branch() && !state.replications.contains_key(&index.name) && !state.is_retired(index)
+}
+
+/// Returns the indices that the patterns select, but for the copies from the connection `alias`. Pure.
+pub(super) fn own_indices(state: &ClusterState, alias: &str, patterns: &[String]) -> BTreeSet<IndexUuid> {
+    let is_own = |index: &&Arc<IndexMetadata>| selects_index(patterns, &index.name) && !is_followed(state, alias, &index.name);
+    state.indices.values().filter(is_own).map(|index| index.uuid.clone()).collect()
 }
 
 /// Keeps the old cluster fenced and, if it is pushed to, current.
@@ -75,6 +89,7 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
     definition_sync::send(work).await?;
     let indices = selected(&work.services.cluster.state(), work.migration);
     creating::settle(work, old);
+    strayed_aliases::note(work.migration, old);
     let (mut obstacles, mut has_changed, mut failure) = (set_aside::free_names(work, old).await?, false, None);
     let announced = creating::announce(work, old, &indices);
     for index in indices {
@@ -95,7 +110,10 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
     }
     failure.map_or(Ok(()), Err)?;
     index_settings::send(work, old).await?;
-    Ok(Mirrored { obstacles, has_aliases: announced.is_empty() && send_aliases(work, old).await? })
+    let strayed = strayed_aliases::find(work).await?;
+    let has_aliases = announced.is_empty() && strayed.is_empty() && send_aliases(work, old).await?;
+    obstacles.extend(strayed);
+    Ok(Mirrored { obstacles, has_aliases })
 }
 
 /// Moves the aliases in one request, and then closes the indices that were deleted here. Returns `false` if that has to wait.
@@ -159,6 +177,7 @@ pub(super) async fn require_acknowledged(connection: &Connection, path: &str, bo
 #[tandem_common::boxed]
 async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<()> {
     let (migration, mut updates, mut open, mut closed) = (&mut *work.migration, Vec::new(), BTreeSet::new(), Vec::new());
+    let mut blocked_now: Vec<(String, String)> = Vec::new();
     migration.ledger.closed.retain(|name| old.contains_key(name) || set_aside::is_clone(name));
     for name in deleted {
         migration.ledger.settings.remove(name);
@@ -176,11 +195,15 @@ async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<
         // A closed backing index would fail the searches of its data stream.
         if there.target.stream.is_none() {
             open.insert(there.name.clone());
-            closed.push(name.clone());
         }
+        closed.push(name.clone());
+        blocked_now.push((name.clone(), there.name.clone()));
     }
     survey::put_settings(&work.connection, updates).await?;
-    closed::close_there(work, &open, "closing the indices that were deleted here").await?;
+    closed::close_there(work, &open, CLOSING).await?;
+    let may_be_open = work.migration.ledger.refused.contains_key(CLOSING);
+    blocked_now.retain(|(_, there)| may_be_open || !open.contains(there));
+    only_blocked::note(work, blocked_now).await?;
     work.migration.ledger.closed.extend(closed);
     Ok(())
 }
@@ -225,6 +248,7 @@ pub(super) async fn remove_pushes(work: &Work<'_>) -> Result<()> {
 /// Leaves the writes to the old cluster, whose fence a person has lifted. No index there is known to have all documents.
 #[tandem_common::boxed]
 pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
+    waves::take_in_lifted(work).await?;
     let mut names = Vec::new();
     for index in selected(&work.services.cluster.state(), work.migration) {
         work.migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());

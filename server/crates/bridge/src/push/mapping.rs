@@ -1,21 +1,57 @@
 //! Sends the fields that a target lacks. Those that it has stay as they are, because they may be what ours were translated from.
+//!
+//! The options of the whole mapping are sent only to an index that the writes have moved from, and only when it has every document:
+//! `strict` would refuse one that was written before it.
 
-use super::target::Target;
-use crate::{Connection, Method, encode};
+use super::target::{Target, stops_other_writers};
+use crate::{Connection, Method, encode, translate};
 use serde_json::{Map, Value, json};
 use tandem_common::Result;
 use tandem_mapping::Mapping;
 use tandem_state::push::Push;
 
-pub(super) async fn send(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
-    let target = Target::describe(connection, &push.target).await?;
-    let fields = lacking(&mapping.to_json()["properties"], &target.mappings["properties"]);
+/// The options of a whole mapping that an update can change.
+const OPTIONS: [&str; 7] =
+    ["dynamic", "_meta", "dynamic_templates", "dynamic_date_formats", "date_detection", "numeric_detection", "derived"];
+
+/// Sends what the target needs to take the documents.
+pub(super) async fn send_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
+    let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
+    put_fields(connection, push, &here, &target).await?;
+    let is_strict = |mappings: &Value| mappings["dynamic"].as_str().map(|dynamic| dynamic.starts_with("strict"));
+    if (push.is_back || stops_other_writers(push)) && is_strict(&target.mappings) == Some(true) && is_strict(&here) == Some(false) {
+        put(connection, push, &push.target, &Value::from_iter([("dynamic", here["dynamic"].clone())])).await?;
+    }
+    Ok(())
+}
+
+/// Sends the fields and the options to a target that has every document.
+#[tandem_common::boxed]
+pub(crate) async fn send_all(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
+    let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
+    put_fields(connection, push, &here, &target).await?;
+    let mut options: Map<String, Value> = OPTIONS.iter().filter_map(|key| Some(((*key).to_owned(), here.get(*key)?.clone()))).collect();
+    options.retain(|key, ours| target.mappings[key.as_str()] != *ours);
+    if !options.is_empty() {
+        let translated = translate::index(connection.version().await?, &target.settings, &target.mappings, true).mappings;
+        options.retain(|key, ours| translated[key.as_str()] != *ours);
+    }
+    if options.is_empty() { Ok(()) } else { put(connection, push, &push.target, &Value::Object(options)).await }
+}
+
+#[tandem_common::boxed]
+async fn put_fields(connection: &Connection, push: &Push, here: &Value, target: &Target) -> Result<()> {
+    let fields = lacking(&here["properties"], &target.mappings["properties"]);
     if fields.is_empty() {
         return Ok(());
     }
+    put(connection, push, push.target_stream.as_ref().unwrap_or(&push.target), &json!({"properties": fields})).await
+}
+
+#[tandem_common::boxed]
+async fn put(connection: &Connection, push: &Push, name: &str, update: &Value) -> Result<()> {
     let of_type = push.target_type.as_ref().map(|name| format!("/{}", encode(name))).unwrap_or_default();
-    let path = format!("/{}/_mapping{of_type}", encode(push.target_stream.as_ref().unwrap_or(&push.target)));
-    connection.json(Method::PUT, &path, Some(&json!({"properties": fields}))).await.map(drop)
+    connection.json(Method::PUT, &format!("/{}/_mapping{of_type}", encode(name)), Some(update)).await.map(drop)
 }
 
 /// Returns the `properties` or `fields` that add to `there` what only `here` has. It recurses as deep as a mapping may be. Pure.

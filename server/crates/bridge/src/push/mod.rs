@@ -4,7 +4,7 @@
 //! settled (`bulk`). What is sent twice does no harm, because the target refuses a version that is not above its own.
 
 mod bulk;
-mod mapping;
+pub(super) mod mapping;
 mod overview;
 pub(super) mod target;
 mod task;
@@ -207,6 +207,7 @@ async fn prepare(
         is_back: leader.is_some(),
         settings,
         former_settings,
+        has_lost_history: false,
     };
     change(services, context, &index.uuid, None, Some(push)).await
 }
@@ -253,10 +254,17 @@ pub(crate) async fn begin(services: &CcrServices, context: &Context, index: &str
 #[tandem_common::boxed]
 pub(crate) async fn release(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let (index, push) = push_of(&services.cluster.state(), index)?;
+    if push.has_lost_history {
+        return Ok(());
+    }
     change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: None, ..Push::clone(&push) })).await
 }
 
 async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, mut push: Push) -> Result<()> {
+    if push.has_lost_history {
+        let (name, reason) = (&index.name, push.paused.unwrap_or_default());
+        return Err(Error::illegal_argument(format!("the push of [{name}] cannot go on: {reason}; delete it, and push to a new index")));
+    }
     let connection = Connection::get(services, &push.alias)?;
     let mut stored = target::put_settings(&connection, &push.target, &push.settings).await;
     // A cluster may limit its shards, or prescribe the number of replicas. That must not close the way back.
@@ -295,7 +303,7 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str) -> Re
 /// Resumes a push. What others have written to the target until now is accepted.
 ///
 /// # Errors
-/// The index has no push, or it runs; the target is gone or does not answer.
+/// The index has no push, or it runs or has lost its history; the target is gone or does not answer.
 #[tandem_common::boxed]
 pub async fn resume(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
     access::require_cluster(&services.access, context, &[WRITE_THERE])?;

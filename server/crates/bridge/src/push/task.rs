@@ -124,7 +124,7 @@ impl Task {
         // Read after the changes, so that it has every field that they need.
         let fields = primary.mapping();
         if self.mapping_version != Some(fields.version) {
-            mapping::send(&connection, &self.push, &fields).await?;
+            mapping::send_fields(&connection, &self.push, &fields).await?;
             self.mapping_version = Some(fields.version);
         }
         if let Some((batch, next)) = &mut self.unsettled {

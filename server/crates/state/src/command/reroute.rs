@@ -390,6 +390,9 @@ impl RerouteCommand {
         if !never {
             metadata.primary_term = random_term_in_next_block(metadata.primary_term, facts.number());
         }
+        if !never {
+            state.end_pushed_history(&index.uuid, "has got a stale or empty primary");
+        }
         super::lead::pause_after_data_loss(state, name, facts);
         Ok(vec![Decision { decider: self.decider(), verdict: Verdict::Yes, explanation: "ignore deciders".into() }])
     }

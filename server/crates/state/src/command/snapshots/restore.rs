@@ -73,6 +73,7 @@ impl StartRestore {
             self.inherit_from_closed(closed, &mut index);
             reason = UnassignedReason::ExistingIndexRestored;
             state.kept_open.remove(&index.uuid);
+            state.end_pushed_history(&index.uuid, "was restored from a snapshot");
         }
         for shard in &mut index.shards {
             shard.history = HistoryId(format!("{RESTORED_HISTORY_PREFIX}{}", facts.history_id()));

@@ -1,0 +1,84 @@
+//! What a snapshot restores after the cut-over goes back.
+
+use super::old::Old;
+use super::walk::migrate;
+use super::{LIMIT, MIGRATION, create, node_beside, sources, write};
+use serde_json::json;
+use tandem_cluster_tests::process::{TestNode, eventually};
+use tempfile::TempDir;
+
+/// Starts an old cluster, and a node that has the repository `r`.
+fn with_repository() -> (Old, TestNode, TempDir) {
+    let (old, folder) = (Old::start(), tempfile::tempdir().unwrap());
+    let mut node = node_beside(&old, "");
+    node.kill();
+    node.configure([format!("path.repo={}", folder.path().display())]);
+    node.restart();
+    node.must(200, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": {"location": "r"}})));
+    (old, node, folder)
+}
+
+fn snapshot(node: &TestNode, index: &str) {
+    node.must(200, "PUT", &format!("/_snapshot/r/{index}?wait_for_completion=true"), Some(&json!({"indices": index})));
+}
+
+fn restore(node: &TestNode, index: &str) {
+    node.must(200, "POST", &format!("/_snapshot/r/{index}/_restore?wait_for_completion=true"), Some(&json!({"indices": index})));
+}
+
+/// Takes a snapshot, pushes a write, and restores the snapshot in place.
+fn undo_a_pushed_write(old: &Old, node: &TestNode, index: &str) {
+    snapshot(node, index);
+    node.must(201, "PUT", &format!("/{index}/_doc/undone"), Some(&json!({"n": 666})));
+    eventually(LIMIT, "the write is pushed", || sources(&old.node, index).contains_key("undone"));
+    node.must(200, "POST", &format!("/{index}/_close"), None);
+    restore(node, index);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_restore_in_place_ends_a_push() {
+    const PUSH: &str = "/_plugins/_replication/a/_push";
+    let (old, node, _folder) = with_repository();
+    create(&node, "a", 1, 0);
+    node.must(200, "PUT", PUSH, Some(&json!({"target_alias": "old"})));
+    undo_a_pushed_write(&old, &node, "a");
+    let status = node.must(200, "GET", PUSH, None);
+    assert!(status["status"] == "PAUSED" && status["reason"].to_string().contains("restored from a snapshot"), "{status}");
+    assert!(node.must(400, "POST", &format!("{PUSH}/_resume"), None).to_string().contains("push to a new index"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn restored_indices_go_back_and_what_they_replace_is_kept() {
+    let (old, node, _folder) = with_repository();
+    for name in ["older", "own"] {
+        create(&node, name, 1, 0);
+        write(&node, name, 0..10, "here");
+    }
+    snapshot(&node, "older");
+    node.must(200, "DELETE", "/older", None);
+    for name in ["quiet", "written"] {
+        create(&old.node, name, 1, 0);
+        write(&old.node, name, 0..10, "first");
+    }
+    migrate(&node, 0, &["start", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    restore(&node, "older");
+    undo_a_pushed_write(&old, &node, "quiet");
+    undo_a_pushed_write(&old, &node, "written");
+    node.must(201, "PUT", "/written/_doc/undone", Some(&json!({"n": 7})));
+    migrate(&node, 0, &["rollback", "--yes"]);
+
+    for name in ["older", "quiet", "written"] {
+        assert_eq!(sources(&old.node, name), sources(&node, name), "{name}");
+        old.node.must(201, "POST", &format!("/{name}/_doc"), Some(&json!({})));
+        node.must(403, "POST", &format!("/{name}/_doc"), Some(&json!({})));
+    }
+    node.must(201, "POST", "/own/_doc", Some(&json!({})));
+    let status = node.must(200, "GET", MIGRATION, None);
+    let mut names = status["indices"].as_array().unwrap().iter().filter_map(|index| index["index"].as_str());
+    let clone = names.find(|name| name.starts_with(".tandem-deleted-written-")).expect("the status lists the clone");
+    old.node.must(200, "POST", &format!("/{clone}/_open"), None);
+    assert_eq!(sources(&old.node, clone)["undone"], json!({"n": 666}));
+}
