@@ -1,6 +1,7 @@
 //! Automatic failover, with two clusters and a witness of one node each. The simulations cover the timing of faults.
 
 mod copies;
+mod hidden;
 mod operations;
 pub(crate) mod regions;
 mod rejoin;

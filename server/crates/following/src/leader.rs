@@ -116,7 +116,7 @@ fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchI
                 name: index.name.clone(),
                 uuid: index.uuid.to_string(),
                 is_open,
-                is_hidden: index.is_hidden(),
+                is_hidden: index.is_hidden() && !index.stays_replicated,
                 primaries_active: primaries_active(state, index),
                 leader_cluster: state
                     .replications
@@ -190,6 +190,7 @@ pub fn read_metadata_at(json: &[u8], level: u32) -> Result<IndexMetadata> {
     let mut index: IndexMetadata = serde_json::from_slice(json).map_err(unreadable)?;
     if level < tandem_common::feature_level::FOLLOWER_PLACEMENT {
         index.own_filters.clear();
+        index.stays_replicated = false;
     }
     Ok(index)
 }

@@ -675,6 +675,7 @@ mod tests {
             shards: vec![shard],
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
+            stays_replicated: false,
         };
         let (index, allocation_id, session) = (Arc::new(index), AllocationId("a".into()), session.map(SessionId));
         Desired {

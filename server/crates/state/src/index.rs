@@ -42,6 +42,9 @@ pub struct IndexMetadata {
     /// The keys of the allocation filters that were overridden when the index was promoted. Its followers keep their own for these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub own_filters: Vec<String>,
+    /// Whether the patterns of groups and rules match the index although it is hidden, because it was replicated before.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stays_replicated: bool,
 }
 
 /// Open or closed.

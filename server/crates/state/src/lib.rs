@@ -19,6 +19,7 @@ pub mod encoding;
 pub mod facts;
 pub mod groups;
 pub mod health;
+mod hidden;
 pub mod incarnation;
 mod index;
 pub mod index_names;

@@ -184,7 +184,7 @@ impl ClusterState {
             // As auto-follow does, a rule leaves hidden and system indices alone, except the backing indices of data streams.
             let is_followed = match split_backing_name(&index.name) {
                 Some((stream, _)) => !stream.starts_with('.'),
-                None => !index.is_hidden() && !index.name.starts_with('.'),
+                None => !index.is_hidden_from_replication() && !index.name.starts_with('.'),
             };
             if is_followed
                 && !index.is_branch()

@@ -235,6 +235,7 @@ impl<'a> Plan<'a> {
             shards: record.shards.iter().map(shard_of).collect(),
             rollover_info: record.rollover_info,
             own_filters: Vec::new(),
+            stays_replicated: false,
         })
     }
 

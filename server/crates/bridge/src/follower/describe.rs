@@ -86,6 +86,7 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
         origin: IndexOrigin::Empty,
         rollover_info: BTreeMap::new(),
         own_filters: Vec::new(),
+        stays_replicated: false,
     };
     let cluster_uuid = state["cluster_uuid"].as_str().unwrap_or_default().to_owned();
     Ok(Described { index, cluster_uuid, versions, mappings: translated.mappings })

@@ -100,6 +100,7 @@ pub(super) mod tests {
             shards: vec![shard; shards],
             rollover_info: BTreeMap::new(),
             own_filters: Vec::new(),
+            stays_replicated: false,
         }
     }
 

@@ -59,7 +59,8 @@ impl<'a> LeftOut<'a> {
             self.listed.iter().partition(|index| index.leader_cluster == state.cluster_uuid);
         let in_place: BTreeSet<&str> = in_place.into_iter().map(|index| index.name.as_str()).collect();
         let counts = |index: &IndexMetadata| {
-            let is_ordinary = (!index.name.starts_with('.') && !index.is_hidden()) || split_backing_name(&index.name).is_some();
+            let is_ordinary =
+                (!index.name.starts_with('.') && !index.is_hidden_from_replication()) || split_backing_name(&index.name).is_some();
             state.replications.contains_key(&index.name) || (is_ordinary && !state.is_retired(index) && !in_place.contains(&*index.name))
         };
         let here = state.indices.values().filter(|index| counts(index) && !index.is_branch()).map(|index| index.name.as_str());

@@ -44,7 +44,7 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
     let excepted = groups_named(services, state, (&alias, &peer), except_groups).await?;
     let is_meant = |index: &str| is_named(index) && !excepted.iter().any(|group| group.covers_name(index));
     let mut pairs = Vec::new();
-    for index in listed.iter().filter(|index| index.leader_cluster.is_empty() && names::is_visible(index)) {
+    for index in listed.iter().filter(|index| index.leader_cluster.is_empty() && can_be_meant(state, index)) {
         pairs.extend(pair(state, &alias, index, leader_indices, &is_meant)?);
     }
     // A switchover is about followers. What only the leader has stays there.
@@ -101,6 +101,13 @@ async fn refuse_put_back(services: &CcrServices, alias: &str, followers: Vec<&Re
         listing::current(services, alias, entry.roles.as_ref(), Some(position)).await?;
     }
     Ok(())
+}
+
+/// Whether a request can mean an index of the leader. It can mean a hidden one that has a follower here, outside groups. Pure.
+fn can_be_meant(state: &ClusterState, there: &WatchedIndex) -> bool {
+    let mut followers = state.replications.iter().filter(|(_, entry)| entry.leader_uuid.as_str() == there.uuid);
+    let is_hidden = there.is_hidden && !followers.any(|(name, _)| state.group_of_follower(name).is_none());
+    names::is_visible(&WatchedIndex { is_hidden, ..there.clone() })
 }
 
 /// Pairs an index of the leader with the one here, if that is meant. Pure.

@@ -115,6 +115,7 @@ mod tests {
             shards: Vec::new(),
             rollover_info: Default::default(),
             own_filters: Vec::new(),
+            stays_replicated: false,
         }
     }
 

@@ -63,6 +63,7 @@ impl CreateIndex {
             origin: self.origin.clone(),
             shards: self.histories.iter().map(shard).collect(),
             own_filters: Vec::new(),
+            stays_replicated: false,
         };
         replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;

@@ -298,6 +298,10 @@ impl StopReplication {
     /// Ends the replication, and gives the index its own history even if some of its shards have no copy yet.
     pub(super) fn fork(&self, state: &mut ClusterState) -> Result<()> {
         let entry = Arc::clone(entry_of(state, &self.follower_index)?);
+        // A member may have been hidden from its first copy on.
+        if state.feature_level >= tandem_common::feature_level::REPLACEMENTS && state.group_of_follower(&self.follower_index).is_some() {
+            state.keep_replicated(std::slice::from_ref(&entry.follower_uuid));
+        }
         super::delay::stop_holding(state, &self.follower_index);
         state.replications.remove(&self.follower_index);
         let Some(index) = state.indices.get_mut(&self.follower_index).filter(|index| entry.follows(index)) else {

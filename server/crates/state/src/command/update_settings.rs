@@ -4,6 +4,7 @@ use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, IndexMetadata, IndexState};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::NUMBER_OF_REPLICAS;
 use tandem_common::{IndexUuid, Result, Settings};
@@ -59,6 +60,8 @@ impl UpdateIndexSettings {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.check_shards_limit(self.added_copies(state))?;
         let data_nodes = replicas::DataNodes::of(state);
+        let changing = self.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid));
+        let staying: BTreeSet<IndexUuid> = changing.filter(|index| state.stays_if_hidden(index)).map(|index| index.uuid.clone()).collect();
         for index in state.indices.values_mut().filter(|index| self.uuids.contains(&index.uuid)) {
             let changes = if self.preserve_existing {
                 self.changes.iter().filter(|(key, _)| index.settings.get(key).is_none()).map(|(k, v)| (k.to_owned(), v.clone())).collect()
@@ -67,6 +70,7 @@ impl UpdateIndexSettings {
             };
             let index = Arc::make_mut(index);
             Arc::make_mut(&mut index.settings).apply(&changes);
+            index.note_hiding(staying.contains(&index.uuid));
             index.settings_version += 1;
             replicas::expand(index, &data_nodes);
             if let Some(routing) = state.routing.get_mut(&index.uuid).map(Arc::make_mut) {

@@ -1,7 +1,7 @@
 //! The persistent state of replication groups: a follow rule whose indices act as one.
 //!
-//! Membership is derived, never stored. On the follower cluster, the members are the follower indices that the group's rule would have
-//! started. On the leader cluster, they are the regular indices that its pattern matches.
+//! Membership is derived. On the follower cluster, the members are the follower indices that the group's rule would have started. On
+//! the leader cluster, they are the regular indices that its pattern matches; see also [`IndexMetadata::stays_replicated`].
 
 mod alone_after;
 mod forwarding;
@@ -211,10 +211,10 @@ impl Group {
             && self.rule.follower_of(entry.leader_name()).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
     }
 
-    /// Whether the patterns match an index of the leader cluster. Branches are excluded, and hidden indices except backing indices and
-    /// saved objects.
+    /// Whether the patterns match an index of the leader cluster. Branches are excluded, and hidden indices except backing indices,
+    /// saved objects and those that were hidden while they were replicated.
     pub fn covers(&self, index: &IndexMetadata) -> bool {
-        let is_hidden = index.is_hidden() && split_backing_name(&index.name).is_none();
+        let is_hidden = index.is_hidden_from_replication();
         (!is_hidden && !index.is_branch() && self.covers_name(&index.name)) || self.rule.takes_saved_objects(&index.name)
     }
 

@@ -71,6 +71,13 @@ pub async fn answer_watch_group(
         }
         let follower = Follower::of(&services.access, context, &request.role, &[])?;
         let indices = visible_indices(&state, &group, &follower, &|index| request.known.contains_key(index.uuid.as_str()))?;
+        // These were hidden before an upgrade, or while this cluster did not store the group.
+        let hidden = indices.iter().filter(|index| index.is_hidden_from_replication() && !group.covers(index));
+        let hidden: Vec<IndexUuid> = hidden.map(|index| index.uuid.clone()).collect();
+        if !hidden.is_empty() && state.feature_level >= feature_level::REPLACEMENTS {
+            submit(services, &own(), GroupCommand::KeepReplicated(hidden)).await?;
+            continue;
+        }
         let closed: Vec<IndexUuid> = indices.iter().filter(|index| !state.is_replicable(index)).map(|index| index.uuid.clone()).collect();
         if !closed.is_empty() {
             submit(services, &own(), GroupCommand::KeepOpen(closed)).await?;

@@ -57,6 +57,8 @@ pub enum GroupCommand {
     MetadataAlone(String),
     /// Opens the stores of these closed indices, so that they can be compared and replicated.
     KeepOpen(Vec<IndexUuid>),
+    /// Keeps these hidden indices in the group whose follower has them. Needs feature level 11.
+    KeepReplicated(Vec<IndexUuid>),
 }
 
 impl GroupCommand {
@@ -78,6 +80,10 @@ impl GroupCommand {
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),
             GroupCommand::MetadataAlone(group) => confirm::go_alone(&mut changed, group),
+            GroupCommand::KeepReplicated(indices) => {
+                changed.keep_replicated(indices);
+                Ok(())
+            }
             GroupCommand::KeepOpen(indices) => {
                 let is_closed = |uuid: &&IndexUuid| state.live_index(uuid).is_some_and(|index| index.state == IndexState::Close);
                 changed.kept_open.extend(indices.iter().filter(is_closed).cloned());

@@ -71,6 +71,7 @@ impl StartRestore {
         if let Some(closed) = state.indices.get(&index.name) {
             self.check_replaceable(state, closed, &index)?;
             self.inherit_from_closed(closed, &mut index);
+            index.note_hiding(state.stays_if_hidden(closed));
             reason = UnassignedReason::ExistingIndexRestored;
             state.kept_open.remove(&index.uuid);
             state.end_pushed_history(&index.uuid, "was restored from a snapshot");

@@ -49,6 +49,11 @@ impl Resize {
         Self::check_source(state, &source)?;
         let before = state.clone();
         self.index.apply(state, facts)?;
+        // The target inherits `index.hidden`, and may replace its source.
+        if source.stays_replicated && state.is_leader_index(&source) {
+            let target = state.index(&self.index.name)?.uuid.clone();
+            state.keep_replicated(&[target]);
+        }
         // The follower does not have a source from outside the group.
         if state.indices.get(&self.index.name).is_some_and(|target| group_name(state, target) == group_name(state, &source)) {
             synchronous::index_filled(state, &before, &self.index.name, facts);
