@@ -176,9 +176,22 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     connect(&east, &west);
     connect(&west, &east);
     east.must(200, "PUT", "/shop-a", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    for index in ["shop-b", "shop-c"] {
+        east.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
+    }
+    east.must(200, "PUT", "/shop-a/_alias/cur", None);
+    east.must(200, "PUT", "/shop-a/_alias/revoked", None);
+    east.must(200, "PUT", "/_ingest/pipeline/old", Some(&json!({"processors": []})));
     west.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "other", "pattern": "shop-*", "standby": true})));
-    level(&west, "shop-a", -1);
+    for index in ["shop-a", "shop-b", "shop-c"] {
+        level(&west, index, -1);
+    }
     west.must(200, "POST", &format!("{GROUP}/_pause"), None);
+    east.must(200, "DELETE", "/_ingest/pipeline/old", None);
+    east.must(200, "DELETE", "/shop-a/_alias/revoked", None);
+    let moved = json!([{"remove": {"index": "shop-a", "alias": "cur"}}, {"add": {"index": "shop-b", "alias": "cur"}}]);
+    east.must(200, "POST", "/_aliases", Some(&json!({"actions": moved})));
+    east.must(201, "PUT", "/shop-c/_doc/1", Some(&json!({"price": 1.5})));
     describe(&east, "of east");
     let channel =
         json!({"config_id": "team", "config": {"name": "n", "config_type": "slack", "slack": {"url": "http://127.0.0.1:1/secret"}}});
@@ -186,9 +199,12 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     east.kill();
     west.must(200, "POST", &format!("{GROUP}/_promote"), None);
     describe(&west, "of west");
+    west.must(200, "PUT", "/_ingest/pipeline/new", Some(&json!({"processors": []})));
+    west.must(200, "PUT", "/shop-a/_alias/added", None);
+    west.must(201, "PUT", "/shop-c/_doc/2", Some(&json!({"price": "cheap"})));
     east.restart();
     east.must(200, "GET", "/_cluster/health?wait_for_status=green", None);
-    at(&east, "replication rejoin --group standby --from other --yes").ends_with(0).says(&["replication lost"]);
+    at(&east, "replication rejoin --group standby --from other --yes").ends_with(0).says(&["replication lost", "shop-c is retired whole"]);
 
     let listing = list(&east);
     let named = |name: &str| listing["definitions"].as_array().unwrap().iter().find(|one| one["name"] == name).unwrap().clone();
@@ -203,4 +219,20 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     let command = format!("replication deleted restore p --overwrite --if-digest {}", current()["current_digest"].as_str().unwrap());
     at(&east, &command).ends_with(0);
     assert_eq!(west.must(200, "GET", "/_ingest/pipeline/p", None)["p"]["description"], "of east");
+
+    assert_eq!(listing["retired"][0]["index"], "shop-c", "{listing}");
+    assert!(findings(&east, "only_in_standby").is_empty());
+    // What only the new leader has created is no lost deletion.
+    assert!(listing["definitions"].as_array().unwrap().iter().all(|one| one["name"] != "new"), "{listing}");
+    assert_eq!((&named("old")["deletion"], &named("shop-a")["lost"]), (&json!(true), &json!({"cur": null, "revoked": null})));
+    let repeat = |one: Value| {
+        east.must(400, "POST", &restore(&one["id"]), None);
+        east.must(200, "POST", &restore(&one["id"]), Some(&json!({"overwrite": true})));
+    };
+    repeat(named("old"));
+    west.must(404, "GET", "/_ingest/pipeline/old", None);
+    repeat(named("shop-b"));
+    assert_eq!(west.must(200, "GET", "/_alias/cur", None), json!({"shop-b": {"aliases": {"cur": {}}}}));
+    repeat(named("shop-a"));
+    assert_eq!(west.must(200, "GET", "/shop-a/_alias", None), json!({"shop-a": {"aliases": {"added": {}}}}));
 }

@@ -71,6 +71,7 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     let [east, west] = standby_of_everything();
     west.must(403, "PUT", "/.app/_doc/1", Some(&json!({})));
     west.must(400, "POST", REHEARSAL, Some(&json!({"prefix": "ord"})));
+    east.must(200, "PUT", "/.uncovered", Some(&json!({"settings": {"index.hidden": true, "number_of_replicas": 0}})));
     assert_eq!(open(&west)["branch"]["indices"], 2);
     assert_eq!(ids(&west, "drill-*"), ["logged", "real"]);
 
@@ -98,6 +99,8 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     let report = west.must(200, "DELETE", REHEARSAL, None);
     assert_eq!((&report["ended_by"], &report["tried"]["total"]["writes"]), (&json!("request"), &json!(4)), "{report}");
     assert_eq!(report["would_have_lost"]["lag_known"], true, "{report}");
+    assert_eq!(report["would_have_lost"]["acknowledged_writes"], true, "{report}");
+    east.must(200, "DELETE", "/.uncovered", None);
     assert!(report["would_have_lost"]["trials"]["count"].as_u64() > Some(0), "{report}");
     west.must(400, "PUT", "/drill-orders/_doc/late", Some(&json!({})));
     assert_no_branch(&east);
@@ -177,7 +180,14 @@ fn a_takeover_during_a_rehearsal_loses_nothing_and_the_former_leader_never_gets_
     let [east, west] = &regions.sides;
     create(east, "shop-orders");
     let failover = json!({"witnesses": ["w"], "lease": "5s"});
-    west.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "east", "pattern": "*", "synchronous": true, "failover": failover})));
+    let redirect = json!({"processors": [{"set": {"field": "_index", "value": "shop-orders"}}]});
+    for (node, other) in [(east, "west"), (west, "east")] {
+        node.must(200, "PUT", "/_ingest/pipeline/redirect", Some(&redirect));
+        let consent = json!({"plugins.replication.leader.allowed_forwarders": [other]});
+        node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": consent})));
+    }
+    let group = json!({"leader_alias": "east", "pattern": "*", "synchronous": true, "forward_writes": true, "failover": failover});
+    west.must(200, "PUT", GROUP, Some(&group));
     // On a machine that stalls, the lead may have moved.
     let lost = regions.leader_with_heir();
     let (leader, standby) = (&regions.sides[lost], &regions.sides[1 - lost]);
@@ -194,6 +204,10 @@ fn a_takeover_during_a_rehearsal_loses_nothing_and_the_former_leader_never_gets_
     assert_eq!(ids(survivor, "*"), ["0", "1", "2"]);
 
     regions.sides[lost].restart();
+    // The former leader may run the pipeline before it learns the prefix, and hold the write until it follows.
+    let (status, early) =
+        regions.sides[lost].client().json("PUT", "/drill-shop-orders/_doc/early?pipeline=redirect", Some(&json!({}))).unwrap();
+    assert!(status >= 400, "{early}");
     regions.leader_with_heir();
     let (former, survivor) = (&regions.sides[lost], &regions.sides[1 - lost]);
     write(survivor, "drill-shop-orders", "rejoined");

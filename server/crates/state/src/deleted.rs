@@ -1,6 +1,7 @@
 //! What replication has deleted and can still bring back. A deleted index is stored as a [retired](crate::retired) one that expires.
 
 use super::definitions::Change;
+use super::lost_parts::Part;
 use super::retired::Retired;
 use super::{ClusterState, DiskLevel, FilledFrom};
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,7 @@ pub struct DeletedDefinitions(pub VecDeque<Arc<DeletedDefinition>>);
 pub struct DeletedDefinition {
     /// A random id.
     pub id: String,
-    /// The change that brings it back.
+    /// The change that brings it back. Without a text, it repeats a deletion that a failover has undone.
     pub definition: Change,
     /// Whether the leader's definition of that name took its place.
     pub is_replaced: bool,
@@ -32,6 +33,13 @@ pub struct DeletedDefinition {
     pub is_lost: bool,
     /// When, in epoch milliseconds.
     pub at_millis: i64,
+}
+
+impl DeletedDefinition {
+    /// Whether it only notes that an alias was removed. That is evidence for a rejoin, and is not listed.
+    pub fn is_note(&self) -> bool {
+        !self.is_replaced && Part::of(&self.definition).is_some()
+    }
 }
 
 impl DeletedDefinitions {

@@ -2,17 +2,21 @@
 //!
 //! They are kept among the [deleted definitions](crate::deleted), under the name of the index. The text is an object with an entry for each
 //! field, alias or setting. Their kinds are not among those that a standby takes, because they travel with their index.
+//! An alias whose entry is `null` was removed, and the leader's metadata has brought it back.
 
 use crate::allocation::filters::OF_INDEX;
 use crate::definitions::Change;
 use crate::{AliasMetadata, ClusterState, IndexMetadata};
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
 use tandem_common::{Settings, json};
 
 /// The key of an alias that a failover moves by itself.
 pub const WRITE_FLAG: &str = "is_write_index";
+
+/// The key of a lost alias that lists the indices from which this cluster had removed it.
+const MOVED_FROM: &str = "moved_from";
 
 /// The keys below which a field has others.
 const CHILDREN: [&str; 2] = ["properties", "fields"];
@@ -53,6 +57,8 @@ pub struct LostPart {
     pub current: Entries,
     /// How the two differ.
     pub comparison: Comparison,
+    /// The other indices that a restore takes a lost alias from, each with that alias.
+    pub moves: Vec<(String, String)>,
 }
 
 impl Part {
@@ -98,6 +104,7 @@ impl Part {
         }
         for (name, entry) in lost {
             match present.get(name) {
+                None if entry.is_null() && self == Part::Aliases => {}
                 Some(other) if without(other, &[WRITE_FLAG]) == without(entry, &[WRITE_FLAG]) => {}
                 Some(_) => found.conflicts.push(name.clone()),
                 None => {
@@ -114,15 +121,47 @@ impl LostPart {
     /// Compares a kept definition with an index, which may be gone. Returns `None` for other kinds of definition.
     pub fn beside(definition: &Change, index: Option<&IndexMetadata>) -> Option<LostPart> {
         let part = Part::of(definition)?;
-        let Ok(Value::Object(lost)) = json::parse(definition.text.as_ref()?.as_bytes()) else { return None };
+        let mut lost = entries_of(definition)?;
+        let mut moves = Vec::new();
+        for (alias, body) in lost.iter_mut().filter(|_| part == Part::Aliases) {
+            let Some(Value::Array(indices)) = body.as_object_mut().and_then(|fields| fields.shift_remove(MOVED_FROM)) else { continue };
+            moves.extend(indices.iter().filter_map(Value::as_str).map(|index| (index.to_owned(), alias.clone())));
+        }
         let present = index.map(|index| part.entries(index)).unwrap_or_default();
         let current = lost.keys().filter_map(|name| Some((name.clone(), without(present.get(name)?, &[WRITE_FLAG])))).collect();
-        Some(LostPart { part, comparison: part.compare(&lost, &present), lost, current })
+        Some(LostPart { part, comparison: part.compare(&lost, &present), lost, current, moves })
     }
 
     /// As [`Self::beside`], with the index that has its name in `state`.
     pub fn in_state(definition: &Change, state: &ClusterState) -> Option<LostPart> {
-        Self::beside(definition, state.indices.get(&definition.name).map(|index| &**index))
+        Self::beside(definition, state.indices.get(&definition.name).map(|index| &**index)).map(|found| found.among_indices(state))
+    }
+
+    /// Makes a conflict of each missing alias that was moved from an index which has it again, or that would lose its write index.
+    #[must_use]
+    pub fn among_indices(mut self, state: &ClusterState) -> LostPart {
+        if self.part != Part::Aliases {
+            return self;
+        }
+        let missing = &self.comparison.missing;
+        let has = |index: &String, alias: &String| state.indices.get(index).is_some_and(|index| index.aliases.contains_key(alias));
+        self.moves.retain(|(index, alias)| missing.contains_key(alias) && has(index, alias));
+        for (alias, body) in missing {
+            let others = state.alias(alias);
+            let is_writer = |index: &IndexMetadata| {
+                index.aliases.get(alias).is_some_and(|alias| alias.is_write_index == Some(true) || alias.writes_when_promoted)
+            };
+            let stops_writes = match others.as_slice() {
+                [only] => !is_writer(only) && body[WRITE_FLAG] != true,
+                _ => false,
+            };
+            if stops_writes || self.moves.iter().any(|(_, moved)| moved == alias) {
+                self.comparison.conflicts.push(alias.clone());
+                let elsewhere = Entries::from_iter([("other_indices".to_owned(), Value::from(others.len()))]);
+                self.current.insert(alias.clone(), Value::Object(elsewhere));
+            }
+        }
+        self
     }
 
     /// Whether the index has all of it again.
@@ -136,12 +175,29 @@ impl LostPart {
     }
 }
 
+fn entries_of(definition: &Change) -> Option<Entries> {
+    let Ok(Value::Object(entries)) = json::parse(definition.text.as_ref()?.as_bytes()) else { return None };
+    Some(entries)
+}
+
+/// Returns the change that removes these aliases from an index.
+pub(crate) fn removal<'a>(index: &str, aliases: impl IntoIterator<Item = &'a String>) -> Change {
+    as_definition(Part::Aliases, index, aliases.into_iter().map(|alias| (alias.clone(), Value::Null)).collect())
+}
+
+/// Returns the aliases that a [`removal`] names.
+pub(crate) fn removed_aliases(removal: &Change) -> Vec<String> {
+    entries_of(removal).into_iter().flatten().map(|(alias, _)| alias).collect()
+}
+
 /// Returns what an index has lost by becoming `after`. The aliases are compared with the leader's, since a follower may get them later.
+/// `removed` has the aliases that this cluster has removed, each after the name of its index.
 pub(crate) fn given_up(
     before: &IndexMetadata,
     after: &IndexMetadata,
     leader_aliases: &BTreeMap<String, AliasMetadata>,
     overrides: &Settings,
+    removed: &BTreeSet<(String, String)>,
 ) -> Vec<Change> {
     let mut definitions = Vec::new();
     for part in Part::ALL {
@@ -155,7 +211,19 @@ pub(crate) fn given_up(
         }
         let Comparison { missing: mut lost, conflicts, .. } = part.compare(&had, &present);
         lost.extend(had.into_iter().filter(|(name, _)| conflicts.contains(name)));
+        for (name, body) in lost.iter_mut().filter(|_| part == Part::Aliases) {
+            let sources = removed.iter().filter(|(index, alias)| alias == name && *index != before.name);
+            let sources: Vec<Value> = sources.map(|(index, _)| index.as_str().into()).collect();
+            if !sources.is_empty() {
+                body[MOVED_FROM] = Value::Array(sources);
+            }
+        }
         definitions.extend((!lost.is_empty()).then(|| as_definition(part, &before.name, lost)));
+    }
+    let is_back = |alias: &&String| !before.aliases.contains_key(*alias) && removed.contains(&(before.name.clone(), (*alias).clone()));
+    let back: Vec<&String> = leader_aliases.keys().filter(is_back).collect();
+    if !back.is_empty() {
+        definitions.push(removal(&before.name, back));
     }
     definitions
 }

@@ -12,7 +12,7 @@ import { PATIENT } from "./requests.js";
  *   saved_at: string}} LostIndex
  */
 /**
- * @typedef {{id: string, type: string, name: string, conflict: boolean, current_digest?: string, differs: string[],
+ * @typedef {{id: string, type: string, name: string, deletion?: boolean, conflict: boolean, current_digest?: string, differs: string[],
  *   lost?: unknown, current?: unknown}} LostDefinition
  */
 /** @typedef {{indices: LostIndex[], definitions: LostDefinition[], failures: NodeFailure[]}} LostListing */

@@ -97,12 +97,13 @@ function IndexRow({ site, lost, open }) {
 
 /** @param {{site: Site, lost: LostDefinition, open: PageProps["open"]}} props */
 function DefinitionRow({ site, lost, open }) {
+  const state = lost.conflict ? "the leader has another version" : "the leader does not have it";
   return (
     <li class="group">
       <div class="grow">
         <strong>{lost.name}</strong> <Badge>{lost.type.replaceAll("_", " ")}</Badge>
         <small class="below">
-          in {site.name}: {lost.conflict ? "the leader has another version" : "the leader does not have it"}
+          in {site.name}: {lost.deletion ? "deleted here, but the leader has it" : state}
         </small>
       </div>
       <Button
@@ -241,7 +242,7 @@ function DefinitionDialog({ site, lost, onChanged, onClose }) {
   const route = API + path`/_deleted/${lost.id}`;
   const restore = async () => {
     await site.cluster.post(`${route}/_restore`, { overwrite: lost.conflict, if_digest: lost.current_digest }, PATIENT);
-    toast(`Restored ${lost.name}`);
+    toast(`${lost.deletion ? "Deleted" : "Restored"} ${lost.name}`);
     onChanged();
   };
   const purge = useAction(async () => {
@@ -249,10 +250,11 @@ function DefinitionDialog({ site, lost, onChanged, onClose }) {
     onChanged();
     onClose();
   });
+  const [submit, hidden] = lost.deletion ? ["Delete it again", "Its deletion"] : ["Restore the lost one", "Not shown"];
   return (
-    <FormDialog title={`${lost.name} in ${site.name}`} kind="wide" submit="Restore the lost one" onSubmit={restore} onClose={onClose}>
+    <FormDialog title={`${lost.name} in ${site.name}`} kind="wide" submit={submit} onSubmit={restore} onClose={onClose}>
       {lost.differs.length > 0 && <p>The two differ in {lost.differs.join(", ")}.</p>}
-      <Versions lost={lost.lost ?? "Not shown"} current={lost.conflict ? (lost.current ?? "Not shown") : "No definition"} />
+      <Versions lost={lost.lost ?? hidden} current={lost.conflict ? (lost.current ?? "Not shown") : "No definition"} />
       <ErrorNote error={purge.error} />
       <div>
         <Button icon="trash" busy={purge.busy} onClick={() => purge.run()}>

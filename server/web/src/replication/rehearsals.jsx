@@ -96,10 +96,11 @@ function report(site, { group, user, started_at, opened_in_millis = 0, expires_a
 }
 
 /** @param {NonNullable<Rehearsal["would_have_lost"]>} lost */
-function loss({ acknowledged_writes, leader_reachable, lag_known, lag_operations }) {
+function loss({ acknowledged_writes, leader_reachable, lag_known, lag_operations, problems }) {
   if (!acknowledged_writes) return "A takeover would have lost no acknowledged write of the group.";
   if (!leader_reachable) return "The leader did not answer, so the loss is not known.";
   if (!lag_known) return "Not every index was following, so the loss is not known.";
+  if (problems.some(({ kind }) => kind === "not_covered")) return "A takeover would have lost the indices that are not covered.";
   return `A takeover would have lost ${plural(lag_operations, "operation")}.`;
 }
 

@@ -114,7 +114,7 @@ export type Rehearsal = {
     leader_reachable: boolean;
     lag_known: boolean;
     lag_operations: number;
-    problems: { reason: string }[];
+    problems: { kind: string; reason: string }[];
     trials?: { count: number };
   };
   tried: { total: { writes: number; gets: number; shard_searches: number } };

@@ -4,6 +4,7 @@
 //! groups run concurrently. Results, including item failures, are returned in request order.
 
 use super::failures::FailureLimit;
+use super::forward::UnknownNames;
 use super::permissions::Permissions;
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
 use super::validation::validate;
@@ -96,8 +97,10 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     let mut batch = Batch { writes: request.items, conditions, settled: BTreeMap::new() };
     let mut permissions = Permissions::new(services, context);
     permissions.check(&mut batch);
+    let mut unknown = UnknownNames::default();
     if !services.cluster.state().groups.is_empty() {
         forward::prepare(services, context, &mut batch).await;
+        unknown = UnknownNames::of(&services.cluster.state(), &batch);
     }
     let failures = FailureLimit::new(services);
     let ingested = pipelines::run(services, context, &mut batch, origin, &failures).await;
@@ -107,7 +110,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         permissions.check(&mut batch);
     }
     forward::refuse_left_out(&services.cluster.state(), context, &mut batch);
-    let missing = create_missing(services, context, &batch).await;
+    let missing = create_missing(services, context, &batch, &unknown).await;
     // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short timeouts.
     let context = &Context { deadline: context.deadline + clock::now().saturating_duration_since(began), ..context.clone() };
     let state = services.cluster.state();
@@ -122,7 +125,8 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         }
         let mut asked = (write.index.clone(), write.id.clone());
         let routing_bytes = write.routing.as_ref().map_or(0, String::len);
-        let routed = route_item(&state, &missing, write, condition).and_then(|routed| {
+        let routed = unknown.check(&state, position).and_then(|()| route_item(&state, &missing, write, condition));
+        let routed = routed.and_then(|routed| {
             let added = routed.2.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
             if added > UNCOUNTED_ROUTING_BYTES_MAX {
                 routing_memory.get_or_insert_with(|| services.enter(Action::BULK)).grow(added as u64)?;
@@ -153,7 +157,8 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     }
     let wanted = request.wait_for_active_shards.as_deref();
     let shard_bulks = u32::try_from(groups.len()).unwrap_or(u32::MAX);
-    let running = groups.into_values().map(|group| write_shard(services, context, &state, ShardBulk { shard_bulks, ..group }, wanted));
+    let running =
+        groups.into_values().map(|group| write_shard(services, context, &state, ShardBulk { shard_bulks, ..group }, wanted, &unknown));
     for (position, outcome) in tandem_common::join_all(running).await.into_iter().flatten() {
         if let Some(item) = items.get_mut(position) {
             item.outcome = outcome.map_err(|error| permissions.explain(&item.index, error));
@@ -173,9 +178,10 @@ async fn write_shard(
     state: &ClusterState,
     bulk: ShardBulk,
     wait_for: Option<&str>,
+    unknown: &UnknownNames,
 ) -> Vec<Outcome> {
     match forward::applies(state, &bulk.index) {
-        true => forward::execute(services, context, bulk, wait_for).await,
+        true => forward::execute(services, context, bulk, wait_for, unknown).await,
         false => route::execute(services, context, bulk, wait_for).await,
     }
 }
@@ -198,7 +204,7 @@ fn missing_outcome() -> Error {
 }
 
 /// Auto-creates missing indices and data streams. Returns the error for each that could not be created.
-async fn create_missing(services: &Services, context: &Context, batch: &Batch) -> BTreeMap<String, Error> {
+async fn create_missing(services: &Services, context: &Context, batch: &Batch, unknown: &UnknownNames) -> BTreeMap<String, Error> {
     let state = services.cluster.state();
     let mut missing: BTreeMap<String, Error> = BTreeMap::new();
     let mut seen: BTreeSet<&str> = BTreeSet::new();
@@ -209,18 +215,24 @@ async fn create_missing(services: &Services, context: &Context, batch: &Batch) -
         let is_first = creates && !item.require_alias && !batch.settled.contains_key(&position) && seen.insert(&item.index);
         if is_first
             && !index_names::exists(&state, &item.index)
-            && let Err(error) = auto_create(services, context, &item.index).await
+            && let Err(error) = auto_create(services, context, &item.index, unknown.get(position)).await
         {
-            missing.insert(item.index.clone(), error);
+            if unknown.check(&services.cluster.state(), position).is_ok() {
+                missing.insert(item.index.clone(), error);
+            } else {
+                // Only this write is refused. Another may still create the index.
+                seen.remove(item.index.as_str());
+            }
         }
     }
     missing
 }
 
-/// Creates the missing index or data stream of a write: here, or in the leader cluster if its group forwards writes.
-pub(super) async fn auto_create(services: &Services, context: &Context, name: &str) -> Result<()> {
+/// Creates the missing index or data stream of a write: here, or in the leader cluster if its group forwards writes. `asked` is the
+/// name that the client gave, if a pipeline may have changed it.
+pub(super) async fn auto_create(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     require_auto_create(services, context, name)?;
-    forward::create_missing(services, context, name).await
+    forward::create_missing(services, context, name, asked).await
 }
 
 /// Requires that the settings and the caller's permissions let a write create an index of this name.

@@ -61,7 +61,8 @@ impl Deleted {
                     body["include_aliases"] = false.into();
                 }
                 let restored = api.call("POST", &format!("{}/_restore", path(find(id)?)), Some(&body)).await?;
-                output.print_line(&restored, &format!("{} is restored", label(&restored)));
+                let outcome = if find(id)?["deletion"] == true { "deleted again" } else { "restored" };
+                output.print_line(&restored, &format!("{} is {outcome}", label(&restored)));
             }
             Deleted::Purge { id, consent } => {
                 let one = find(id)?;
@@ -85,7 +86,8 @@ fn table(all: &[Value]) -> Page {
     let row = |one: &Value| {
         let field = |key: &str| text(&one[key]).to_owned();
         let size = one["size_in_bytes"].as_u64().map(format_bytes).unwrap_or_default();
-        (Tone::Plain, vec![field("id"), field("type"), field("name"), size, field("deleted_at"), field("expires_at")])
+        let kind = if one["deletion"] == true { format!("deletion of {}", field("type")) } else { field("type") };
+        (Tone::Plain, vec![field("id"), kind, field("name"), size, field("deleted_at"), field("expires_at")])
     };
     let mut page = Page::default();
     page.table(&["ID", "TYPE", "NAME", ">SIZE", "DELETED", "EXPIRES"], &all.iter().map(row).collect::<Vec<_>>());

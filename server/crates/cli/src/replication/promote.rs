@@ -213,7 +213,7 @@ fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout
         let (known, silence) = (lags().map(|lag| lag.0).fold(0, u64::saturating_add), lags().map(|lag| lag.1).fold(0.0, f64::max));
         let (leader, known, silence) = (aliases(&cut_off), counted(known, "operation"), seconds(silence));
         plan.warnings.push(if cut_off.iter().all(is_waited_for) {
-            format!("{leader} does not answer. At the last contact, {silence} ago, it had acknowledged only what this cluster had.")
+            format!("{leader} does not answer. At the last contact, {silence} ago, this cluster had every write up to then.")
         } else {
             format!("{leader} does not answer. Known to be missing: {known}. What it took in the last {silence} may be missing too.")
         });

@@ -189,6 +189,9 @@ fn add_losses(page: &mut Page, lost: &Value) {
         Some(true) if lost["lag_known"] == false => {
             page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
         }
+        Some(true) if items(&lost["problems"]).iter().any(|problem| problem["kind"] == "not_covered") => {
+            page.toned(Tone::Warning, "A takeover would have lost the indices of the leader that are not covered, besides any lag.");
+        }
         Some(true) => {
             let operations = counted(number(&lost["lag_operations"]), "operation");
             page.toned(

@@ -94,7 +94,7 @@ pub(super) async fn restore(
 /// Requires that the user may restore a definition in this cluster.
 fn authorize(services: &CcrServices, context: &Context, state: &ClusterState, command: &RestoreDefinition) -> Result<()> {
     let definition = &command.definition;
-    require(services, context, definition, Need::Create)?;
+    require(services, context, definition, if definition.text.is_some() { Need::Create } else { Need::Delete })?;
     let is_privileged = has_admin_level(services, state, command)?;
     let Ok(caller) = Caller::of(services, context) else { return Ok(()) };
     // A policy runs with the permissions of the user who stored it.
@@ -136,7 +136,7 @@ pub(crate) async fn restore_for_standby(
     let (state, asked) = (services.cluster.state(), &command.definition);
     let Change { kind, name, .. } = asked;
     let present = Definitions::of_cluster(&state).change(kind, name);
-    let deleted = state.deleted_definitions.0.iter().rev().map(|one| &one.definition);
+    let deleted = state.deleted_definitions.0.iter().rev().map(|one| &one.definition).filter(|one| one.text.is_some());
     // A template gets this cluster's filters that name nodes, not the standby's.
     let known = std::iter::once(&present).chain(deleted).find(|one| one.is_like(asked)).cloned();
     let is_known = known.is_some();

@@ -58,7 +58,7 @@ pub async fn list(services: &CcrServices, context: &Context) -> Deleted {
     let state = services.cluster.state();
     let indices = state.deleted_indices().filter(|(_, one)| access::allows_index(&services.access, context, &[CREATE], &one.index));
     let definitions = state.deleted_definitions.0.iter().filter(|one| definitions::is_shown(services, context, &one.definition));
-    let definitions = definitions.cloned().collect();
+    let definitions = definitions.filter(|one| !one.is_note()).cloned().collect();
     Deleted { indices: retired::with_sizes(services, context, &state, indices.collect()).await, definitions }
 }
 

@@ -27,10 +27,12 @@ use entry::{Branch, FileSummary};
 use files::{ListFiles, RemoveFiles};
 use nodes::Nodes;
 use std::collections::BTreeMap;
-use tandem_common::{Context, Error, Result, log};
+use std::sync::Arc;
+use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
-use tandem_security::access::Caller;
+use tandem_security::access::{self, Caller};
 use tandem_state::index_names;
+use tandem_state::retired::Retired;
 use walk::Walk;
 
 /// Whoever reads lost writes sees documents without knowing their ids, and the documents that have those ids now.
@@ -43,6 +45,8 @@ const DELETE: &str = "indices:data/write/delete";
 pub struct Listing {
     /// By the name of their index.
     pub indices: BTreeMap<String, LostIndex>,
+    /// The indices that this cluster led, and has retired whole in order to follow. Their lost writes are in no file.
+    pub retired: Vec<(IndexUuid, Arc<Retired>)>,
     /// The nodes whose files are missing from it.
     pub failures: Vec<NodeFailure>,
 }
@@ -74,7 +78,10 @@ pub async fn list(services: &CcrServices, context: &Context) -> Result<Listing> 
         let summary = summarize(&mut nodes, &index, &files).await;
         indices.insert(index, summary);
     }
-    Ok(Listing { indices, failures: nodes.failures })
+    let state = services.cluster.state();
+    let is_listed = |one: &Retired| one.leader.is_none() && access::allows_index(&services.access, context, &READ, &one.index);
+    let retired = state.retired_indices().filter(|(_, one)| is_listed(one)).map(|(uuid, one)| (uuid.clone(), Arc::clone(one))).collect();
+    Ok(Listing { indices, retired, failures: nodes.failures })
 }
 
 /// Deletes the files of an index on all nodes. Returns the nodes that may still have some.

@@ -46,14 +46,16 @@ pub(super) async fn restore_here(
     request: &RestoreDefinition,
 ) -> Result<()> {
     let unknown = || Error::illegal_argument(format!("{} cannot be restored", request.definition.kind));
-    let found = LostPart::beside(&request.definition, Some(index)).ok_or_else(unknown)?;
+    let found = LostPart::beside(&request.definition, Some(index)).ok_or_else(unknown)?.among_indices(&services.cluster.state());
     access::require_index(&services.access, context, &found.part.permissions()[..1], &index.name)?;
     if found.is_back() {
         return Ok(());
     }
     let (name, conflicts) = (&index.name, found.comparison.conflicts.join(", "));
     if !conflicts.is_empty() && !request.overwrite {
-        return Err(Error::AlreadyExists { reason: format!("[{name}] has another version of [{conflicts}]; set [overwrite] to go on") });
+        return Err(Error::AlreadyExists {
+            reason: format!("[{conflicts}] of [{name}] is in conflict with the leader's; set [overwrite] to go on"),
+        });
     }
     if request.if_digest.is_some() && request.if_digest != found.current_digest() {
         let reason = format!("{} [{name}] has changed since it had that digest; look at it again", found.part.name());
@@ -66,8 +68,14 @@ pub(super) async fn restore_here(
         Part::Mapping => put_fields(services, context, name, found.comparison.missing).await,
         Part::Settings => put_settings::execute(services, context, only(name), Value::Object(found.lost), false).await.map(drop),
         Part::Aliases => {
-            let mut actions = Vec::new();
+            let remove =
+                |index: String, alias: String| AliasAction::Remove { indices: vec![index], aliases: vec![alias], must_exist: Some(false) };
+            let mut actions: Vec<AliasAction> = found.moves.into_iter().map(|(index, alias)| remove(index, alias)).collect();
             for (alias, mut body) in found.lost {
+                if body.is_null() {
+                    actions.push(remove(name.clone(), alias));
+                    continue;
+                }
                 // The writes of an alias that the index still has stay where they go now.
                 if let Some((present, fields)) = index.aliases.get(&alias).zip(body.as_object_mut()) {
                     fields.insert(WRITE_FLAG.to_owned(), present.is_write_index.into());

@@ -32,6 +32,7 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
         expires_at: state.expiry_of(at_millis).map(iso_time),
         index: None,
         replaced: None,
+        deletion: None,
     };
     let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| DeletedJson {
         index: Some(DeletedIndexJson { aliases: retired.aliases.keys().cloned().collect(), size_in_bytes: *bytes }),
@@ -40,6 +41,7 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
     let definition = |one: &Arc<DeletedDefinition>| DeletedJson {
         expires_at: state.expiry_of(one.at_millis).filter(|_| !one.is_lost).map(iso_time),
         replaced: Some(one.is_replaced),
+        deletion: one.definition.text.is_none().then_some(true),
         ..head(&one.id, &one.definition.kind, &one.definition.name, one.at_millis)
     };
     Json::ok(&DeletedListJson { deleted: found.indices.iter().map(index).chain(found.definitions.iter().map(definition)).collect() })
@@ -86,6 +88,8 @@ struct DeletedJson {
     #[serde(flatten)]
     index: Option<DeletedIndexJson>,
     replaced: Option<bool>,
+    /// Present if this is a lost deletion, which a restore repeats.
+    deletion: Option<bool>,
 }
 
 #[response]

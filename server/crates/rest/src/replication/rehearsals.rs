@@ -265,6 +265,7 @@ impl WouldHaveLostJson {
             at: iso_time(assessment.at_millis),
             leader_reachable: assessment.is_reachable,
             acknowledged_writes: !assessment.is_lag_known
+                || assessment.problems.iter().any(|(kind, _)| kind == "not_covered")
                 || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
             lag_known: assessment.is_lag_known,
             lag_operations: assessment.lag_operations,

@@ -288,6 +288,9 @@ impl Command {
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
         }
+        if let Command::UpdateAliases(command) = self {
+            standby::note_removed_aliases(state, facts, command);
+        }
         if had_copies_as_standby && state.followed_standby_group().is_none() {
             std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
         }

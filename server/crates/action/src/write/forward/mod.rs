@@ -15,7 +15,7 @@ pub use leader::answer;
 pub use left_out::is_left_out;
 pub(super) use left_out::refuse_left_out;
 pub use names::group_for_new;
-pub(super) use names::{create_missing, prepare};
+pub(super) use names::{UnknownNames, create_missing, prepare};
 
 use super::route;
 use super::shard_bulk::{Outcome, ShardBulk, ShardItem};
@@ -57,7 +57,13 @@ pub(super) fn applies(state: &ClusterState, index: &IndexMetadata) -> bool {
 
 /// Writes the items of one shard in the cluster that leads its index. Returns one outcome for each, in any order.
 #[tandem_common::boxed]
-pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
+pub(super) async fn execute(
+    services: &Services,
+    context: &Context,
+    mut bulk: ShardBulk,
+    wait_for: Option<&str>,
+    unknown: &UnknownNames,
+) -> Vec<Outcome> {
     let began = clock::now();
     let mut waiting: BTreeMap<usize, (ShardItem, EarlierAttempts)> =
         std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, EarlierAttempts::default()))).collect();
@@ -71,6 +77,11 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         if let Destination::Leader(target) = &destination {
             was_forwarded = true;
             may_lack_ids |= target.is_copying;
+            waiting.retain(|position, (_, doubt)| {
+                let Err(refusal) = unknown.check(&state, *position) else { return true };
+                done.push((*position, Err(doubt.error().unwrap_or(refusal))));
+                false
+            });
         }
         if is_here && may_lack_ids {
             // A write that arrived by bootstrap or delta resync has no operation id here, so a retry would apply it twice.

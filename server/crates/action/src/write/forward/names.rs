@@ -11,6 +11,33 @@ use tandem_proto::region as message;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, IndexMetadata, index_names};
 
+/// The names that a client gave and that this cluster lacks, by position. Any of them may be in a branch of the leader, and a former leader
+/// learns that only while it holds the write, after a pipeline may have chosen another index.
+#[derive(Default)]
+pub(in crate::write) struct UnknownNames(BTreeMap<usize, String>);
+
+impl UnknownNames {
+    /// Collects them. The pipelines must not have run yet.
+    pub(in crate::write) fn of(state: &ClusterState, batch: &Batch) -> Self {
+        let (mut exists, mut unknown) = (BTreeMap::new(), BTreeMap::new());
+        for (position, write) in batch.writes.iter().enumerate().filter(|(position, _)| !batch.settled.contains_key(position)) {
+            if !*exists.entry(&write.index).or_insert_with(|| index_names::exists(state, &write.index)) {
+                unknown.insert(position, write.index.clone());
+            }
+        }
+        Self(unknown)
+    }
+
+    pub(in crate::write) fn get(&self, position: usize) -> Option<&str> {
+        self.0.get(&position).map(String::as_str)
+    }
+
+    /// Refuses the write at `position` if it was meant for a branch, as far as `state` knows.
+    pub(in crate::write) fn check(&self, state: &ClusterState, position: usize) -> Result<()> {
+        self.get(position).map_or(Ok(()), |name| state.refuse_former_branch(name))
+    }
+}
+
 /// Makes the names of a request resolvable in this cluster. It runs before the ingest pipelines, which depend on the index.
 #[tandem_common::boxed]
 pub(in crate::write) async fn prepare(services: &Services, context: &Context, batch: &mut Batch) {
@@ -29,7 +56,7 @@ pub(in crate::write) async fn prepare(services: &Services, context: &Context, ba
         let creates = write.pipeline.is_none() && !write.require_alias && !matches!(write.action, DocumentAction::Delete);
         if creates && !created.contains_key(&write.index) && !index_names::exists(&state, &write.index) {
             let outcome = match group_for_new(&state, &write.index) {
-                Some(_) => bulk::auto_create(services, context, &write.index).await,
+                Some(_) => bulk::auto_create(services, context, &write.index, None).await,
                 None => Ok(()),
             };
             created.insert(write.index.clone(), outcome);
@@ -84,15 +111,16 @@ pub fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Grou
 
 /// Auto-creates an index in the cluster that leads its group, or else here. With `forward_requests` it waits for a takeover, like the write.
 #[tandem_common::boxed]
-pub(in crate::write) async fn create_missing(services: &Services, context: &Context, name: &str) -> Result<()> {
+pub(in crate::write) async fn create_missing(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     let patience = client_patience(&services.cluster.state(), context, name).unwrap_or_default().min(context.remaining());
     let is_settled = |outcome: &Result<()>| !outcome.as_ref().is_err_and(|error| matches!(error.status(), 503 | 504));
-    poll_until(PAUSE_MIN, patience, || create_once(services, context, name), is_settled).await
+    poll_until(PAUSE_MIN, patience, || create_once(services, context, name, asked), is_settled).await
 }
 
 #[tandem_common::boxed]
-async fn create_once(services: &Services, context: &Context, name: &str) -> Result<()> {
+async fn create_once(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     let state = services.cluster.state();
+    asked.map_or(Ok(()), |asked| state.refuse_former_branch(asked))?;
     let Some(group) = group_for_new(&state, name) else { return bulk::create_here(services, context, name).await };
     // A call to a lost leader may hang.
     let is_followed = |now: &ClusterState| now.followed_group(&group.name).is_ok();

@@ -216,6 +216,7 @@ pub(super) async fn add_reminder(api: &Api, page: &mut Page) {
         let (writes, definitions) = (counted(writes, "lost write"), counted(definitions, "definition"));
         page.toned(Tone::Warning, &format!("{writes} and {definitions} can be brought back: {}", api.command("replication lost")));
     }
+    pages::add_retired(page, api, &listing);
 }
 
 fn path_of(index: Option<&str>) -> String {

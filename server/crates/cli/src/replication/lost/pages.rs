@@ -23,24 +23,44 @@ pub(super) fn listing(api: &Api, listing: &Value) -> Page {
         page.line(&format!("To see them: {}", api.command(&format!("replication lost show {}", quoted(text(&first["index"]))))));
         page.line(&format!("To bring them back: {}", api.command("replication lost replay")));
     }
+    add_retired(&mut page, api, listing);
     if !definitions.is_empty() {
         page.line(&format!(
             "{} given up: {}",
             counted(definitions.len() as u64, "definition"),
             api.command("replication lost definitions")
         ));
-    } else if indices.is_empty() {
+    } else if indices.is_empty() && items(&listing["retired"]).is_empty() {
         let scope = if items(&listing["failures"]).is_empty() { "This cluster has" } else { "The nodes that answer have" };
         page.line(&format!("{scope} no lost writes that you may read. After a failover, they are in the former leader."));
     }
     page
 }
 
+/// Names the indices that were retired whole, with the way to their writes.
+pub(super) fn add_retired(page: &mut Page, api: &Api, listing: &Value) {
+    let retired = items(&listing["retired"]);
+    for one in retired {
+        let index = text(&one["index"]);
+        page.toned(Tone::Warning, &format!("{index} is retired whole, with its lost writes: {}", text(&one["reason"])));
+        let name = format!("recovered-{}", index.trim_start_matches('.'));
+        let restore = format!("replication retired restore {} --as {}", quoted(text(&one["id"])), quoted(&name));
+        page.line(&format!("  To open it: {}", api.command(&restore)));
+    }
+    if !retired.is_empty() {
+        page.line("No replay covers a retired index. Open it, then copy the documents that the leader lacks with _reindex.");
+    }
+}
+
 pub(super) fn definitions(api: &Api, all: &[Value]) -> Page {
     let mut page = Page::default();
     for one in all {
         let (id, is_conflict) = (quoted(text(&one["id"])), one["conflict"] == true);
-        let state = if is_conflict { "the leader has another version" } else { "the leader does not have it" };
+        let (state, verb) = match (one["deletion"] == true, is_conflict) {
+            (true, _) => ("this cluster deleted it; the leader missed that, or has created it again", "delete: "),
+            (false, true) => ("the leader has another version", "restore:"),
+            (false, false) => ("the leader does not have it", "restore:"),
+        };
         page.gap();
         page.toned(Tone::Heading, &format!("{} {}: {state}", text(&one["type"]).replace('_', " "), text(&one["name"])));
         if !items(&one["differs"]).is_empty() {
@@ -49,8 +69,11 @@ pub(super) fn definitions(api: &Api, all: &[Value]) -> Page {
         for (label, key) in [("lost:   ", "lost"), ("current:", "current")].into_iter().filter(|(_, key)| !one[*key].is_null()) {
             page.line(&format!("  {label} {}", shortened(&one[key])));
         }
+        if one["type"] == "index_aliases" && is_conflict {
+            page.line("  A restore removes an alias that is null, and takes one that was moved from the indices that it was moved from.");
+        }
         let overwrite = if is_conflict { format!(" --overwrite --if-digest {}", text(&one["current_digest"])) } else { String::new() };
-        page.line(&format!("  restore: {}", api.command(&format!("replication deleted restore {id}{overwrite}"))));
+        page.line(&format!("  {verb} {}", api.command(&format!("replication deleted restore {id}{overwrite}"))));
         page.line(&format!("  purge:   {}", api.command(&format!("replication deleted purge {id}"))));
     }
     if all.is_empty() {

@@ -4,15 +4,29 @@ use super::encode;
 use crate::framework::typed::{ErrorJson, Nullable, response};
 use serde_json::Value;
 use serde_json::value::RawValue;
+use std::sync::Arc;
+use tandem_common::IndexUuid;
 use tandem_common::units::iso_time;
 use tandem_failover::deleted::LostDefinition;
 use tandem_failover::lost_writes::{Conflict, Item, Listing, LostIndex, Mark, NodeFailure, Outcome, Page, Report, Verdict};
+use tandem_state::retired::Retired;
 
 #[response]
 pub(super) struct LostListJson {
     indices: Vec<LostIndexJson>,
+    retired: Vec<LostRetiredJson>,
     definitions: Vec<LostDefinitionJson>,
     failures: Vec<LostNodeJson>,
+}
+
+/// An index that was retired whole. No replay covers its writes; `advice` says how to get them back.
+#[response]
+struct LostRetiredJson {
+    id: String,
+    index: String,
+    reason: String,
+    retired_at: String,
+    advice: String,
 }
 
 /// The documents of an index that have a lost write. Copies on several nodes count once.
@@ -42,6 +56,8 @@ struct LostDefinitionJson {
     r#type: String,
     name: String,
     saved_at: String,
+    /// Whether what was lost is its deletion, which a restore repeats.
+    deletion: bool,
     conflict: bool,
     /// For `if_digest` of a restore.
     current_digest: Option<String>,
@@ -139,14 +155,25 @@ impl LostListJson {
             r#type: one.record.definition.kind.clone(),
             name: one.record.definition.name.clone(),
             saved_at: iso_time(one.record.at_millis),
+            deletion: one.record.definition.text.is_none(),
             conflict: one.is_conflict,
             current_digest: one.current_digest,
             differs: one.differs,
             lost: one.lost,
             current: one.current,
         };
+        let retired = |(id, one): (IndexUuid, Arc<Retired>)| LostRetiredJson {
+            id: id.as_str().to_owned(),
+            index: one.index.clone(),
+            reason: one.reason.to_string(),
+            retired_at: iso_time(one.at_millis),
+            advice: format!(
+                "POST /_plugins/_replication/_retired/{id}/_restore with another name as [index], then _reindex what the leader lacks"
+            ),
+        };
         Self {
             indices: listing.indices.into_iter().map(index).collect(),
+            retired: listing.retired.into_iter().map(retired).collect(),
             definitions: definitions.into_iter().map(definition).collect(),
             failures: nodes(&listing.failures),
         }

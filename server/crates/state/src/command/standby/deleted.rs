@@ -3,16 +3,16 @@
 //! The leader keeps its own, because definitions change only there. So it need not take a standby's word for what it has deleted.
 
 use crate::command::lifecycle::LifecycleCommand;
-use crate::command::{Command, Facts, PutTemplate};
+use crate::command::{AliasChange, Command, DeleteTemplates, Facts, PutTemplate, TemplateKind, UpdateAliases};
 use crate::definitions::{Change, Definitions, Kind, Mismatch};
 use crate::deleted::{DeletedDefinition, DeletedDefinitions};
 use crate::{AliasMetadata, ClusterState, IndexMetadata, lost_parts};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Error, Result, feature_level};
 
-/// Stores a definition as it was before it was deleted.
+/// Stores a definition as it was before it was deleted or, without a text, deletes one again.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RestoreDefinition {
     /// The definition.
@@ -32,9 +32,11 @@ impl RestoreDefinition {
     pub fn apply(&self, state: &mut ClusterState) -> Result<()> {
         let Change { kind: kind_name, name, text } = &self.definition;
         let unknown = || Error::illegal_argument(format!("{kind_name} [{name}] cannot be restored"));
-        let (kind, text) = Kind::named(kind_name).filter(|kind| kind.is_restorable()).zip(text.as_ref()).ok_or_else(unknown)?;
-        if !self.overwrite && Definitions::of_cluster(state).get(kind, name).is_some_and(|present| present != text) {
-            let reason = format!("{kind_name} [{name}] exists; set [overwrite] to replace it");
+        let is_known = text.is_some() || state.feature_level >= feature_level::LOST_WRITES;
+        let kind = Kind::named(kind_name).filter(|kind| kind.is_restorable() && is_known).ok_or_else(unknown)?;
+        if !self.overwrite && Definitions::of_cluster(state).get(kind, name).is_some_and(|present| Some(present) != text.as_ref()) {
+            let what = if text.is_some() { "replace it" } else { "delete it again" };
+            let reason = format!("{kind_name} [{name}] exists; set [overwrite] to {what}");
             return Err(Error::AlreadyExists { reason });
         }
         if let Some(seen) = &self.if_digest {
@@ -45,8 +47,13 @@ impl RestoreDefinition {
             }
         }
         let mut changed = state.clone();
+        let delete = |kind: TemplateKind| DeleteTemplates { kind, pattern: name.clone() };
         match kind {
-            Kind::IndexTemplate => {
+            _ if text.is_none() && Definitions::of_cluster(state).get(kind, name).is_none() => {}
+            // These refuse a template that is in use. They would take a name with a wildcard for a pattern.
+            Kind::IndexTemplate if text.is_none() && !name.contains('*') => delete(TemplateKind::Composable).apply(&mut changed)?,
+            Kind::ComponentTemplate if text.is_none() && !name.contains('*') => delete(TemplateKind::Component).apply(&mut changed)?,
+            Kind::IndexTemplate if text.is_some() => {
                 let template = self.definition.template().ok_or_else(unknown)?;
                 PutTemplate { name: name.clone(), create: false, template }.apply(&mut changed)?;
             }
@@ -74,14 +81,18 @@ pub(in crate::command) fn definitions_before(state: &ClusterState, command: &Com
 }
 
 /// Keeps the definitions of `before` that the state has lost, and with `keeps_replaced` those that it has another version of. Drops the
-/// kept ones that are back.
+/// kept ones that are back. If the leader brings back what this cluster has deleted before a failover, it keeps that deletion.
 pub(in crate::command) fn keep_deleted(state: &mut ClusterState, facts: &mut Facts, before: &Definitions, keeps_replaced: bool) {
     let (now, mut deleted) = (Definitions::of_cluster(state), Vec::new());
     let is_lost = keeps_replaced && follows_after_failover(state);
+    let kept = state.deleted_definitions.0.iter().filter(|one| is_lost && !one.is_replaced && !one.is_lost);
+    let deleted_here: BTreeSet<(&String, &String)> = kept.map(|one| (&one.definition.kind, &one.definition.name)).collect();
     for difference in before.differences(&now) {
         let is_replaced = difference.mismatch == Mismatch::Changed;
         let is_gone = difference.mismatch == Mismatch::Missing || (is_replaced && keeps_replaced);
-        if is_gone && Kind::named(&difference.kind).is_some_and(Kind::is_restorable) {
+        let is_undeleted = difference.mismatch == Mismatch::Extra && deleted_here.contains(&(&difference.kind, &difference.name));
+        if (is_gone || is_undeleted) && Kind::named(&difference.kind).is_some_and(Kind::is_restorable) {
+            let is_replaced = is_replaced || is_undeleted;
             let definition = before.change(&difference.kind, &difference.name);
             deleted.push(DeletedDefinition { id: facts.allocation_id().0, definition, is_replaced, is_lost, at_millis: facts.at_millis });
         }
@@ -113,6 +124,32 @@ pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Fa
     Arc::make_mut(&mut state.deleted_definitions).extend(kept);
 }
 
+/// Notes the aliases that `command` has removed from the members of a group, so that a rejoin can tell them from those that the new
+/// leader has added. Drops the notes of aliases that are back.
+pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: &mut Facts, command: &UpdateAliases) {
+    if state.feature_level < feature_level::LOST_WRITES || state.groups.is_empty() {
+        return;
+    }
+    let mut notes = Vec::new();
+    for change in &command.changes {
+        let AliasChange::Remove { uuid, alias } = change else { continue };
+        let Some(index) = state.index_by_uuid(uuid) else { continue };
+        if state.is_leader_index(index) && state.group_of(index).is_some() && !index.aliases.contains_key(alias) {
+            let (id, definition) = (facts.allocation_id().0, lost_parts::removal(&index.name, [alias]));
+            notes.push(DeletedDefinition { id, definition, is_replaced: false, is_lost: false, at_millis: facts.at_millis });
+        }
+    }
+    let is_back = |one: &DeletedDefinition| {
+        let index = state.indices.get(&one.definition.name).filter(|_| one.is_note());
+        index.is_some_and(|index| lost_parts::removed_aliases(&one.definition).iter().any(|alias| index.aliases.contains_key(alias)))
+    };
+    let mut kept = DeletedDefinitions(state.deleted_definitions.0.iter().filter(|one| !is_back(one)).cloned().collect());
+    if !notes.is_empty() || kept.0.len() < state.deleted_definitions.0.len() {
+        kept.extend(notes);
+        state.deleted_definitions = Arc::new(kept);
+    }
+}
+
 /// Keeps the fields, aliases and settings that an index had `before` it began to follow a leader with these aliases.
 pub(in crate::command) fn keep_given_up(
     state: &mut ClusterState,
@@ -122,16 +159,20 @@ pub(in crate::command) fn keep_given_up(
 ) {
     let now = state.indices.get(&before.name).zip(state.replications.get(&before.name));
     let Some((after, entry)) = now.filter(|_| state.feature_level >= feature_level::LOST_WRITES) else { return };
-    for definition in lost_parts::given_up(before, after, leader_aliases, &entry.overrides) {
+    let mut removed = BTreeSet::new();
+    for note in state.deleted_definitions.0.iter().filter(|one| one.is_note()).map(|one| &one.definition) {
+        removed.extend(lost_parts::removed_aliases(note).into_iter().map(|alias| (note.name.clone(), alias)));
+    }
+    for definition in lost_parts::given_up(before, after, leader_aliases, &entry.overrides, &removed) {
         let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));
-        kept.0.retain(|one| one.definition != definition);
+        kept.0.retain(|one| one.is_note() || one.definition != definition);
         kept.extend(vec![DeletedDefinition { id, definition, is_replaced: true, is_lost: true, at_millis: facts.at_millis }]);
     }
 }
 
 /// Lets the definitions that were kept since `before` expire like deleted ones, because the new leader has had them and changed them.
 pub(in crate::command) fn note_superseded(state: &mut ClusterState, before: &DeletedDefinitions) {
-    let earlier: std::collections::BTreeSet<&String> = before.0.iter().map(|one| &one.id).collect();
+    let earlier: BTreeSet<&String> = before.0.iter().map(|one| &one.id).collect();
     for one in Arc::make_mut(&mut state.deleted_definitions).0.iter_mut().filter(|one| !earlier.contains(&one.id)) {
         Arc::make_mut(one).is_lost = false;
     }
@@ -144,7 +185,7 @@ fn follows_after_failover(state: &ClusterState) -> bool {
 
 /// Drops deleted definitions.
 pub(in crate::command) fn purge(state: &mut ClusterState, ids: &[String]) -> Result<()> {
-    let ids: std::collections::BTreeSet<&String> = ids.iter().collect();
+    let ids: BTreeSet<&String> = ids.iter().collect();
     Arc::make_mut(&mut state.deleted_definitions).0.retain(|one| !ids.contains(&one.id));
     Ok(())
 }
