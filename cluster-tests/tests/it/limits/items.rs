@@ -248,14 +248,15 @@ fn a_value_counts_for_each_bucket_sort_and_clause() {
     let phrase = json!({"field": "t", "size": 1_000, "max_errors": 9, "confidence": 0, "direct_generator": [generator],
         "highlight": {"pre_tag": tag, "post_tag": tag}});
     let sources = json!([{"k": {"terms": {"field": "k"}}}, {"v": {"terms": {"field": "v"}}}]);
-    let boosted: Vec<String> = (1..1_000).map(|boost| format!("k^{boost}")).collect();
+    let fields: Map<String, Value> = (1..990).map(|number| (format!("k{number}"), json!({"type": "keyword"}))).collect();
+    node.must(200, "PUT", "/i/_mapping", Some(&json!({"properties": fields})));
     for search in [
         json!({"aggs": {"a": {"composite": {"size": 20_000, "sources": sources}}}}),
         json!({"sort": vec!["k"; 20_000]}),
         json!({"suggest": {"s": {"text": "aa ".repeat(9), "phrase": phrase}}}),
         json!({"query": {"terms": {format!("f.{}", "a".repeat(40_000)): (0..20_000).collect::<Vec<_>>()}}}),
         // This query fits, but not with its clones.
-        json!({"query": {"multi_match": {"query": "a".repeat(65_000), "fields": boosted}}}),
+        json!({"query": {"multi_match": {"query": "a".repeat(65_000), "fields": Vec::from_iter(fields.keys())}}}),
     ] {
         assert_refused_afresh(&mut node, &search.to_string()[..40], &post_json("/i/_search", &search));
     }
