@@ -115,7 +115,7 @@ scenarios:
         status: 400
         match: {error.type: illegal_argument_exception, error.reason: either shape or indexedShapeId is required}
       - do: POST /shapes-a/_search
-        body: {query: {geo_shape: {g: {indexed_shape: {index: shapes-a, id: box, path: g, type: _doc, routing: null}}}}}
+        body: {query: {geo_shape: {g: {indexed_shape: {index: shapes-a, id: box, path: g, type: _doc}}}}}
         status: 200
         match: {hits.total.value: 3, hits.hits.0._id: line, hits.hits.1._id: ring, hits.hits.2._id: box}
         close: {hits.hits.0._score: 0.0}
