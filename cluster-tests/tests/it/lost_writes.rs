@@ -224,7 +224,7 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     assert!(findings(&east, "only_in_standby").is_empty());
     // What only the new leader has created is no lost deletion.
     assert!(listing["definitions"].as_array().unwrap().iter().all(|one| one["name"] != "new"), "{listing}");
-    assert_eq!((&named("old")["deletion"], &named("shop-a")["lost"]), (&json!(true), &json!({"cur": null, "revoked": null})));
+    assert_eq!((&named("old")["deletion"], &named("shop-a")["lost"]), (&json!(true), &json!({"revoked": null})));
     let repeat = |one: Value| {
         east.must(400, "POST", &restore(&one["id"]), None);
         east.must(200, "POST", &restore(&one["id"]), Some(&json!({"overwrite": true})));

@@ -9,8 +9,8 @@ use crate::definitions::Change;
 use crate::{AliasMetadata, ClusterState, IndexMetadata};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS};
-use tandem_common::{Settings, json};
+use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, NUMBER_OF_REPLICAS, scope_of};
+use tandem_common::{SettingScope, Settings, json};
 
 /// The key of an alias that a failover moves by itself.
 pub const WRITE_FLAG: &str = "is_write_index";
@@ -181,11 +181,17 @@ fn entries_of(definition: &Change) -> Option<Entries> {
 }
 
 /// Returns the change that removes these aliases from an index.
-pub(crate) fn removal<'a>(index: &str, aliases: impl IntoIterator<Item = &'a String>) -> Change {
+fn removal<'a>(index: &str, aliases: impl IntoIterator<Item = &'a String>) -> Change {
     as_definition(Part::Aliases, index, aliases.into_iter().map(|alias| (alias.clone(), Value::Null)).collect())
 }
 
-/// Returns the aliases that a [`removal`] names.
+/// Returns the note that an alias has left an index. Its entry is `true` if it went to another index, and otherwise `null`.
+pub(crate) fn note(index: &str, alias: &str, is_move: bool) -> Change {
+    let entry = if is_move { Value::Bool(true) } else { Value::Null };
+    as_definition(Part::Aliases, index, Entries::from_iter([(alias.to_owned(), entry)]))
+}
+
+/// Returns the aliases that a [`note`] names.
 pub(crate) fn removed_aliases(removal: &Change) -> Vec<String> {
     entries_of(removal).into_iter().flatten().map(|(alias, _)| alias).collect()
 }
@@ -228,10 +234,11 @@ pub(crate) fn given_up(
     definitions
 }
 
-/// Whether a setting is about the nodes of a cluster or its role in replication, and so is expected to change with the direction.
+/// Whether a setting is private, or about the nodes of a cluster or its role in replication, and so may change with the direction.
 fn is_of_one_cluster(key: &str) -> bool {
     [OF_INDEX, "index.blocks.", "index.plugins.replication."].iter().any(|prefix| key.starts_with(prefix))
         || [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)
+        || scope_of(key) == Some(SettingScope::IndexPrivate)
 }
 
 fn as_definition(part: Part, index: &str, entries: Entries) -> Change {
@@ -289,6 +296,13 @@ mod tests {
         assert_eq!(missing, json!({"o": {"properties": {"c": long}}, "t": {"type": "text", "norms": false, "fields": {"raw": keyword}}}));
         assert_eq!(names, ["o.c", "t"]);
         assert_eq!(conflicts, ["o.b"]);
+    }
+
+    #[test]
+    fn private_settings_and_those_of_one_cluster_are_not_lost() {
+        for (key, expected) in [("index.verified_before_close", true), ("index.blocks.write", true), ("index.default_pipeline", false)] {
+            assert_eq!(is_of_one_cluster(key), expected, "{key}");
+        }
     }
 
     #[test]

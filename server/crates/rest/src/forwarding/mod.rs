@@ -58,6 +58,11 @@ pub(crate) fn serve(handler: &Handler, app: App, origin: Origin, call: Call) -> 
     if origin.is_forwarded && !purpose::is_forwarded(action) {
         return Box::pin(future::ready(Err(Error::Forbidden { reason: format!("[FORBIDDEN] [{action}] cannot be forwarded") })));
     }
+    if origin.is_forwarded
+        && let Err(error) = purpose::refuse_change_of_branch(&app.services.cluster.state(), &call)
+    {
+        return Box::pin(future::ready(Err(error)));
+    }
     if origin.is_forwarded || app.services.cluster.state().relaying_group().is_none() {
         return handler(app, call);
     }

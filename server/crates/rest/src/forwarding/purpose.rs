@@ -12,6 +12,7 @@ use std::slice;
 use tandem_action::monitor::tasks::TaskId;
 use tandem_action::read::contexts::is_foreign;
 use tandem_common::settings::split_list;
+use tandem_common::{Error, Result};
 use tandem_failover::relay::{Kind, Purpose};
 use tandem_state::ClusterState;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
@@ -109,9 +110,23 @@ pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
 
 /// Whether a request names an index, an alias or a definition under the prefix of a rehearsal. It is then that of a test application.
 fn is_of_rehearsal(state: &ClusterState, call: &Call) -> bool {
-    if state.rehearsals.is_empty() {
-        return false;
+    !state.rehearsals.is_empty() && all_names(call).iter().any(|name| state.rehearsed_prefix(name).is_some())
+}
+
+/// On the leader: refuses a forwarded change under the prefix of a rehearsal that runs here. The caller may not know the prefix yet.
+pub(super) fn refuse_change_of_branch(state: &ClusterState, call: &Call) -> Result<()> {
+    let action = call.context.action.0;
+    let is_change = DEFINITIONS.contains(&action) || matches!(kind_on_indices(action), Some(Kind::Change | Kind::Deletion));
+    if !is_change || state.rehearsals.is_empty() {
+        return Ok(());
     }
+    let Some(name) = all_names(call).into_iter().find(|name| state.rehearsal_over(name).is_some()) else { return Ok(()) };
+    let here = &state.cluster_name;
+    Err(Error::illegal_argument(format!("[{name}] is in the branch of a rehearsal in cluster [{here}]; send the request there")))
+}
+
+/// Returns the indices that a request names, and of a change also the aliases, definitions and patterns.
+fn all_names(call: &Call) -> Vec<String> {
     let (action, mut names) = (call.context.action.0, named_indices(call));
     if DEFINITIONS.contains(&action) || kind_on_indices(action) == Some(Kind::Change) {
         names.extend(["name", "id", "new_index"].into_iter().flat_map(|key| split_list(call.value(key))));
@@ -119,7 +134,7 @@ fn is_of_rehearsal(state: &ClusterState, call: &Call) -> bool {
         names.extend(names_in(&body, &["alias", "aliases", "index_patterns"]));
         names.extend(body["aliases"].as_object().into_iter().flat_map(|aliases| aliases.keys().cloned()));
     }
-    names.iter().any(|name| state.rehearsed_prefix(name).is_some())
+    names
 }
 
 fn expression(names: Vec<String>, expand_hidden: bool) -> IndexNames {

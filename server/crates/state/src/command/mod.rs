@@ -284,12 +284,13 @@ impl Command {
         migration_step::refuse_fenced(state, self)?;
         let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         let definitions = standby::definitions_before(state, self);
+        let removals = standby::alias_removals(state, self);
         rehearsals::dispatch_beside_branches(self, state, facts)?;
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
         }
-        if let Command::UpdateAliases(command) = self {
-            standby::note_removed_aliases(state, facts, command);
+        if let Some(removals) = removals {
+            standby::note_removed_aliases(state, facts, removals);
         }
         if had_copies_as_standby && state.followed_standby_group().is_none() {
             std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;

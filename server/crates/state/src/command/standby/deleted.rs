@@ -3,7 +3,7 @@
 //! The leader keeps its own, because definitions change only there. So it need not take a standby's word for what it has deleted.
 
 use crate::command::lifecycle::LifecycleCommand;
-use crate::command::{AliasChange, Command, DeleteTemplates, Facts, PutTemplate, TemplateKind, UpdateAliases};
+use crate::command::{AliasChange, Command, DeleteTemplates, Facts, PutTemplate, TemplateKind};
 use crate::definitions::{Change, Definitions, Kind, Mismatch};
 use crate::deleted::{DeletedDefinition, DeletedDefinitions};
 use crate::{AliasMetadata, ClusterState, IndexMetadata, lost_parts};
@@ -124,20 +124,58 @@ pub(in crate::command) fn keep_replaced(state: &mut ClusterState, facts: &mut Fa
     Arc::make_mut(&mut state.deleted_definitions).extend(kept);
 }
 
-/// Notes the aliases that `command` has removed from the members of a group, so that a rejoin can tell them from those that the new
-/// leader has added. Drops the notes of aliases that are back.
-pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: &mut Facts, command: &UpdateAliases) {
+/// An alias that a command takes from a member of a group.
+pub(in crate::command) struct AliasRemoval {
+    index: String,
+    alias: String,
+    /// Whether the same command gives it to an index that lacked it.
+    is_move: bool,
+}
+
+/// Returns the aliases that `command` is about to take from the members of a group, also by deleting one; `None` if it notes nothing.
+pub(in crate::command) fn alias_removals(state: &ClusterState, command: &Command) -> Option<Vec<AliasRemoval>> {
+    let Command::UpdateAliases(command) = command else { return None };
     if state.feature_level < feature_level::LOST_WRITES || state.groups.is_empty() {
-        return;
+        return None;
+    }
+    let (mut added, mut removed) = (BTreeSet::<&String>::new(), Vec::new());
+    for change in &command.changes {
+        let (AliasChange::Add { uuid, .. } | AliasChange::Remove { uuid, .. } | AliasChange::RemoveIndex { uuid }) = change;
+        let Some(index) = state.index_by_uuid(uuid) else { continue };
+        if !state.is_leader_index(index) || state.group_of(index).is_none() {
+            continue;
+        }
+        match change {
+            AliasChange::Add { alias, .. } => added.extend((!index.aliases.contains_key(alias)).then_some(alias)),
+            AliasChange::Remove { alias, .. } => removed.push((index.name.clone(), alias.clone())),
+            AliasChange::RemoveIndex { .. } => removed.extend(index.aliases.keys().map(|alias| (index.name.clone(), alias.clone()))),
+        }
+    }
+    Some(removed.into_iter().map(|(index, alias)| AliasRemoval { is_move: added.contains(&alias), index, alias }).collect())
+}
+
+/// Notes the aliases that a command has removed, so that a rejoin can tell them from those that the new leader has added. Drops the
+/// notes of aliases that are back.
+pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: &mut Facts, removals: Vec<AliasRemoval>) {
+    let (mut definitions, mut gone) = (Vec::new(), BTreeSet::<String>::new());
+    for AliasRemoval { index, alias, is_move } in removals {
+        if !state.indices.get(&index).is_some_and(|index| index.aliases.contains_key(&alias)) {
+            definitions.push(lost_parts::note(&index, &alias, is_move));
+            gone.extend((!is_move).then_some(alias));
+        }
+    }
+    // Once an alias is removed, its earlier moves count as removals too.
+    for note in state.deleted_definitions.0.iter().filter(|one| one.is_note()).map(|one| &one.definition) {
+        for alias in lost_parts::removed_aliases(note) {
+            if gone.contains(&alias) && *note == lost_parts::note(&note.name, &alias, true) {
+                definitions.push(lost_parts::note(&note.name, &alias, false));
+            }
+        }
     }
     let mut notes = Vec::new();
-    for change in &command.changes {
-        let AliasChange::Remove { uuid, alias } = change else { continue };
-        let Some(index) = state.index_by_uuid(uuid) else { continue };
-        if state.is_leader_index(index) && state.group_of(index).is_some() && !index.aliases.contains_key(alias) {
-            let (id, definition) = (facts.allocation_id().0, lost_parts::removal(&index.name, [alias]));
-            notes.push(DeletedDefinition { id, definition, is_replaced: false, is_lost: false, at_millis: facts.at_millis });
-        }
+    for definition in definitions {
+        let id = facts.allocation_id().0;
+        notes.push(DeletedDefinition { id, definition, is_replaced: false, is_lost: false, at_millis: facts.at_millis });
     }
     let is_back = |one: &DeletedDefinition| {
         let index = state.indices.get(&one.definition.name).filter(|_| one.is_note());
@@ -161,7 +199,9 @@ pub(in crate::command) fn keep_given_up(
     let Some((after, entry)) = now.filter(|_| state.feature_level >= feature_level::LOST_WRITES) else { return };
     let mut removed = BTreeSet::new();
     for note in state.deleted_definitions.0.iter().filter(|one| one.is_note()).map(|one| &one.definition) {
-        removed.extend(lost_parts::removed_aliases(note).into_iter().map(|alias| (note.name.clone(), alias)));
+        // A move is listed with the index that it went to. Its first half alone would leave the alias nowhere.
+        let counts = |alias: &String| note.name != before.name || *note == lost_parts::note(&note.name, alias, false);
+        removed.extend(lost_parts::removed_aliases(note).into_iter().filter(counts).map(|alias| (note.name.clone(), alias)));
     }
     for definition in lost_parts::given_up(before, after, leader_aliases, &entry.overrides, &removed) {
         let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));

@@ -5,7 +5,9 @@ mod deleted;
 mod take;
 
 pub use deleted::RestoreDefinition;
-pub(super) use deleted::{definitions_before, keep_deleted, keep_given_up, keep_replaced, note_removed_aliases, note_superseded, purge};
+pub(super) use deleted::{
+    alias_removals, definitions_before, keep_deleted, keep_given_up, keep_replaced, note_removed_aliases, note_superseded, purge,
+};
 pub(super) use take::take;
 
 #[cfg(test)]
