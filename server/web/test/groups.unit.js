@@ -92,6 +92,7 @@ test("nothing is green unless it is true of every member, and known now", () => 
   assert.equal(greens({ second: { status: "BOOTSTRAPPING" } }), 0);
   assert.equal(greens({ said: { ready: false, problems: [{ kind: "not_followed", reason: "[c] has no follower yet" }] } }), 0);
   assert.equal(greens({ state: "down" }), 0);
+  assert.equal(greens({ answers: { readiness: undefined } }), 0);
   const [{ rows }] = missingOf(following({ errors: { readiness: new Error("no handler found") } }));
   assert.deepEqual(
     rows.map(({ verdict }) => verdict.text),

@@ -61,7 +61,9 @@ export function missingOf(model) {
         return { group: group.name, ...rowOf(answer, doubts) };
       });
     const doubts = [
-      ...rows.filter(({ verdict }) => verdict.tone !== "ok").map(({ group }) => `The group ${group} is not ready.`),
+      ...rows
+        .filter(({ verdict }) => verdict.tone !== "ok")
+        .map(({ group, verdict }) => `The group ${group} is not ${verdict === UNKNOWN ? "known to be " : ""}ready.`),
       ...doubtsOf(model.followers.filter((follower) => follower.site === site && follower.raw.leader_alias === alias)),
     ];
     return { key, site, leader, error, rows: [...rows, rowOf(whole && together(whole), doubts)] };

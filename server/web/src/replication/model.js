@@ -275,7 +275,9 @@ export function headline({ sites, groups, followers, links, splits }) {
     const [{ site, leader, group }] = some;
     const what = group ? `the group ${group.name}` : some.length === 1 ? some[0].index : indices(some);
     if (!leader.isLive) {
-      const text = `Point the writers at ${site.name}. When ${leader.name} is back, fail back before any writer reaches it.`;
+      const text = group?.definition.failover?.rejoin
+        ? `${site.name} is unprotected until ${leader.name} is back, and follows it by itself.`
+        : `Point the writers at ${site.name}. When ${leader.name} is back, fail back before any writer reaches it.`;
       return { tone: "warn", title: `${site.name} has taken over ${what}`, text };
     }
     if (group?.definition.failover?.rejoin) {

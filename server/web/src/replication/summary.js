@@ -54,7 +54,10 @@ export function summary(model) {
   if (news.tone !== "ok") return news;
   const rows = missingOf(model).flatMap(({ leader, rows }) => rows.map((row) => ({ ...row, leader })));
   const unready = rows.find(({ group, problems, verdict }) => (group ? problems.length : !["ok", "muted"].includes(verdict.tone)));
-  if (!unready) return { ...news, isFollowing: true };
+  if (!unready) {
+    const isKnown = rows.every(({ verdict }) => verdict.tone === "ok");
+    return { ...news, ...(isKnown ? {} : { tone: "info", title: "Replication runs, but its readiness is not known" }), isFollowing: true };
+  }
   const title = unready.group
     ? `The group ${unready.group} is not ready for a failover`
     : `Replication runs, but something would be missing if ${unready.leader.name} were lost`;
