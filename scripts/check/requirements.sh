@@ -40,6 +40,7 @@ package openssl openssl
 package curl curl
 package nodejs node
 package npm npm
+package maven mvn
 package shellcheck shellcheck
 python3 -c 'import ensurepip' 2> /dev/null || packages+=(python3-venv)
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
