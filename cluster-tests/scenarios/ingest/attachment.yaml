@@ -54,7 +54,7 @@ scenarios:
       - do: POST /_ingest/pipeline/ingest-files/_simulate
         body: {docs: [{_source: {data: 'JVBERi0xLjQgdG9ybg=='}}]}
         status: 200
-        match: {docs.0.doc._source.why: 'Error parsing document in field [data]'}
+        match: {docs.0.doc._source.why: "couldn't parse input"}
       - {do: DELETE /_ingest/pipeline/ingest-files, status: 200}
 
   - name: an unknown property is refused
