@@ -34,8 +34,6 @@ build() {
 # because Cargo locks it.
 lint() {
   renice -n 19 -p "$BASHPID" > /dev/null
-  step scripts scripts/check/lint-scripts.sh
-  step console scripts/check/console-check.sh
   export CARGO_TARGET_DIR=$target/lints
   step lints cargo clippy --workspace --all-targets --locked --quiet -- -Dwarnings
   # With the two variables that `cargo clippy` sets, Cargo reuses what that has checked, and does not check every crate once more.
@@ -48,6 +46,8 @@ binary=$target/debug/tandem
 scripts/check/requirements.sh
 trap wait EXIT
 step format cargo fmt --all --check
+step scripts scripts/check/lint-scripts.sh
+step console scripts/check/console-check.sh
 step build build
 lint &
 beside=$!

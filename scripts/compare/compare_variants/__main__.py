@@ -1,7 +1,7 @@
 """Varies the requests of the scenarios, and lists the variants that OpenSearch accepts and Tandem refuses.
 
-    cd scripts
-    python3 -m compare.compare_variants --tandem URL --opensearch URL [FOLDER-OR-FILE...]
+    cd scripts/compare
+    PYTHONPATH=.. python3 -m compare_variants --tandem URL --opensearch URL [FOLDER-OR-FILE...]
 
 A variant has one change: a null, capitals, an extra key, a number or a boolean as a string, and so on. Each change is tried once for each
 place in a route's body. OpenSearch is asked only about what Tandem refuses. This DELETES EVERYTHING on both servers, and needs ruamel.yaml.
@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from compare.compare_requests.server import NO_ANSWER, Answer, Request, Server
+from compare_requests.server import NO_ANSWER, Answer, Request, Server
 from ruamel.yaml import YAML  # type: ignore[import-not-found, unused-ignore]
 
 from .variants import Variant, field_names, variants
