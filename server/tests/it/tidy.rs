@@ -1,4 +1,5 @@
-//! Checks of the source tree: the order of the crates, their headers, leftover debug code, untyped JSON, and the purity of decision code.
+//! Checks of the source tree: the order of the crates, their headers, leftover debug code, untyped JSON, who knows of REST leaders, and
+//! the purity of decision code.
 
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
@@ -148,6 +149,30 @@ fn the_number_of_json_macros_outside_tests_only_falls() {
     let count: usize = files.map(|(path, text)| without_tests(path.strip_prefix(server()).unwrap(), &text).matches("json!(").count()).sum();
     assert!(count <= JSON_MACROS, "`json!` is used {count} times outside tests, more than {JSON_MACROS}: write a struct instead");
     assert_eq!(count, JSON_MACROS, "`json!` is used less often than before: lower JSON_MACROS to {count}");
+}
+
+#[test]
+fn only_the_bridge_asks_whether_a_leader_is_a_rest_leader() {
+    // Besides it: the stored type, the command that commits it, and the list of the connections that can be migrated.
+    const EXEMPT: [&str; 5] =
+        ["bridge", "state/src/lib.rs", "state/src/replication.rs", "state/src/command/replication.rs", "rest/src/replication/migration.rs"];
+    const ASKING: [&str; 4] = [".rest", "RestLeader", "bridge::is_rest", "bridge::aliases"];
+    let has_word = |code: &str, word: &str| {
+        code.split(word).skip(1).any(|after| !after.starts_with(|next: char| next.is_alphanumeric() || next == '_'))
+    };
+    let mut wrong = Vec::new();
+    for name in CRATES.iter().skip_while(|name| **name != "state") {
+        for (path, text) in sources(&crates().join(name)) {
+            let path = path.strip_prefix(crates()).unwrap();
+            // These forms belong to other things of that name.
+            let code = without_tests(path, &text).replace("self.rest", "").replace("..rest", "").replace(".rest(", "");
+            let is_exempt = EXEMPT.iter().any(|exempt| path.starts_with(exempt));
+            if !is_exempt && ASKING.iter().any(|word| has_word(&code, word)) {
+                wrong.push(path.to_owned());
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "ask the `Source`, or the entry for a property of the follower: {wrong:#?}");
 }
 
 /// Cargo downloads the dev-dependencies only for a test, and their features would build the other crates again.

@@ -46,6 +46,8 @@ pub const USED_FOLDERS: u32 = 11;
 pub const STATS_WITHOUT_SHARDS: u32 = 11;
 /// The trials of readiness, and the requests between nodes and clusters that they need.
 pub const TRIALS: u32 = 11;
+/// A replication states whether its follower has a history of its own.
+pub const OWN_HISTORY: u32 = 11;
 /// The lineage of the cluster state, and the positions in it that followers keep.
 pub const STATE_LINEAGE: u32 = 11;
 /// Promotions are recorded, and clusters tell each other of them.

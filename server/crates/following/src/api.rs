@@ -73,6 +73,7 @@ pub fn new_follower(
         filled_from: tandem_state::FilledFrom::of(described).filter(|_| state.feature_level >= feature_level::KEPT_DELETIONS),
         aliases_due: None,
         aliases_withheld: Default::default(),
+        own_history: false,
         rest: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,

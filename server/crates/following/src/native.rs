@@ -45,6 +45,10 @@ impl Source for Native {
         true
     }
 
+    fn keeps_connection(&self) -> bool {
+        true
+    }
+
     fn shares_history(&self) -> bool {
         true
     }

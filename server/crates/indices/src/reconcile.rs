@@ -643,7 +643,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
             IndexShard::create(open()?, shard.history.clone()).await
         }
         // Its shard task makes the first copy.
-        IndexOrigin::Leader { .. } if indices.cluster.state().follows_documents(&index.name) => {
+        IndexOrigin::Leader { .. } if indices.cluster.state().follows_with_own_history(&index.name) => {
             IndexShard::create(open()?, shard.history.clone()).await
         }
         IndexOrigin::Leader { alias, index: leader, uuid } => {

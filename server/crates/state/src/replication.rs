@@ -69,6 +69,9 @@ pub struct ReplicationEntry {
     /// Present if the index takes its metadata with its group, and not by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken: Option<super::groups::TakenMetadata>,
+    /// What the source has stated at the start. Read it through [`Self::has_own_history`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) own_history: bool,
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
@@ -209,14 +212,20 @@ impl ReplicationState {
 }
 
 impl super::ClusterState {
-    /// Whether `index` is filled with its leader's documents rather than its files and operations. It then has a history of its own, and
-    /// each document keeps its origin.
-    pub fn follows_documents(&self, index: &str) -> bool {
-        self.replications.get(index).is_some_and(|entry| entry.rest.is_some())
+    /// Whether `index` is a follower that [has a history of its own](ReplicationEntry::has_own_history).
+    pub fn follows_with_own_history(&self, index: &str) -> bool {
+        self.replications.get(index).is_some_and(|entry| entry.has_own_history())
     }
 }
 
 impl ReplicationEntry {
+    /// Whether the follower numbers its operations itself, because it gets its leader's documents rather than its files and operations.
+    /// Its shards then begin empty, each document keeps its origin, and its history cannot be compared with the leader's.
+    pub fn has_own_history(&self) -> bool {
+        // An entry from below level 11 does not state it. Of the sources of that time, only the one that wrote `rest` had such followers.
+        self.own_history || self.rest.is_some()
+    }
+
     /// Whether it has paused itself because its leader has lost what it has. It may be the only copy of that.
     pub fn has_lost_history(&self) -> bool {
         self.state == ReplicationState::Paused && PauseCause::of(&self.reason) == PauseCause::HistoryLost
@@ -352,6 +361,22 @@ impl FollowRule {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::{Value, json};
+
+    #[test]
+    fn a_stored_entry_tells_whether_its_history_is_its_own_and_is_stored_again_without_more() {
+        let rest = json!({"histories": ["h"], "highest_term": 1});
+        for (key, value, expected) in [("roles", Value::Null, false), ("rest", rest, true), ("own_history", json!(true), true)] {
+            let mut stored = json!({
+                "epoch": 1, "state": "Running", "reason": "", "leader_alias": "east", "leader_index": "a", "leader_uuid": "l",
+                "follower_uuid": "f", "overrides": Settings::new(),
+            });
+            stored[key] = value;
+            let entry: ReplicationEntry = serde_json::from_str(&stored.to_string()).unwrap();
+            assert_eq!(entry.has_own_history(), expected, "{key}");
+            assert_eq!(json!(entry).get("own_history"), stored.get("own_history"));
+        }
+    }
 
     #[test]
     fn a_rule_matches_excludes_and_renames_indices() {

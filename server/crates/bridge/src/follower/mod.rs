@@ -91,7 +91,8 @@ impl Memory {
 
     /// Forgets the indices that no longer follow.
     pub(crate) fn prune(&self, state: &ClusterState) {
-        let follows = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| state.follows_documents(&index.name));
+        let is_ours = |name: &str| state.replications.get(name).is_some_and(|entry| entry.rest.is_some());
+        let follows = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| is_ours(&index.name));
         self.positions.lock().retain(|(uuid, _), _| follows(uuid));
         self.leader_indices.lock().retain(|uuid, _| follows(uuid));
     }

@@ -7,7 +7,7 @@ use crate::{Connection, backing};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
-use tandem_common::{Context, Error, PrimaryTerm, Result, poll_until};
+use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::drain::LOOK_INTERVAL;
 use tandem_following::{CcrServices, analysis, mapping_trial, overrides, roles};
@@ -69,7 +69,8 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     mapping_trial::of_added(Arc::clone(&index.mapping), Arc::default()).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
-    Ok(StartReplication { rest: Some(rest), ..api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index) })
+    let start = api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index);
+    Ok(StartReplication { own_history: state.feature_level >= feature_level::OWN_HISTORY, rest: Some(rest), ..start })
 }
 
 async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {

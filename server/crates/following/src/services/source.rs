@@ -67,12 +67,18 @@ pub trait Source: Sync {
         false
     }
 
+    /// Whether each node keeps a connection to the leader's cluster. If not, only the shards that follow know whether it answers.
+    fn keeps_connection(&self) -> bool {
+        false
+    }
+
     /// Whether an error means that the leader's cluster does not answer.
     fn is_unheard(&self, error: &Error) -> bool {
         error.is_unreachable_or_timeout()
     }
 
-    /// Whether an existing index can share history with the leader's, and so follow it after a delta resync.
+    /// Whether an existing index can share history with the leader's, and so follow it after a delta resync. If not, the source sets
+    /// [`StartReplication::own_history`], which tells the crates that know no sources.
     fn shares_history(&self) -> bool {
         false
     }

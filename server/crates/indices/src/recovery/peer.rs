@@ -165,7 +165,7 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
             return own.take().map(|left| left.shard).ok_or_else(not_yet);
         }
         // A delta does not carry the origins of its documents.
-        if plan.by_delta && left.deltas < DELTAS_MAX && !state.follows_documents(&replica.index.name) {
+        if plan.by_delta && left.deltas < DELTAS_MAX && !state.follows_with_own_history(&replica.index.name) {
             left.deltas += 1;
             match Box::pin(by_delta::resync(cluster, replica, (&calls, &shard), &left.shard, plan.all_committed)).await {
                 Ok(switched) => return Ok(switched),

@@ -73,7 +73,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     );
     let mut text = Text(general?);
     text.followers(&followers);
-    text.reachable(&followers, &remotes, &tandem_bridge::aliases(&services.settings));
+    text.reachable(&followers, &remotes, |alias| services.source(alias).keeps_connection());
     text.leaders(&leaders);
     text.kept(&kept);
     text.synchronous(&kept);
@@ -177,11 +177,11 @@ impl Text {
         self.series("failed_writes_total", "counter", "Batches that could not be written.", each(|f| f.failed_writes.to_string()));
     }
 
-    /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the nodes of the follower's shards. Over the
-    /// connections in `rest` mode, only those ask.
-    fn reachable(&mut self, stats: &FollowerStatsResponse, remotes: &[RemoteInfo], rest: &[String]) {
+    /// Writes `leader_reachable`: whether the leader cluster responds both to this node and to the nodes of the follower's shards. Only
+    /// those ask a leader to which this node keeps no connection.
+    fn reachable(&mut self, stats: &FollowerStatsResponse, remotes: &[RemoteInfo], keeps_connection: impl Fn(&str) -> bool) {
         let values = stats.aliases.iter().map(|(index, alias)| {
-            let answers = rest.contains(alias) || remotes.iter().any(|remote| remote.alias == *alias && remote.contact.is_connected);
+            let answers = !keeps_connection(alias) || remotes.iter().any(|remote| remote.alias == *alias && remote.contact.is_connected);
             let is_heard = stats.indices.get(index).is_none_or(|counters| counters.unheard == 0);
             (labels_of(stats, index), u8::from(answers && is_heard).to_string())
         });
@@ -341,7 +341,7 @@ mod tests {
         };
         let reachable = |stats: &FollowerStatsResponse, remotes: &[RemoteInfo]| {
             let mut text = Text::default();
-            text.reachable(stats, remotes, &[]);
+            text.reachable(stats, remotes, |_| true);
             text.0.contains("leader_reachable{index=\"a\",leader_alias=\"e\"} 1")
         };
         let mut stats = stats();

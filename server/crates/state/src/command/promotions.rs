@@ -118,7 +118,7 @@ pub(super) fn record_group(before: &ClusterState, state: &mut ClusterState, fact
         return;
     }
     state.last_readiness.remove(&Group::rule_name(&group.name));
-    if entries.all(|entry| entry.rest.is_none()) {
+    if entries.all(|entry| !entry.has_own_history()) {
         let shared = Shared::Group { name: group.name.clone(), pattern: group.rule.pattern.clone(), excludes: group.rule.excludes.clone() };
         add_split(state, format!("group/{number}"), group.peer.clone(), shared);
     }
@@ -159,9 +159,9 @@ fn begin(state: &mut ClusterState, facts: &Facts, occasion: Occasion, (alias, cl
     position
 }
 
-/// Notes the split of a promoted index. A leader behind a REST connection cannot report, so it has none.
+/// Notes the split of a promoted index. One with a history of its own has shared none that could split.
 fn split_index(state: &mut ClusterState, number: u64, entry: &ReplicationEntry) {
-    let Some(index) = state.live_index(&entry.follower_uuid).filter(|_| entry.rest.is_none()) else { return };
+    let Some(index) = state.live_index(&entry.follower_uuid).filter(|_| !entry.has_own_history()) else { return };
     let promoted = NamedIndex { name: index.name.clone(), uuid: index.uuid.clone() };
     let former = NamedIndex { name: entry.leader_index.clone(), uuid: entry.leader_uuid.clone() };
     let peer = Peer { uuid: entry.leader_cluster.clone(), name: entry.leader_alias.clone() };

@@ -57,6 +57,9 @@ pub struct StartReplication {
     /// As [`ReplicationEntry::aliases_withheld`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases_withheld: BTreeMap<String, IndexUuid>,
+    /// Whether the source gives the follower [a history of its own](ReplicationEntry::has_own_history). Set only from level 11 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub own_history: bool,
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
@@ -208,6 +211,7 @@ impl StartReplication {
             aliases_withheld: self.aliases_withheld.clone(),
             filled_from: self.filled_from.clone(),
             taken: None,
+            own_history: self.own_history,
             rest: self.rest.clone(),
         }
     }

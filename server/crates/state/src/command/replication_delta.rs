@@ -120,6 +120,7 @@ impl FollowAgain {
             aliases_withheld: Default::default(),
             filled_from: None,
             taken: None,
+            own_history: false,
             rest: None,
         };
         state.replications.insert(self.follower_index.clone(), Arc::new(entry));

@@ -129,6 +129,7 @@ pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: Ind
         aliases_due: None,
         aliases_withheld: Default::default(),
         filled_from: None,
+        own_history: false,
         rest: None,
     }
 }
