@@ -53,6 +53,7 @@ mod templates;
 mod token_rule;
 pub mod trust;
 pub mod workload;
+pub mod write_aliases;
 
 pub use disk::{DiskLevel, DiskPressure};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
