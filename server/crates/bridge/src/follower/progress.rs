@@ -242,23 +242,24 @@ pub(crate) async fn known_progress(services: &CcrServices, context: &Context, in
 /// The index is no follower.
 pub async fn drain(services: &CcrServices, context: &Context, index: &str, limit: Duration) -> Result<Vec<ShardProgress>> {
     let drain = Drain::within(limit);
-    loop {
-        let mut shards = collect(services, context, index, drain.left()).await?;
-        let runs = tandem_following::api::entry_of(&services.cluster.state(), index)?.is_running();
-        let is_behind = runs && shards.iter().any(|shard| !shard.is_drained && !shard.is_cut_off());
+    let is_behind = |seen: &Result<Vec<ShardProgress>>| {
+        let runs = services.cluster.state().replications.get(index).is_some_and(|entry| entry.is_running());
+        let lacks = seen.as_ref().is_ok_and(|shards| shards.iter().any(|shard| !shard.is_drained && !shard.is_cut_off()));
         // A shard reads its leader only for the time that is left after the pause.
-        if !drain.goes_on(is_behind && drain.left() > LOOK_INTERVAL).await {
-            let mapping = Arc::clone(&services.cluster.state().index(index)?.mapping);
-            for shard in shards.iter_mut().filter(|shard| shard.is_drained) {
-                let (theirs, ours) = (shard.total_documents, shard.copied_documents);
-                if lacks_documents(&mapping, (theirs, ours), 0) {
-                    (shard.is_drained, shard.lacks_documents) = (false, true);
-                    shard.failure = Some(format!("[docs.count] is [{theirs}] there and [{ours}] here"));
-                }
-            }
-            return Ok(shards);
+        runs && lacks && drain.left() > LOOK_INTERVAL
+    };
+    let mut shards = drain.run(|| collect(services, context, index, drain.left()), is_behind).await?;
+    let state = services.cluster.state();
+    tandem_following::api::entry_of(&state, index)?;
+    let mapping = Arc::clone(&state.index(index)?.mapping);
+    for shard in shards.iter_mut().filter(|shard| shard.is_drained) {
+        let (theirs, ours) = (shard.total_documents, shard.copied_documents);
+        if lacks_documents(&mapping, (theirs, ours), 0) {
+            (shard.is_drained, shard.lacks_documents) = (false, true);
+            shard.failure = Some(format!("[docs.count] is [{theirs}] there and [{ours}] here"));
         }
     }
+    Ok(shards)
 }
 
 #[tandem_common::boxed]

@@ -8,8 +8,8 @@ use futures::StreamExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, Result, join_in_batches, wait_until};
-use tandem_following::drain::{Drain, LOOK_INTERVAL, has_versions, is_copied};
+use tandem_common::{Context, Error, IndexUuid, Result, join_in_batches};
+use tandem_following::drain::{Drain, has_versions, is_copied};
 use tandem_following::promote::{Promoted, is_draining, observe};
 use tandem_following::rule_progress::Attempt;
 use tandem_following::{CcrServices, names};
@@ -35,66 +35,120 @@ pub(super) async fn drain(
     only: &[String],
     limit: Duration,
 ) -> (Vec<Promoted>, Vec<String>) {
-    let state = services.cluster.state();
-    if let Some(group) = state.groups.get(name).filter(|group| !leader_takes_part(services, group)) {
-        return drain_by_listing(services, context, group, only, limit).await;
-    }
-    let drain = Drain::within(limit);
-    let (mut moment, mut attempts, mut is_taken) = (None, 0, false);
+    let (drain, state) = (Drain::within(limit), services.cluster.state());
+    let mut leader = match state.groups.get(name).filter(|group| !leader_takes_part(services, group)) {
+        Some(group) => Leader::Listed(Box::new(list(services, group, only, limit).await)),
+        None => Leader::Asked(Asked::default()),
+    };
     loop {
         let state = services.cluster.state();
         let Ok(group) = state.followed_group(name) else { return (Vec::new(), Vec::new()) };
-        let wants_moment = moment.is_none() && attempts < ATTEMPTS && only.is_empty() && !group.is_paused();
-        let asked = async { if wants_moment { Some(leader_calls::take_moment(services, &state, group, ASK_LIMIT).await) } else { None } };
-        let (seen, response) = tokio::join!(observe_members(services, context, &state, group, only), asked);
-        attempts += 1;
-        let is_silent =
-            matches!(&response, Some(Err(error)) if error.is_unreachable_or_timeout()) && !seen.iter().any(|seen| seen.leader_answered);
-        moment = moment.or_else(|| response?.ok());
-        let is_behind = seen.iter().any(|seen| is_draining(&state, seen));
-        let lacks_metadata = moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(&state, group, moment));
-        // The members are observed again afterwards, because there may be new ones.
-        let answers = moment.is_some() || seen.iter().any(|seen| seen.leader_answered);
-        if answers && !is_taken && only.is_empty() && !group.is_paused() && !drain.left().is_zero() {
-            let taken = clock::timeout(drain.left(), super::metadata::take_now(services, name)).await;
-            is_taken = matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
-            continue;
-        }
-        // Otherwise aliases would stay on an index that the leader has replaced.
-        let is_replacing = answers && only.is_empty() && !group.is_paused() && !group.replacements.is_empty();
-        if !drain.goes_on(is_behind || lacks_metadata || is_replacing).await {
-            return (seen, moment.map(|moment| unfollowed(&state, group, &moment)).unwrap_or_default());
+        let round = Round { services, context, state: &state, group, only, drain };
+        let observed = match &mut leader {
+            Leader::Asked(asked) => against_moment(round, asked).await,
+            Leader::Listed(listed) => against_listing(round, listed).await,
+        };
+        let Some(Observed { members, unfollowed, is_behind }) = observed else { continue };
+        if !drain.goes_on(is_behind).await {
+            return (members, unfollowed);
         }
     }
 }
 
-/// As [`drain`], for a leader that takes no part in groups: waits until the rule has started all that it lists, then drains each member.
+/// What a drain knows of the indices that the group must have.
+enum Leader {
+    /// It takes part in groups, and is asked for a moment.
+    Asked(Asked),
+    /// It takes no part in groups, and only lists its indices.
+    Listed(Box<Listed>),
+}
+
+#[derive(Default)]
+struct Asked {
+    moment: Option<LeaderMoment>,
+    attempts: usize,
+    /// Whether the group has taken the leader's metadata during the drain.
+    is_taken: bool,
+}
+
+struct Listed {
+    there: wire::WatchIndicesResponse,
+    /// The time that the group's rule has to start these indices, and its end in epoch milliseconds.
+    starts: Drain,
+    until_millis: i64,
+}
+
+/// What one observation of a group works with.
+#[derive(Clone, Copy)]
+struct Round<'a> {
+    services: &'a CcrServices,
+    context: &'a Context,
+    state: &'a ClusterState,
+    group: &'a Group,
+    only: &'a [String],
+    drain: Drain,
+}
+
+struct Observed {
+    members: Vec<Promoted>,
+    unfollowed: Vec<String>,
+    /// Whether the group lacks something that it can still get.
+    is_behind: bool,
+}
+
+/// Observes the members and their metadata. Returns `None` if it has tried to take the metadata, because there may be new members then.
 #[tandem_common::boxed]
-async fn drain_by_listing(
-    services: &CcrServices,
-    context: &Context,
-    group: &Group,
-    only: &[String],
-    limit: Duration,
-) -> (Vec<Promoted>, Vec<String>) {
-    let (drain, source) = (Drain::within(limit), services.source(&group.rule.leader_alias));
-    let listed = source.list(services, &group.rule.leader_alias, wire::WatchIndicesRequest::default(), LISTING_LIMIT).await;
-    let there = listed.ok().filter(|_| only.is_empty()).unwrap_or_default();
-    if !group.is_paused() {
-        // The other half of the time is for the documents.
-        let until_millis = clock::wall_millis().saturating_add((limit / 2).as_millis() as i64);
-        let is_hopeless = |attempt: &Attempt| attempt.failure.is_some() && !(1..until_millis).contains(&attempt.retry_millis);
-        let has_all = || {
-            let attempts = services.rules.of(&group.rule.key()).attempts;
-            not_started(&services.cluster.state(), group, &there).iter().all(|leader| attempts.get(leader).is_some_and(is_hopeless))
-        };
-        wait_until(LOOK_INTERVAL, limit / 2, has_all).await;
+async fn against_moment(round: Round<'_>, asked: &mut Asked) -> Option<Observed> {
+    let Round { services, context, state, group, only, drain } = round;
+    let follows_whole = only.is_empty() && !group.is_paused();
+    let wants_moment = asked.moment.is_none() && asked.attempts < ATTEMPTS && follows_whole;
+    let request = async { if wants_moment { Some(leader_calls::take_moment(services, state, group, ASK_LIMIT).await) } else { None } };
+    let (members, response) = tokio::join!(observe_members(services, context, state, group, only), request);
+    asked.attempts += 1;
+    let is_heard = members.iter().any(|seen| seen.leader_answered);
+    let is_silent = matches!(&response, Some(Err(error)) if error.is_unreachable_or_timeout()) && !is_heard;
+    if let Some(Ok(moment)) = response {
+        asked.moment = Some(moment);
     }
-    let state = services.cluster.state();
+    let can_take = follows_whole && (asked.moment.is_some() || is_heard);
+    if can_take && !asked.is_taken && !drain.left().is_zero() {
+        let taken = clock::timeout(drain.left(), super::metadata::take_now(services, &group.name)).await;
+        asked.is_taken =
+            matches!(taken, Some(Ok(true))) || matches!(taken, Some(Err(error)) if !matches!(error, Error::IllegalState { .. }));
+        return None;
+    }
+    let lacks_metadata = asked.moment.as_ref().map_or(wants_moment && !is_silent, |moment| !has_metadata(state, group, moment));
+    // Otherwise aliases would stay on an index that the leader has replaced.
+    let is_replacing = can_take && !group.replacements.is_empty();
+    let is_behind = lacks_metadata || is_replacing || members.iter().any(|seen| is_draining(state, seen));
+    let unfollowed = asked.moment.as_ref().map(|moment| unfollowed(state, group, moment)).unwrap_or_default();
+    Some(Observed { members, unfollowed, is_behind })
+}
+
+/// Lists the indices of a leader that takes no part in groups. They get half of `limit` to start; the other half is for the documents.
+#[tandem_common::boxed]
+async fn list(services: &CcrServices, group: &Group, only: &[String], limit: Duration) -> Listed {
+    let alias = &group.rule.leader_alias;
+    let listed = services.source(alias).list(services, alias, wire::WatchIndicesRequest::default(), LISTING_LIMIT).await;
+    let until_millis = clock::wall_millis().saturating_add((limit / 2).as_millis() as i64);
+    Listed { there: listed.ok().filter(|_| only.is_empty()).unwrap_or_default(), starts: Drain::within(limit / 2), until_millis }
+}
+
+/// Lets the source drain each member, after which nothing more can be had. Returns `None`, after a pause, while members are still to come.
+#[tandem_common::boxed]
+async fn against_listing(round: Round<'_>, listed: &Listed) -> Option<Observed> {
+    let Round { services, context, state, group, only, drain } = round;
+    let (unfollowed, attempts) = (not_started(state, group, &listed.there), services.rules.of(&group.rule.key()).attempts);
+    let is_hopeless = |attempt: &Attempt| attempt.failure.is_some() && !(1..listed.until_millis).contains(&attempt.retry_millis);
+    let awaits_start = !group.is_paused() && !unfollowed.iter().all(|leader| attempts.get(leader).is_some_and(is_hopeless));
+    if listed.starts.goes_on(awaits_start).await {
+        return None;
+    }
+    let source = services.source(&group.rule.leader_alias);
     let mut members: Vec<String> = state.followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
     members.retain(|name| only.is_empty() || only.contains(name));
     let drained = futures::stream::iter(members).map(|name| async move { source.drain(services, context, &name, drain.left()).await });
-    (drained.buffered(AT_ONCE).collect().await, not_started(&state, group, &there))
+    Some(Observed { members: drained.buffered(AT_ONCE).collect().await, unfollowed, is_behind: false })
 }
 
 /// Returns the listed indices that the group's rule has yet to start. Pure.
