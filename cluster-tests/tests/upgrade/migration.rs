@@ -2,7 +2,6 @@
 //!
 //! The earlier node is held in a phase by a request that the old cluster leaves unanswered, or by a block if the phase sends none.
 
-#[allow(dead_code, reason = "the other tests of migrations use more of it")]
 #[path = "../it/migration/old.rs"]
 mod old;
 

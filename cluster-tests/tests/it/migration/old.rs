@@ -47,6 +47,7 @@ impl Old {
     }
 
     /// Makes the node seem to have `bytes` wherever it answers with `text`. They need not be JSON.
+    #[allow(dead_code, reason = "the tests of upgrades share this file, and replace nothing")]
     pub(super) fn replace(&self, text: &'static str, bytes: &'static [u8]) {
         self.replacements.lock().unwrap().push((text, bytes));
     }

@@ -1,5 +1,4 @@
 //! What nodes tell each other of their files, and how the answers for several copies become one. Pure.
-#![allow(unreachable_pub, reason = "the types of requests between nodes must be public")]
 
 use crate::peers::replay::ForkPoint;
 use serde::{Deserialize, Serialize};
@@ -7,7 +6,7 @@ use tandem_common::NodeId;
 
 /// Tells apart the times that a shard has lost writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Branch {
+pub(super) enum Branch {
     /// By the lowest op term that was dropped, in a file that does not record its fork.
     Term(u64),
     /// By the fork, and by the op term: a shard can lose writes twice at one fork, but not twice under one term.
@@ -23,7 +22,7 @@ pub enum Branch {
 
 /// Operations on a document have one key only if their files show that they were lost together. Then the last stands for all.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Key {
+pub(super) struct Key {
     pub id: String,
     pub shard: u32,
     pub branch: Branch,
@@ -33,7 +32,7 @@ pub struct Key {
 
 /// Orders the operations of one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Rank {
+pub(super) struct Rank {
     /// Such a line has the numbers of the leader's version, and stands for a deletion that came last.
     pub is_brought_back: bool,
     pub op_term: u64,
@@ -80,6 +79,7 @@ impl Counts {
 
 /// One file of a node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[allow(unreachable_pub, reason = "the response type of a request between nodes must be public")]
 pub struct FileSummary {
     /// The name of the node.
     pub node: String,
@@ -98,7 +98,7 @@ pub struct FileSummary {
 
 /// Where a line is, in the folder of an index.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Place {
+pub(super) struct Place {
     pub file: String,
     pub offset: u64,
     pub length: usize,
@@ -106,6 +106,7 @@ pub struct Place {
 
 /// The last lost operation on a document, without its source.
 #[derive(Clone, Debug, Serialize, Deserialize)]
+#[allow(unreachable_pub, reason = "the response type of a request between nodes must be public")]
 pub struct Entry {
     pub key: Key,
     pub rank: Rank,
