@@ -16,6 +16,7 @@ mod execution;
 mod metric;
 mod pipeline;
 mod processors;
+pub mod reports;
 pub mod search;
 mod service;
 pub mod simulate;

@@ -1,6 +1,6 @@
 //! The counters of a pipeline or a processor.
 
-use serde_json::{Value, json};
+use super::reports::RunsJson;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use tandem_common::env::clock::{self, Instant};
 
@@ -29,9 +29,9 @@ impl Metric {
         self.failed.fetch_add(1, Relaxed);
     }
 
-    pub(crate) fn to_json(&self) -> Value {
+    pub(crate) fn runs(&self) -> RunsJson {
         let [count, nanos, current, failed] = [&self.count, &self.nanos, &self.current, &self.failed].map(|counter| counter.load(Relaxed));
-        json!({"count": count, "time_in_millis": nanos / 1_000_000, "current": current, "failed": failed})
+        RunsJson { count, time_in_millis: nanos / 1_000_000, current, failed }
     }
 }
 

@@ -2,9 +2,10 @@
 
 use super::metric::Metric;
 use super::pipeline::Pipeline;
+use super::reports::{IngestStatsJson, PipelineStatsJson, SearchPipelineStatsJson, SearchPipelinesStatsJson, named_processor};
 use super::search::SearchPipeline;
 use parking_lot::Mutex;
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -93,39 +94,35 @@ impl IngestService {
     }
 
     /// Returns the section `ingest` of this node's statistics.
-    pub fn stats(&self, state: &ClusterState) -> Value {
-        let mut pipelines = Map::new();
+    pub fn stats(&self, state: &ClusterState) -> IngestStatsJson {
+        let mut pipelines = BTreeMap::new();
         for id in state.ingest_pipelines.keys() {
             let Some(entry) = self.pipelines.get(&state.ingest_pipelines, id) else { continue };
             let compiled = entry.compiled.get().and_then(|compiled| compiled.as_ref().ok());
             let processors = listed_processors(&entry.definition["processors"]).enumerate().map(|(position, (kind, options))| {
-                let metric = compiled.and_then(|pipeline| pipeline.processors.get(position)).map(|processor| processor.metric.to_json());
+                let metric = compiled.and_then(|pipeline| pipeline.processors.get(position)).map(|processor| processor.metric.runs());
                 let parts = [Some(kind), options["name"].as_str().filter(|_| kind == "pipeline"), options["tag"].as_str()];
                 let name = parts.into_iter().flatten().collect::<Vec<_>>().join(":");
                 let shown = if options["if"].is_null() { kind } else { "conditional" };
-                json!({name: {"type": shown, "stats": metric.unwrap_or_else(|| Metric::default().to_json())}})
+                named_processor(name, shown, metric.unwrap_or_default())
             });
-            let mut stats = entry.metrics[0].to_json();
-            stats["processors"] = processors.collect();
-            pipelines.insert(id.clone(), stats);
+            pipelines.insert(id.clone(), PipelineStatsJson { runs: entry.metrics[0].runs(), processors: processors.collect() });
         }
-        json!({"total": self.total.to_json(), "pipelines": pipelines})
+        IngestStatsJson { total: self.total.runs(), pipelines }
     }
 
     /// Returns the section `search_pipeline` of this node's statistics.
-    pub fn search_stats(&self, state: &ClusterState) -> Value {
-        let mut pipelines = Map::new();
+    pub fn search_stats(&self, state: &ClusterState) -> SearchPipelinesStatsJson {
+        let mut pipelines = BTreeMap::new();
         for id in state.search_pipelines.keys() {
             let Some(entry) = self.search_pipelines.get(&state.search_pipelines, id) else { continue };
             let Ok(pipeline) = entry.search_pipeline(id) else { continue };
             let ([request, response], [request_processors, response_processors]) = (&*entry.metrics, pipeline.stats());
-            let stats = json!({
-                "request": request.to_json(), "response": response.to_json(),
-                "request_processors": request_processors, "response_processors": response_processors,
-            });
+            let stats =
+                SearchPipelineStatsJson { request: request.runs(), response: response.runs(), request_processors, response_processors };
             pipelines.insert(id.clone(), stats);
         }
         let [request, response] = &self.search_totals;
-        json!({"total_request": request.to_json(), "total_response": response.to_json(), "pipelines": pipelines})
+        SearchPipelinesStatsJson { total_request: request.runs(), total_response: response.runs(), pipelines }
     }
 }

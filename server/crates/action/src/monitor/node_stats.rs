@@ -12,7 +12,6 @@ use crate::requests::{GetNodeStats, GetNodeStatsWithoutShards};
 use crate::task_manager::Usage;
 use crate::vectors::VectorStats;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
@@ -23,6 +22,7 @@ use tandem_common::env::{clock, fs, memory, net};
 use tandem_common::settings::catalogue::{DATA_PATH, INDEX_BUFFER_SIZE};
 use tandem_common::{Context, NodeId, Result, blocking, feature_level};
 use tandem_indices::history::reads::Readers;
+use tandem_ingest::reports::{IngestStatsJson, SearchPipelinesStatsJson};
 use tandem_shard::ShardStats;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 
@@ -93,10 +93,10 @@ pub struct NodeStats {
     pub pending_changes: usize,
     /// The statistics of ingest pipelines, as they are shown.
     #[serde(default)]
-    pub ingest: Value,
+    pub ingest: Option<IngestStatsJson>,
     /// The statistics of search pipelines, as they are shown.
     #[serde(default)]
-    pub search_pipelines: Value,
+    pub search_pipelines: Option<SearchPipelinesStatsJson>,
     /// The use of vectors.
     #[serde(default)]
     pub vectors: VectorStats,
@@ -212,8 +212,8 @@ pub(crate) async fn local_stats_without_shards(services: &Services) -> Result<No
         scripts: tandem_script::cache_stats(),
         state_version: state.version,
         pending_changes: services.cluster.pending_changes().len(),
-        ingest: services.ingest.stats(&state),
-        search_pipelines: services.ingest.search_stats(&state),
+        ingest: Some(services.ingest.stats(&state)),
+        search_pipelines: Some(services.ingest.search_stats(&state)),
         vectors: VectorStats::of_node(services),
         timestamp: clock::wall_millis(),
         uptime_millis: u64::try_from(services.machine.uptime().as_millis()).unwrap_or(u64::MAX),

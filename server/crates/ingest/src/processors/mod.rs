@@ -23,7 +23,7 @@ pub(crate) use script::IngestScript;
 use super::Document;
 use super::config::Config;
 use super::document::{STRING, cannot_cast};
-use serde_json::json;
+use crate::reports::{IngestInfoJson, types};
 use tandem_common::json::Options;
 use tandem_common::{Error, Result};
 use tandem_script::Value;
@@ -69,10 +69,10 @@ pub(crate) const CATALOGUE: &[(&str, Build)] = &[
 ];
 
 /// Returns the section `ingest` of a node's information.
-pub fn processor_info() -> serde_json::Value {
+pub fn processor_info() -> IngestInfoJson {
     let mut names: Vec<&str> = CATALOGUE.iter().map(|(name, _)| *name).chain(["drop", "foreach", "pipeline"]).collect();
     names.sort_unstable();
-    json!({"processors": names.into_iter().map(|name| json!({"type": name})).collect::<Vec<_>>()})
+    IngestInfoJson { processors: types(names) }
 }
 
 /// The options `field` and `ignore_missing`.

@@ -6,6 +6,7 @@ mod response;
 use super::IngestService;
 use super::config::{Config, class_of};
 use super::metric::Metric;
+use super::reports::{NamedProcessor, SearchPipelinesInfoJson, named_processor, types};
 use super::service::Entry;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
@@ -91,7 +92,7 @@ impl SearchPipeline {
     }
 
     /// The statistics of the request processors and of the response processors.
-    pub(crate) fn stats(&self) -> [Value; 2] {
+    pub(crate) fn stats(&self) -> [Vec<NamedProcessor>; 2] {
         [self.request.iter().map(Processor::stats).collect(), self.response.iter().map(Processor::stats).collect()]
     }
 }
@@ -120,9 +121,9 @@ fn processors<T>(items: &[Value], catalogue: &Catalogue<T>, scripts: Option<&Sto
 }
 
 impl<T> Processor<T> {
-    fn stats(&self) -> Value {
+    fn stats(&self) -> NamedProcessor {
         let name = self.tag.as_ref().map_or_else(|| self.kind.to_owned(), |tag| format!("{}:{tag}", self.kind));
-        json!({name: {"type": self.kind, "stats": self.metric.to_json()}})
+        named_processor(name, self.kind, self.metric.runs())
     }
 }
 
@@ -256,11 +257,10 @@ fn original_size(config: &mut Config<'_>) -> Result<String> {
 }
 
 /// Returns the section `search_pipelines` of a node's information.
-pub fn processor_info() -> Value {
-    let types = |names: Vec<&str>| names.into_iter().map(|name| json!({"type": name})).collect::<Value>();
-    json!({
-        "request_processors": types(request::CATALOGUE.iter().map(|(name, _)| *name).collect()),
-        "response_processors": types(response::CATALOGUE.iter().map(|(name, _)| *name).collect()),
-        "phase_results_processors": types(vec!["normalization-processor", "score-ranker-processor"]),
-    })
+pub fn processor_info() -> SearchPipelinesInfoJson {
+    SearchPipelinesInfoJson {
+        request_processors: types(request::CATALOGUE.iter().map(|(name, _)| *name)),
+        response_processors: types(response::CATALOGUE.iter().map(|(name, _)| *name)),
+        phase_results_processors: types(["normalization-processor", "score-ranker-processor"]),
+    }
 }

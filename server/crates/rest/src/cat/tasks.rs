@@ -3,6 +3,7 @@
 use super::{App, Call, Cell, Column, TABLE, Table, clock_text, id_cell, on_demand, text, wants_help};
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
+use crate::monitor::absent::TaskResourcesJson;
 use crate::monitor::tasks;
 use crate::root::VERSION;
 use http::Method;
@@ -74,7 +75,7 @@ fn row(node_id: Cell, node: &NodeDescription, task: &TaskInfo) -> Vec<Cell> {
         VERSION.into(),
         task.opaque_id.as_deref().unwrap_or("-").into(),
         task.description.as_str().into(),
-        Cell::Text(format!("{:#}", tasks::resources_json())),
+        Cell::Text(serde_json::to_string_pretty(&TaskResourcesJson::default()).unwrap_or_default()),
     ]
 }
 

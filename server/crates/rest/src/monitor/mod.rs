@@ -1,8 +1,9 @@
 //! Statistics, metrics and tasks.
 //!
 //! The responses have OpenSearch's keys, and what Tandem does not measure is zero. A section that is constant as a whole, because it is
-//! about a feature that Tandem lacks, is a JSON literal without a schema of its own.
+//! about a feature that Tandem lacks, has its type in `absent`.
 
+pub(crate) mod absent;
 pub(crate) mod cluster_metrics;
 pub(crate) mod cluster_stats;
 pub(crate) mod index_features;

@@ -3,24 +3,25 @@
 mod activity;
 pub(super) mod machine;
 
+use super::absent;
 use super::nodes::{NodeHeadJson, NodesJson, attributes_json, responses_json};
 use super::stats::metrics::MetricsJson;
 use super::stats::{self, CopyStatsJson, StatsSelection};
 use super::thread_pools::{self, PoolStatsJson};
 use crate::framework::routes::Route;
-use crate::framework::typed::{Json, Named, response};
+use crate::framework::typed::{EmptyJson, Json, Named, response};
 use crate::{App, Call};
 use activity::{BreakersJson, CachesJson, DiscoveryJson, HttpStatsJson, IndexingPressureJson, ResponseTimesJson};
 use activity::{ScriptCacheJson, ScriptStatsJson, TransportStatsJson};
 use http::Method;
 use machine::{FsJson, JvmStatsJson, OsStatsJson, ProcessStatsJson, ResourceUsageJson};
-use serde_json::{Value, json};
 use tandem_action::monitor::node_stats::{self, NodeStats};
 use tandem_action::monitor::nodes::NodeDescription;
 use tandem_action::monitor::stats::{IndexStats, ShardCopy, sum_on};
 use tandem_action::monitor::stores;
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
+use tandem_ingest::reports::{IngestStatsJson, SearchPipelinesStatsJson};
 use tandem_security::access;
 
 const STATS: &[&[&str]] = &[
@@ -165,30 +166,27 @@ struct NodeStatsJson {
     breakers: Option<BreakersJson>,
     script: Option<ScriptStatsJson>,
     discovery: Option<DiscoveryJson>,
-    ingest: Option<Value>,
+    ingest: Option<IngestStatsJson>,
     adaptive_selection: Option<Named<ResponseTimesJson>>,
     script_cache: Option<ScriptCacheJson>,
     indexing_pressure: Option<IndexingPressureJson>,
-    shard_indexing_pressure: Option<Value>,
-    search_backpressure: Option<Value>,
-    cluster_manager_throttling: Option<Value>,
-    weighted_routing: Option<Value>,
-    task_cancellation: Option<Value>,
-    search_pipeline: Option<Value>,
+    shard_indexing_pressure: Option<absent::ShardPressureJson>,
+    search_backpressure: Option<absent::SearchBackpressureJson>,
+    cluster_manager_throttling: Option<absent::ManagerThrottlingJson>,
+    weighted_routing: Option<absent::WeightedRoutingJson>,
+    task_cancellation: Option<absent::TaskCancellationJson>,
+    search_pipeline: Option<SearchPipelinesStatsJson>,
     resource_usage_stats: Option<Named<ResourceUsageJson>>,
-    segment_replication_backpressure: Option<Value>,
-    repositories: Option<Value>,
-    admission_control: Option<Value>,
+    segment_replication_backpressure: Option<absent::SegmentBackpressureJson>,
+    repositories: Option<Vec<EmptyJson>>,
+    admission_control: Option<absent::AdmissionControlJson>,
     caches: Option<CachesJson>,
-    remote_store: Option<Value>,
+    remote_store: Option<absent::NodeRemoteStoreJson>,
 }
 
 impl NodeStatsJson {
     fn of(node: &NodeDescription, stats: &NodeStats, indices: &[IndexStats], wanted: &Wanted, sees: Sees<'_>) -> Self {
         let has = |metric: &'static str| wanted.metrics.contains(&metric);
-        let absent = |metric: &'static str| has(metric).then(|| absent_feature_json(metric));
-        // The pipelines describe themselves. A node that has sent no description has no such section.
-        let described = |metric: &'static str, section: &Value| (has(metric) && !section.is_null()).then(|| section.clone());
         let response_times = stats.response_times.iter().map(|(node, seen)| (node.clone(), ResponseTimesJson::of(seen)));
         Self {
             timestamp: stats.timestamp,
@@ -205,22 +203,22 @@ impl NodeStatsJson {
             breakers: has("breaker").then(|| BreakersJson::of(stats, sum_on(&node.id, indices).field_data.values().sum())),
             script: has("script").then(|| ScriptStatsJson::of(stats)),
             discovery: has("discovery").then(|| DiscoveryJson::of(stats)),
-            ingest: described("ingest", &stats.ingest),
+            ingest: stats.ingest.as_ref().filter(|_| has("ingest")).cloned(),
             adaptive_selection: has("adaptive_selection").then(|| response_times.collect()),
             script_cache: has("script_cache").then(|| ScriptCacheJson::of(stats)),
             indexing_pressure: has("indexing_pressure").then(|| IndexingPressureJson::of(&stats.writes)),
-            shard_indexing_pressure: absent("shard_indexing_pressure"),
-            search_backpressure: absent("search_backpressure"),
-            cluster_manager_throttling: absent("cluster_manager_throttling"),
-            weighted_routing: absent("weighted_routing"),
-            task_cancellation: absent("task_cancellation"),
-            search_pipeline: described("search_pipeline", &stats.search_pipelines),
+            shard_indexing_pressure: has("shard_indexing_pressure").then(Default::default),
+            search_backpressure: has("search_backpressure").then(Default::default),
+            cluster_manager_throttling: has("cluster_manager_throttling").then(Default::default),
+            weighted_routing: has("weighted_routing").then(Default::default),
+            task_cancellation: has("task_cancellation").then(Default::default),
+            search_pipeline: stats.search_pipelines.as_ref().filter(|_| has("search_pipeline")).cloned(),
             resource_usage_stats: has("resource_usage_stats").then(|| Named::from([(node.id.to_string(), ResourceUsageJson::of(stats))])),
-            segment_replication_backpressure: absent("segment_replication_backpressure"),
-            repositories: absent("repositories"),
-            admission_control: absent("admission_control"),
+            segment_replication_backpressure: has("segment_replication_backpressure").then(Default::default),
+            repositories: has("repositories").then(Vec::new),
+            admission_control: has("admission_control").then(Default::default),
             caches: has("caches").then(|| CachesJson::of(&stats.shard_sums(&node.id, indices))),
-            remote_store: absent("remote_store"),
+            remote_store: has("remote_store").then(Default::default),
         }
     }
 }
@@ -247,34 +245,6 @@ impl NodeIndicesJson {
             indices: (wanted.level == Level::Indices).then(|| indices.iter().filter(is_shown).map(sum).collect()),
             shards: (wanted.level == Level::Shards).then(|| indices.iter().filter(is_shown).map(each).collect()),
         }
-    }
-}
-
-/// Renders the metric of a feature that Tandem lacks, as OpenSearch does when the feature is off.
-fn absent_feature_json(metric: &str) -> Value {
-    match metric {
-        "shard_indexing_pressure" => json!({
-            "stats": {}, "enabled": false, "enforced": false,
-            "total_rejections_breakup_shadow_mode": {"node_limits": 0, "no_successful_request_limits": 0, "throughput_degradation_limits": 0},
-        }),
-        "search_backpressure" => {
-            let none = json!({"resource_tracker_stats": {}, "cancellation_stats": {"cancellation_count": 0, "cancellation_limit_reached_count": 0}});
-            json!({"search_task": none, "search_shard_task": none, "mode": "disabled"})
-        }
-        "cluster_manager_throttling" => json!({"stats": {"total_throttled_tasks": 0, "throttled_tasks_per_task_type": {}}}),
-        "weighted_routing" => json!({"stats": {"fail_open_count": 0}}),
-        "task_cancellation" => {
-            let none = json!({"current_count_post_cancel": 0, "total_count_post_cancel": 0});
-            json!({"search_task": none, "search_shard_task": none})
-        }
-        "segment_replication_backpressure" => json!({"total_rejected_requests": 0}),
-        "repositories" => json!([]),
-        "admission_control" => {
-            let none = json!({"transport": {"rejection_count": {}}});
-            json!({"global_io_usage": none, "global_cpu_usage": none})
-        }
-        "remote_store" => json!({"last_successful_fetch_of_pinned_timestamps": -1}),
-        _ => Value::Null,
     }
 }
 

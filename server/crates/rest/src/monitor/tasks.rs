@@ -1,5 +1,6 @@
 //! `_tasks`: the running tasks.
 
+use super::absent::TaskResourcesJson;
 use super::nodes::{NodeHeadJson, attributes_json};
 use crate::framework::routes::Route;
 use crate::framework::typed::{ErrorJson, Json, Named, non_empty, response};
@@ -7,7 +8,7 @@ use crate::{App, Call};
 use http::Method;
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::time::Duration;
 use tandem_action::monitor::nodes::NodeDescription;
 use tandem_action::monitor::tasks::{self, NodeTasks, Task, TaskId, TaskInfo, TasksRequest};
@@ -173,7 +174,7 @@ struct TaskJson {
     parent_task_id: Option<String>,
     headers: TaskHeadersJson,
     cancellation_time_millis: Option<i64>,
-    resource_stats: Option<Value>,
+    resource_stats: Option<TaskResourcesJson>,
 }
 
 #[response]
@@ -207,23 +208,14 @@ impl TaskJson {
     }
 
     fn detailed(self, task: &TaskInfo) -> Self {
-        Self { resource_stats: Some(resources_json()), ..self.described(task) }
+        Self { resource_stats: Some(TaskResourcesJson::default()), ..self.described(task) }
     }
-}
-
-/// Renders the resource usage of a task as zeros. Time and memory are not measured per request; OpenSearch also shows zeros until it has
-/// measured them.
-pub(crate) fn resources_json() -> Value {
-    let nothing = || json!({"cpu_time_in_nanos": 0, "memory_in_bytes": 0});
-    json!({
-        "average": nothing(), "total": nothing(), "min": nothing(), "max": nothing(),
-        "thread_info": {"thread_executions": 0, "active_threads": 0},
-    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn a_task_shows_its_description_only_when_it_is_asked_for() {

@@ -4,7 +4,6 @@ use crate::framework::typed::{Named, Nullable, response};
 use crate::monitor::node_stats::machine::{DiskJson, MemoryJson};
 use crate::monitor::nodes::{PluginJson, plugins_json};
 use crate::root::VERSION;
-use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use tandem_action::monitor::node_stats::{NodeStats, NodeStatsResult};
 use tandem_state::ClusterState;
@@ -223,16 +222,14 @@ struct ProcessorTotalsJson {
 
 impl IngestTotalsJson {
     fn of(nodes: &[&NodeStats], state: &ClusterState) -> Self {
-        let pipelines = nodes.iter().filter_map(|stats| stats.ingest["pipelines"].as_object()).flat_map(Map::values);
-        let entries = pipelines.filter_map(|pipeline| pipeline["processors"].as_array()).flatten();
+        let pipelines = nodes.iter().filter_map(|stats| stats.ingest.as_ref()).flat_map(|ingest| ingest.pipelines.values());
         let mut processor_stats: BTreeMap<String, ProcessorTotalsJson> = BTreeMap::new();
-        for processor in entries.filter_map(Value::as_object).flat_map(Map::values) {
-            let totals = processor_stats.entry(processor["type"].as_str().unwrap_or_default().to_owned()).or_default();
-            let counter = |name: &str| processor["stats"][name].as_u64().unwrap_or(0);
-            totals.count += counter("count");
-            totals.current += counter("current");
-            totals.failed += counter("failed");
-            totals.time_in_millis += counter("time_in_millis");
+        for processor in pipelines.flat_map(|pipeline| &pipeline.processors).flat_map(BTreeMap::values) {
+            let totals = processor_stats.entry(processor.r#type.clone()).or_default();
+            totals.count += processor.stats.count;
+            totals.current += processor.stats.current;
+            totals.failed += processor.stats.failed;
+            totals.time_in_millis += processor.stats.time_in_millis;
         }
         Self { number_of_pipelines: state.ingest_pipelines.len(), processor_stats }
     }

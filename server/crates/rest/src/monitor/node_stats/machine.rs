@@ -1,7 +1,7 @@
 //! The statistics of a node's machine, process and disk.
 
 use crate::framework::typed::{EmptyJson, response};
-use serde_json::{Value, json};
+use crate::monitor::absent::{GarbageCollectionJson, LoadedClassesJson};
 use tandem_action::monitor::node_stats::NodeStats;
 use tandem_action::monitor::volume::DeviceStats;
 
@@ -121,9 +121,9 @@ pub(super) struct JvmStatsJson {
     uptime_in_millis: u64,
     mem: HeapJson,
     threads: ThreadsJson,
-    gc: Value,
+    gc: GarbageCollectionJson,
     buffer_pools: EmptyJson,
-    classes: Value,
+    classes: LoadedClassesJson,
 }
 
 /// The resident memory of the process is reported as the heap.
@@ -159,12 +159,9 @@ impl JvmStatsJson {
                 ..HeapJson::default()
             },
             threads: ThreadsJson { count: machine.threads, peak_count: machine.threads },
-            gc: json!({"collectors": {
-                "young": {"collection_count": 0, "collection_time_in_millis": 0},
-                "old": {"collection_count": 0, "collection_time_in_millis": 0},
-            }}),
+            gc: GarbageCollectionJson::default(),
             buffer_pools: EmptyJson {},
-            classes: json!({"current_loaded_count": 0, "total_loaded_count": 0, "total_unloaded_count": 0}),
+            classes: LoadedClassesJson::default(),
         }
     }
 }

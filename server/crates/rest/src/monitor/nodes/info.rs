@@ -11,6 +11,7 @@ use tandem_action::monitor::nodes::{NodeDescription, host_of};
 use tandem_common::Settings;
 use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::{CLUSTER_NAME, DATA_PATH};
+use tandem_ingest::reports::{IngestInfoJson, SearchPipelinesInfoJson};
 
 /// The aggregations other than pipelines, grouped by the kinds of values that they take.
 const AGGREGATIONS: &[(&[&str], &[&str])] = &[
@@ -81,9 +82,9 @@ pub(super) struct NodeInfoJson {
     http: Option<HttpInfoJson>,
     plugins: Option<Vec<PluginJson>>,
     modules: Option<Vec<PluginJson>>,
-    ingest: Option<Value>,
+    ingest: Option<IngestInfoJson>,
     aggregations: Option<Named<AggregationInfoJson>>,
-    search_pipelines: Option<Value>,
+    search_pipelines: Option<SearchPipelinesInfoJson>,
 }
 
 #[response]

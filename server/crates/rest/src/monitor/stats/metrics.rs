@@ -2,7 +2,7 @@
 
 use super::StatsSelection;
 use crate::framework::typed::{Named, non_empty, response};
-use serde_json::{Value, json};
+use crate::monitor::absent::{SegmentRemoteStoreJson, SegmentReplicationJson, TranslogRemoteStoreJson};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::monitor::request_stats::RequestStats;
@@ -371,23 +371,14 @@ pub(crate) struct SegmentTotalsJson {
     version_map_memory_in_bytes: u64,
     fixed_bit_set_memory_in_bytes: u64,
     max_unsafe_auto_id_timestamp: i64,
-    remote_store: Value,
-    segment_replication: Value,
+    remote_store: SegmentRemoteStoreJson,
+    segment_replication: SegmentReplicationJson,
     file_sizes: Named<u64>,
 }
 
 impl SegmentTotalsJson {
     fn of(stats: &ShardStats) -> Self {
-        let sizes = json!({"started_bytes": 0, "succeeded_bytes": 0, "failed_bytes": 0});
-        let remote_store = json!({
-            "upload": {
-                "total_upload_size": sizes, "refresh_size_lag": {"total_bytes": 0, "max_bytes": 0},
-                "max_refresh_time_lag_in_millis": 0, "total_time_spent_in_millis": 0, "pressure": {"total_rejections": 0},
-            },
-            "download": {"total_download_size": sizes, "total_time_spent_in_millis": 0},
-        });
-        let segment_replication = json!({"max_bytes_behind": 0, "total_bytes_behind": 0, "max_replication_lag": 0});
-        Self { count: stats.segments, max_unsafe_auto_id_timestamp: -1, remote_store, segment_replication, ..Self::default() }
+        Self { count: stats.segments, max_unsafe_auto_id_timestamp: -1, ..Self::default() }
     }
 }
 
@@ -399,7 +390,7 @@ struct TranslogJson {
     uncommitted_operations: u64,
     uncommitted_size_in_bytes: u64,
     earliest_last_modified_age: u64,
-    remote_store: Value,
+    remote_store: TranslogRemoteStoreJson,
 }
 
 impl TranslogJson {
@@ -410,10 +401,7 @@ impl TranslogJson {
             uncommitted_operations: stats.translog_operations,
             uncommitted_size_in_bytes: stats.translog_bytes,
             earliest_last_modified_age: 0,
-            remote_store: json!({"upload": {
-                "total_uploads": {"started": 0, "failed": 0, "succeeded": 0},
-                "total_upload_size": {"started_bytes": 0, "failed_bytes": 0, "succeeded_bytes": 0},
-            }}),
+            remote_store: TranslogRemoteStoreJson::default(),
         }
     }
 }
