@@ -164,6 +164,10 @@ fn a_standby_is_not_ready_without_its_roles_on_the_leader_or_the_trust_of_a_thir
     readiness_has(false, r#""trial":"connection""#);
     add_archive(&west);
     readiness_has(true, "");
+    set_remote_roles(&archive, &west, &["cross_cluster_replication_leader_full_access"]);
+    readiness_has(false, r#""trial":"remote_search""#);
+    set_remote_roles(&archive, &west, &["all_access"]);
+    readiness_has(true, "");
 
     // The leader's roles are needed to follow it, and not to succeed it.
     set_remote_roles(&east, &west, &[]);

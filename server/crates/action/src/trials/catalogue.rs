@@ -93,6 +93,7 @@ kinds! {
     Destination: "destination", All, Definitions, "the destinations of lifecycle policies may not be called";
     SignInFile: "sign_in_file", Serving, Definitions, "files of the sign-in configuration cannot be read";
     Connection: "connection", Serving, Definitions, "remote clusters of the leader are not reached";
+    RemoteSearch: "remote_search", Serving, Definitions, "remote clusters would refuse searches that they allow the leader";
     Setting: "setting", Serving, Definitions, "settings would refuse what the leader allows";
 }
 

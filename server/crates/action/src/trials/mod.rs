@@ -9,6 +9,7 @@ mod indices;
 mod node;
 #[cfg(test)]
 mod not_compared;
+pub(crate) mod remote_search;
 mod settings;
 mod stored;
 mod write;
@@ -39,7 +40,8 @@ pub struct Trial {
     /// The name of the index, definition, file, connection or setting; empty if the trial is about the cluster.
     pub subject: String,
     /// What the leader has there: the UUID of the cluster behind a connection, the value of a setting, or the UUID of a
-    /// snapshot. A write that has failed has the id of its document here, and a failed `set_aside` its shard and count.
+    /// snapshot; for a remote search, its own UUID. A write that has failed has the id of its document here, and a failed `set_aside`
+    /// its shard and count.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub wanted: String,
 }

@@ -1,7 +1,7 @@
 //! Runs trials on this node: those that compute one after the other on one thread, and those that wait for something outside together.
 
 use super::indices::IndexTrials;
-use super::{Kind, NODE_LIMIT, Trial, settings, stored, write};
+use super::{Kind, NODE_LIMIT, Trial, remote_search, settings, stored, write};
 use crate::{Services, notifications};
 use serde_json::Value;
 use std::path::Path;
@@ -34,7 +34,7 @@ pub(super) async fn run(services: &Services, context: &Context, version: u64, tr
         if outcome.is_none() {
             let state: &ClusterState = &state;
             waiting.push(async move {
-                let reached = clock::timeout(OUTSIDE_LIMIT, reach(services, state, trial)).await;
+                let reached = clock::timeout(OUTSIDE_LIMIT, reach(services, context, state, trial)).await;
                 *outcome = Some(reached.unwrap_or_else(|| Err(too_slow())));
             });
         }
@@ -79,7 +79,8 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::LegacyTemplate => Some(indices.of_legacy_template(name)),
             Kind::DataStream => Some(indices.of_stream(name)),
             Kind::Setting => Some(settings::check(&settings, services.memory.total, name, &trial.wanted)),
-            Kind::Repository | Kind::Snapshots | Kind::Channel | Kind::Destination | Kind::SignInFile | Kind::Connection => None,
+            Kind::Repository | Kind::Snapshots | Kind::Channel | Kind::Destination | Kind::SignInFile => None,
+            Kind::Connection | Kind::RemoteSearch => None,
         };
         outcomes.push((trial, outcome));
     }
@@ -88,7 +89,7 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
 
 /// Runs a trial that waits for something outside the process.
 #[tandem_common::boxed]
-async fn reach(services: &Services, state: &ClusterState, trial: &Trial) -> Result<()> {
+async fn reach(services: &Services, context: &Context, state: &ClusterState, trial: &Trial) -> Result<()> {
     let name = trial.subject.as_str();
     match trial.kind {
         Kind::Repository | Kind::Snapshots => {
@@ -124,6 +125,7 @@ async fn reach(services: &Services, state: &ClusterState, trial: &Trial) -> Resu
             }
             Ok(())
         }
+        Kind::RemoteSearch => remote_search::run(services, context, name, &trial.wanted).await,
         _ => Err(Error::internal("the trial waits for nothing")),
     }
 }

@@ -12,6 +12,7 @@ use crate::admin::resolve_index::{self, Resolved};
 use crate::ask::ask;
 use crate::read::field_caps::{self, FieldCapsRequest, FieldCapsResponse};
 use crate::read::permission;
+use crate::trials::remote_search;
 use crate::write::wire::decode;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -43,6 +44,8 @@ enum RemoteRequest {
     FeatureLevel,
     /// Since feature level 11.
     ResolveIndex(IndexNames),
+    /// Since feature level 11. Has the UUID of another cluster.
+    LackingBeside(String),
 }
 
 /// A remote cluster and its part of an index expression.
@@ -145,6 +148,17 @@ pub(crate) async fn resolve(context: &Context, cluster: &RemoteCluster, indices:
     Ok(Resolved::of_open(&field_caps(context, cluster, request).await?.indices))
 }
 
+/// Returns the actions by which a remote cluster lets the cluster with the UUID `other` read more than this one. One of the release before
+/// cannot tell.
+#[tandem_common::boxed]
+pub(crate) async fn lacking_beside(context: &Context, cluster: &RemoteCluster, other: &str) -> Result<Vec<String>> {
+    let level: u32 = decode(&send(cluster, &RemoteRequest::FeatureLevel, String::new(), context.remaining()).await?)?;
+    if level < feature_level::TRIALS {
+        return Ok(Vec::new());
+    }
+    decode(&send(cluster, &RemoteRequest::LackingBeside(other.to_owned()), String::new(), context.remaining()).await?)
+}
+
 async fn send(cluster: &RemoteCluster, request: &RemoteRequest, user: String, limit: Duration) -> Result<Bytes> {
     let sent = clock::timeout(limit, cluster.search(wire::AskRequest { question: to_bytes(request)?, user }, limit)).await;
     let silent = || Error::Timeout { reason: format!("remote cluster [{}] did not answer in time", cluster.alias()) };
@@ -168,6 +182,7 @@ pub async fn answer_remote(services: &Services, context: &Context, request: wire
             to_bytes(&ask(services, context, &node, request.of_caller(services, context, user), context.remaining()).await?)?
         }
         RemoteRequest::ResolveIndex(indices) => to_bytes(&resolve_index::in_cluster(services, context, &indices)?)?,
+        RemoteRequest::LackingBeside(other) => to_bytes(&remote_search::lacking_beside(services, context, &other))?,
         RemoteRequest::FeatureLevel => to_bytes(&services.cluster.state().feature_level)?,
         RemoteRequest::Forward(..) => {
             return Err(Error::Forbidden { reason: "the request is not allowed for another cluster".to_owned() });

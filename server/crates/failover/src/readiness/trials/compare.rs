@@ -88,10 +88,14 @@ fn as_on_leader(plan: &Plan, trial: &Trial) -> Trial {
 
 /// Returns the failures that the leader does not have to the same extent. A failure on some of its nodes does not excuse one on all. Pure.
 fn counted(here: &Failures, there: &BTreeMap<Trial, Failing>) -> Vec<FailedTrial> {
-    let mut failed = Vec::new();
+    let mut failed: Vec<FailedTrial> = Vec::new();
     for (trial, (failing, reason)) in here {
         let counts = there.get(trial).map_or(!trial.kind.needs_comparison(), |on_leader| on_leader < failing);
-        let is_implied = trial.kind == Kind::Snapshots && here.contains_key(&Trial::of(Kind::Repository, &trial.subject));
+        let is_implied = match trial.kind {
+            Kind::Snapshots => here.contains_key(&Trial::of(Kind::Repository, &trial.subject)),
+            Kind::RemoteSearch => failed.iter().any(|one| one.kind == Kind::Connection && one.subject == trial.subject),
+            _ => false,
+        };
         if counts && !is_implied {
             failed.push(FailedTrial { kind: trial.kind, subject: trial.subject.clone(), reason: reason.clone() });
         }

@@ -39,6 +39,7 @@ pub(crate) async fn needs_of_standby(
             && ![Some(&group.peer.uuid), Some(&state.cluster_uuid), witness].contains(&Some(&peer.uuid))
         {
             needs.insert(Trial { wanted: peer.uuid, ..Trial::of(Kind::Connection, remote.alias()) });
+            needs.insert(Trial { wanted: state.cluster_uuid.clone(), ..Trial::of(Kind::RemoteSearch, remote.alias()) });
         }
     }
     Ok(needs)
