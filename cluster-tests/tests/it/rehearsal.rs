@@ -123,6 +123,9 @@ fn nothing_that_a_test_application_does_leaves_its_branch() {
     for target in ["/drill-orders-000001/_doc/late", "/drill-orders-000001/_doc/late?pipeline=redirect", "/drill-day-2/_doc/late"] {
         west.must(400, "PUT", target, Some(&json!({})));
     }
+    eventually(LIMIT, "readiness says that the index would refuse writes", || {
+        west.must(200, "GET", &format!("{GROUP}/_readiness"), None)["trials"]["failed"].to_string().contains("test application")
+    });
     // Whatever west makes of this, the leader keeps its index.
     west.client().json("DELETE", "/drill-orders-000001", None).unwrap();
     assert_eq!(ids(&east, "*"), ["logged", "namesake", "real"]);

@@ -60,6 +60,7 @@ impl<'a> IndexTrials<'a> {
     /// Checks for blocks. A promotion lifts that of replication, and disks have a trial of their own.
     pub(super) fn blocks(&self, name: &str) -> Result<()> {
         let index = self.state.index(name)?;
+        std::iter::once(&index.name).chain(index.aliases.keys()).try_for_each(|name| self.state.refuse_contested(name))?;
         let blocks = self.state.write_blocks(index).into_iter().chain(self.state.read_blocks(index));
         resolve::refuse_blocked(name, blocks.filter(|block| ![REPLICATION_BLOCK, DISK_BLOCK].contains(&block.id)).collect())
     }

@@ -3,7 +3,7 @@
 //! A prefix stays *reserved* while a report or a schedule has it. A test application may outlive its branch, and its next write would
 //! otherwise create a real index, here or on the leader.
 
-use super::Rehearsal;
+use super::{Ending, Phase, Rehearsal};
 use crate::groups::Group;
 use crate::streams::{BACKING_PREFIX, backing_index_name, split_backing_name};
 use crate::{ClusterState, Layers, index_names};
@@ -76,13 +76,37 @@ impl ClusterState {
         })
     }
 
+    /// Refuses a name that a test application may still use, although real names have come under the prefix of its branch: any name
+    /// after a collision, and otherwise one that the branch would have. Nothing tells that application from the real one, so this holds
+    /// on either side of a group, until a person deletes the report.
+    ///
+    /// # Errors
+    /// `illegal_argument_exception`.
+    pub fn refuse_contested(&self, name: &str) -> Result<()> {
+        let contests = |one: &&Arc<Rehearsal>| {
+            let prefix = one.terms.prefix.as_str();
+            is_under(prefix, name)
+                && one.opened_millis.is_some()
+                && self.rehearsal_over(name).is_none()
+                && (one.phase == Phase::Ended(Ending::Collision) || index_names::exists(self, &unprefixed(prefix, name)))
+                && self.real_name_under(prefix).is_some()
+        };
+        let Some(rehearsal) = self.rehearsals.all.iter().find(contests) else { return Ok(()) };
+        Err(Error::illegal_argument(format!(
+            "[{name}] has the prefix [{}] of a rehearsal, whose test application may still write to it. Stop that, and delete the \
+             reports of that prefix, such as with DELETE /_plugins/_replication/_rehearsals/{}",
+            rehearsal.terms.prefix, rehearsal.id
+        )))
+    }
+
     /// Refuses a write to a name under the prefix of a former branch, if it leads to a group that this cluster follows. The leader may
     /// have taken a name of the branch, and nothing tells its application from the test application. Also refuses a write to a
-    /// branch of the leader, which no pipeline here could confine.
+    /// branch of the leader, which no pipeline here could confine, and one to a [contested](Self::refuse_contested) name.
     ///
     /// # Errors
     /// `illegal_argument_exception`.
     pub fn refuse_former_branch(&self, name: &str) -> Result<()> {
+        self.refuse_contested(name)?;
         if let Some(prefix) = self.leaders_prefix(name).filter(|_| self.rehearsal_over(name).is_none()) {
             return Err(Error::illegal_argument(format!(
                 "[{name}] has the prefix [{prefix}] of a rehearsal in the cluster that leads, so a write to it is not forwarded. Send it \

@@ -16,6 +16,10 @@ use tandem_common::{Error, IndexUuid, Result};
 pub(in crate::command) fn dispatch_beside_branches(command: &Command, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
     if let Some(index) = command.created_index() {
         state.refuse_reserved(split_backing_name(&index.name).map_or(index.name.as_str(), |(stream, _)| stream))?;
+        state.refuse_contested(&index.name)?;
+    }
+    if !state.rehearsals.all.is_empty() {
+        command.deleted_indices(state).into_iter().try_for_each(|index| state.refuse_contested(&index.name))?;
     }
     if state.rehearsals.running().next().is_none() || matches!(command, Command::ShardStarted(_) | Command::ShardFailed(_)) {
         return command.dispatch(state, facts);

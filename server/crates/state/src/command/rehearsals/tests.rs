@@ -121,7 +121,16 @@ fn a_branch_gives_way_to_a_follower_of_its_name_to_a_full_disk_and_to_the_shard_
     Command::StartReplication(Box::new(following(index, "drill-orders", IndexUuid("l".into())))).apply(&mut state, &mut facts()).unwrap();
     assert_ended(&state, Ending::Collision);
     assert!(state.has_real_index("drill-orders"));
-    new_index(&mut state, "drill-tomorrow").unwrap();
+    // As after a promotion. The test application changes nothing until a person has deleted the report.
+    state.replications.clear();
+    let delete = Command::DeleteIndex(DeleteIndex { uuids: vec![IndexUuid("real".into())] });
+    let allowed = |mut state: ClusterState| {
+        let written = state.refuse_former_branch("drill-orders");
+        [written, new_index(&mut state, "drill-tomorrow"), delete.apply(&mut state, &mut facts())].map(|outcome| outcome.is_ok())
+    };
+    assert_eq!(allowed(state.clone()), [false; 3]);
+    run(&mut state, RehearsalCommand::Forget("r".into())).unwrap();
+    assert_eq!(allowed(state), [true; 3]);
 
     let mut state = rehearsing();
     let disks = [(NodeId("n1".into()), DiskPressure { level: DiskLevel::High, free_per_mille: 80 })].into();

@@ -1,16 +1,16 @@
 //! Tells which commands change a definition that a standby takes from its leader. The standby refuses them, and the leader of a
 //! synchronous group acknowledges them when the standby has the result.
 
-use crate::ClusterState;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::security::SecurityCommand;
 use crate::command::snapshots::{PolicyCommand, SnapshotCommand};
 use crate::command::streams::StreamCommand;
-use crate::command::{Command, CreateIndex, UpdateClusterSettings};
+use crate::command::{AliasChange, Command, CreateIndex, UpdateClusterSettings};
 use crate::groups::Group;
 use crate::security::Change;
 use crate::standby::{OWN_ADMINISTRATOR, OwnEntries, holds_saved_objects, is_carried_setting};
 use crate::streams::split_backing_name;
+use crate::{ClusterState, IndexMetadata};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::INDEX_HIDDEN;
 use tandem_common::{Error, IndexUuid, Result, feature_level};
@@ -82,6 +82,27 @@ impl Command {
             },
             _ => None,
         }
+    }
+
+    /// Returns the indices that the command deletes, except followers and retired ones.
+    pub(in crate::command) fn deleted_indices<'a>(&self, state: &'a ClusterState) -> Vec<&'a Arc<IndexMetadata>> {
+        let mut found: Vec<&'a Arc<IndexMetadata>> = Vec::new();
+        match self {
+            Command::DeleteIndex(command) => found.extend(command.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid))),
+            Command::UpdateAliases(command) => found.extend(command.changes.iter().filter_map(|change| match change {
+                AliasChange::RemoveIndex { uuid } => state.index_by_uuid(uuid),
+                AliasChange::Add { .. } | AliasChange::Remove { .. } => None,
+            })),
+            Command::Stream(command) => {
+                if let StreamCommand::Delete { names } = &**command {
+                    let streams = names.iter().filter_map(|name| state.data_streams.get(name));
+                    found.extend(streams.flat_map(|stream| state.backing_indices(stream)));
+                }
+            }
+            _ => {}
+        }
+        found.retain(|index| state.is_leader_index(index) && !state.is_retired(index));
+        found
     }
 }
 
