@@ -176,21 +176,29 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     connect(&east, &west);
     connect(&west, &east);
     east.must(200, "PUT", "/shop-a", Some(&json!({"settings": {"number_of_replicas": 0}})));
-    for index in ["shop-b", "shop-c"] {
+    for index in ["shop-b", "shop-c", "shop-deleted", "shop-reset", "shop-target"] {
         east.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
     }
+    east.must(200, "PUT", "/shop-reset/_settings", Some(&json!({"max_result_window": 77})));
+    east.must(200, "PUT", "/shop-a/_alias/both", None);
     east.must(200, "PUT", "/shop-a/_alias/cur", None);
     east.must(200, "PUT", "/shop-a/_alias/revoked", None);
     east.must(200, "PUT", "/_ingest/pipeline/old", Some(&json!({"processors": []})));
     west.must(200, "PUT", GROUP, Some(&json!({"leader_alias": "other", "pattern": "shop-*", "standby": true})));
-    for index in ["shop-a", "shop-b", "shop-c"] {
+    for index in ["shop-a", "shop-b", "shop-c", "shop-deleted", "shop-reset", "shop-target"] {
         level(&west, index, -1);
     }
     west.must(200, "POST", &format!("{GROUP}/_pause"), None);
     east.must(200, "DELETE", "/_ingest/pipeline/old", None);
     east.must(200, "DELETE", "/shop-a/_alias/revoked", None);
-    let moved = json!([{"remove": {"index": "shop-a", "alias": "cur"}}, {"add": {"index": "shop-b", "alias": "cur"}}]);
-    east.must(200, "POST", "/_aliases", Some(&json!({"actions": moved})));
+    let move_alias = |node: &TestNode, alias: &str, to: &str| {
+        let moved = json!([{"remove": {"index": "shop-a", "alias": alias}}, {"add": {"index": to, "alias": alias}}]);
+        node.must(200, "POST", "/_aliases", Some(&json!({"actions": moved})));
+    };
+    move_alias(&east, "cur", "shop-b");
+    move_alias(&east, "both", "shop-target");
+    east.must(200, "DELETE", "/shop-deleted", None);
+    east.must(200, "PUT", "/shop-reset/_settings", Some(&json!({"max_result_window": null})));
     east.must(201, "PUT", "/shop-c/_doc/1", Some(&json!({"price": 1.5})));
     describe(&east, "of east");
     let channel =
@@ -201,11 +209,13 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     describe(&west, "of west");
     west.must(200, "PUT", "/_ingest/pipeline/new", Some(&json!({"processors": []})));
     west.must(200, "PUT", "/shop-a/_alias/added", None);
+    move_alias(&west, "both", "shop-b");
     west.must(201, "PUT", "/shop-c/_doc/2", Some(&json!({"price": "cheap"})));
     east.restart();
     east.must(200, "GET", "/_cluster/health?wait_for_status=green", None);
     at(&east, "replication rejoin --group standby --from other --yes").ends_with(0).says(&["replication lost", "shop-c is retired whole"]);
 
+    eventually(LIMIT, "the deleted index is listed", || list(&east).to_string().contains("index_deletion"));
     let listing = list(&east);
     let named = |name: &str| listing["definitions"].as_array().unwrap().iter().find(|one| one["name"] == name).unwrap().clone();
     assert!(named("team")["conflict"] == false && !listing.to_string().contains("secret"), "{listing}");
@@ -235,4 +245,14 @@ fn definitions_that_a_rejoin_replaces_are_shown_without_secrets_and_restored_on_
     assert_eq!(west.must(200, "GET", "/_alias/cur", None), json!({"shop-b": {"aliases": {"cur": {}}}}));
     repeat(named("shop-a"));
     assert_eq!(west.must(200, "GET", "/shop-a/_alias", None), json!({"shop-a": {"aliases": {"added": {}}}}));
+    repeat(named("shop-target"));
+    assert_eq!(west.must(200, "GET", "/_alias/both", None), json!({"shop-target": {"aliases": {"both": {}}}}));
+    assert_eq!(
+        (&named("shop-deleted")["deletion"], &named("shop-reset")["lost"]),
+        (&json!(true), &json!({"index.max_result_window": null}))
+    );
+    repeat(named("shop-reset"));
+    assert!(!west.must(200, "GET", "/shop-reset/_settings", None).to_string().contains("max_result_window"));
+    repeat(named("shop-deleted"));
+    west.must(404, "GET", "/shop-deleted", None);
 }

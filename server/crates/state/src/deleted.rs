@@ -36,9 +36,14 @@ pub struct DeletedDefinition {
 }
 
 impl DeletedDefinition {
-    /// Whether it only notes that an alias was removed. That is evidence for a rejoin, and is not listed.
+    /// Whether it only notes that an alias, a setting or an index was removed. That is evidence for a rejoin, and is not listed.
     pub fn is_note(&self) -> bool {
         !self.is_replaced && Part::of(&self.definition).is_some()
+    }
+
+    /// Whether its restore deletes a definition or an index again.
+    pub fn is_deletion(&self) -> bool {
+        self.definition.text.is_none() || Part::of(&self.definition) == Some(Part::Index)
     }
 }
 

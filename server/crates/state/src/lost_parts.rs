@@ -2,7 +2,7 @@
 //!
 //! They are kept among the [deleted definitions](crate::deleted), under the name of the index. The text is an object with an entry for each
 //! field, alias or setting. Their kinds are not among those that a standby takes, because they travel with their index.
-//! An alias whose entry is `null` was removed, and the leader's metadata has brought it back.
+//! An alias or a setting whose entry is `null` was removed, and the leader's metadata has brought it back. So can a whole index be.
 
 use crate::allocation::filters::OF_INDEX;
 use crate::definitions::Change;
@@ -17,6 +17,15 @@ pub const WRITE_FLAG: &str = "is_write_index";
 
 /// The key of a lost alias that lists the indices from which this cluster had removed it.
 const MOVED_FROM: &str = "moved_from";
+
+/// Stands among those indices if the alias had no other index here. The leader may have moved it to any.
+pub(crate) const ANYWHERE: &str = "*";
+
+/// The only entry of [`Part::Index`].
+const EXISTS: &str = "index";
+
+/// The key of a lost deletion that lists the UUIDs of the index in both clusters. A later index of its name is not meant.
+const UUIDS: &str = "uuids";
 
 /// The keys below which a field has others.
 const CHILDREN: [&str; 2] = ["properties", "fields"];
@@ -33,6 +42,8 @@ pub enum Part {
     Aliases,
     /// Its settings.
     Settings,
+    /// The index itself, whose deletion was lost.
+    Index,
 }
 
 /// How lost entries compare with those that an index has now.
@@ -62,7 +73,7 @@ pub struct LostPart {
 }
 
 impl Part {
-    const ALL: [Part; 3] = [Part::Mapping, Part::Aliases, Part::Settings];
+    const ALL: [Part; 4] = [Part::Mapping, Part::Aliases, Part::Settings, Part::Index];
 
     /// Returns its name as a kind of definition.
     pub fn name(self) -> &'static str {
@@ -70,6 +81,7 @@ impl Part {
             Part::Mapping => "index_mapping",
             Part::Aliases => "index_aliases",
             Part::Settings => "index_settings",
+            Part::Index => "index_deletion",
         }
     }
 
@@ -84,6 +96,7 @@ impl Part {
             Part::Mapping => ["indices:admin/mapping/put", "indices:admin/mappings/get"],
             Part::Aliases => ["indices:admin/aliases", "indices:admin/aliases/get"],
             Part::Settings => ["indices:admin/settings/update", "indices:monitor/settings/get"],
+            Part::Index => ["indices:admin/delete", "indices:admin/get"],
         }
     }
 
@@ -92,6 +105,7 @@ impl Part {
             Part::Mapping => index.mapping.to_json().get_mut("properties").map(Value::take).unwrap_or_default(),
             Part::Aliases => index.aliases_json(),
             Part::Settings => index.settings.to_flat_json(),
+            Part::Index => Value::Object(Entries::from_iter([(EXISTS.to_owned(), Value::Bool(true))])),
         };
         if let Value::Object(entries) = entries { entries } else { Entries::new() }
     }
@@ -104,7 +118,7 @@ impl Part {
         }
         for (name, entry) in lost {
             match present.get(name) {
-                None if entry.is_null() && self == Part::Aliases => {}
+                None if entry.is_null() => {}
                 Some(other) if without(other, &[WRITE_FLAG]) == without(entry, &[WRITE_FLAG]) => {}
                 Some(_) => found.conflicts.push(name.clone()),
                 None => {
@@ -127,7 +141,11 @@ impl LostPart {
             let Some(Value::Array(indices)) = body.as_object_mut().and_then(|fields| fields.shift_remove(MOVED_FROM)) else { continue };
             moves.extend(indices.iter().filter_map(Value::as_str).map(|index| (index.to_owned(), alias.clone())));
         }
-        let present = index.map(|index| part.entries(index)).unwrap_or_default();
+        let uuids = if part == Part::Index { lost.shift_remove(UUIDS) } else { None };
+        let is_meant = |index: &&IndexMetadata| {
+            uuids.as_ref().and_then(Value::as_array).is_none_or(|uuids| uuids.contains(&Value::from(index.uuid.as_str())))
+        };
+        let present = index.filter(is_meant).map(|index| part.entries(index)).unwrap_or_default();
         let current = lost.keys().filter_map(|name| Some((name.clone(), without(present.get(name)?, &[WRITE_FLAG])))).collect();
         Some(LostPart { part, comparison: part.compare(&lost, &present), lost, current, moves })
     }
@@ -137,7 +155,8 @@ impl LostPart {
         Self::beside(definition, state.indices.get(&definition.name).map(|index| &**index)).map(|found| found.among_indices(state))
     }
 
-    /// Makes a conflict of each missing alias that was moved from an index which has it again, or that would lose its write index.
+    /// Makes a conflict of each missing alias that was moved from an index which has it again, that both sides have moved, or that
+    /// would lose its write index.
     #[must_use]
     pub fn among_indices(mut self, state: &ClusterState) -> LostPart {
         if self.part != Part::Aliases {
@@ -145,9 +164,13 @@ impl LostPart {
         }
         let missing = &self.comparison.missing;
         let has = |index: &String, alias: &String| state.indices.get(index).is_some_and(|index| index.aliases.contains_key(alias));
+        let alone: Vec<String> = self.moves.iter().filter(|(index, _)| index == ANYWHERE).map(|(_, alias)| alias.clone()).collect();
         self.moves.retain(|(index, alias)| missing.contains_key(alias) && has(index, alias));
         for (alias, body) in missing {
             let others = state.alias(alias);
+            if alone.contains(alias) && !self.moves.iter().any(|(_, moved)| moved == alias) {
+                self.moves.extend(others.iter().map(|index| (index.name.clone(), alias.clone())));
+            }
             let is_writer = |index: &IndexMetadata| {
                 index.aliases.get(alias).is_some_and(|alias| alias.is_write_index == Some(true) || alias.writes_when_promoted)
             };
@@ -180,9 +203,15 @@ fn entries_of(definition: &Change) -> Option<Entries> {
     Some(entries)
 }
 
-/// Returns the change that removes these aliases from an index.
-fn removal<'a>(index: &str, aliases: impl IntoIterator<Item = &'a String>) -> Change {
-    as_definition(Part::Aliases, index, aliases.into_iter().map(|alias| (alias.clone(), Value::Null)).collect())
+/// Returns the change that removes these entries from an index.
+pub(crate) fn removal<'a>(part: Part, index: &str, names: impl IntoIterator<Item = &'a str>) -> Change {
+    as_definition(part, index, names.into_iter().map(|name| (name.to_owned(), Value::Null)).collect())
+}
+
+/// Returns the change that deletes the index which has one of these UUIDs.
+pub(crate) fn deletion(index: &str, uuids: &[&str]) -> Change {
+    let entries = [(EXISTS.to_owned(), Value::Null), (UUIDS.to_owned(), uuids.iter().copied().collect::<Value>())];
+    as_definition(Part::Index, index, Entries::from_iter(entries))
 }
 
 /// Returns the note that an alias has left an index. Its entry is `true` if it went to another index, and otherwise `null`.
@@ -191,9 +220,10 @@ pub(crate) fn note(index: &str, alias: &str, is_move: bool) -> Change {
     as_definition(Part::Aliases, index, Entries::from_iter([(alias.to_owned(), entry)]))
 }
 
-/// Returns the aliases that a [`note`] names.
-pub(crate) fn removed_aliases(removal: &Change) -> Vec<String> {
-    entries_of(removal).into_iter().flatten().map(|(alias, _)| alias).collect()
+/// Returns the entries that a [`note`] or a [`removal`] names, if it is about this part.
+pub(crate) fn removed(part: Part, removal: &Change) -> Vec<String> {
+    let entries = if Part::of(removal) == Some(part) { entries_of(removal) } else { None };
+    entries.into_iter().flatten().map(|(name, _)| name).collect()
 }
 
 /// Returns what an index has lost by becoming `after`. The aliases are compared with the leader's, since a follower may get them later.
@@ -206,10 +236,10 @@ pub(crate) fn given_up(
     removed: &BTreeSet<(String, String)>,
 ) -> Vec<Change> {
     let mut definitions = Vec::new();
-    for part in Part::ALL {
+    for part in [Part::Mapping, Part::Aliases, Part::Settings] {
         let present = match part {
             Part::Aliases => leader_aliases.iter().map(|(name, alias)| (name.clone(), alias.to_json())).collect(),
-            Part::Mapping | Part::Settings => part.entries(after),
+            Part::Mapping | Part::Settings | Part::Index => part.entries(after),
         };
         let mut had = part.entries(before);
         if part == Part::Settings {
@@ -229,13 +259,13 @@ pub(crate) fn given_up(
     let is_back = |alias: &&String| !before.aliases.contains_key(*alias) && removed.contains(&(before.name.clone(), (*alias).clone()));
     let back: Vec<&String> = leader_aliases.keys().filter(is_back).collect();
     if !back.is_empty() {
-        definitions.push(removal(&before.name, back));
+        definitions.push(removal(Part::Aliases, &before.name, back.into_iter().map(String::as_str)));
     }
     definitions
 }
 
 /// Whether a setting is private, or about the nodes of a cluster or its role in replication, and so may change with the direction.
-fn is_of_one_cluster(key: &str) -> bool {
+pub(crate) fn is_of_one_cluster(key: &str) -> bool {
     [OF_INDEX, "index.blocks.", "index.plugins.replication."].iter().any(|prefix| key.starts_with(prefix))
         || [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)
         || scope_of(key) == Some(SettingScope::IndexPrivate)

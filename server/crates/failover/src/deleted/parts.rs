@@ -27,13 +27,14 @@ pub(super) fn require(services: &CcrServices, context: &Context, part: Part, ind
 
 /// Returns a part as it is listed; `None` if its index has it again.
 pub(super) fn listed(record: &Arc<DeletedDefinition>, found: LostPart) -> Option<LostDefinition> {
+    let has_entries = found.part != Part::Index;
     (!found.is_back()).then(|| LostDefinition {
         record: Arc::clone(record),
         is_conflict: !found.comparison.conflicts.is_empty(),
         current_digest: found.current_digest().filter(|_| !found.comparison.conflicts.is_empty()),
-        differs: found.comparison.conflicts,
-        lost: Some(Value::Object(found.lost)),
-        current: (!found.current.is_empty()).then_some(Value::Object(found.current)),
+        differs: if has_entries { found.comparison.conflicts } else { Vec::new() },
+        lost: has_entries.then_some(Value::Object(found.lost)),
+        current: (has_entries && !found.current.is_empty()).then_some(Value::Object(found.current)),
     })
 }
 

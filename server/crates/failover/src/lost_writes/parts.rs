@@ -4,7 +4,7 @@ use super::leader;
 use crate::peers::replay::{Batch, Conflict, LostWrite, Mode, Outcome, Verdict};
 use serde_json::Value;
 use tandem_action::admin::aliases::{self, AliasAction};
-use tandem_action::admin::{put_mapping, put_settings};
+use tandem_action::admin::{delete_index, put_mapping, put_settings};
 use tandem_action::security::caller::Caller;
 use tandem_common::{Context, Error, Result, json};
 use tandem_following::CcrServices;
@@ -53,9 +53,12 @@ pub(super) async fn restore_here(
     }
     let (name, conflicts) = (&index.name, found.comparison.conflicts.join(", "));
     if !conflicts.is_empty() && !request.overwrite {
-        return Err(Error::AlreadyExists {
-            reason: format!("[{conflicts}] of [{name}] is in conflict with the leader's; set [overwrite] to go on"),
-        });
+        let reason = if found.part == Part::Index {
+            format!("index [{name}] exists; set [overwrite] to delete it again")
+        } else {
+            format!("[{conflicts}] of [{name}] is in conflict with the leader's; set [overwrite] to go on")
+        };
+        return Err(Error::AlreadyExists { reason });
     }
     if request.if_digest.is_some() && request.if_digest != found.current_digest() {
         let reason = format!("{} [{name}] has changed since it had that digest; look at it again", found.part.name());
@@ -67,6 +70,7 @@ pub(super) async fn restore_here(
         }
         Part::Mapping => put_fields(services, context, name, found.comparison.missing).await,
         Part::Settings => put_settings::execute(services, context, only(name), Value::Object(found.lost), false).await.map(drop),
+        Part::Index => delete_index::execute(services, context, only(name)).await.map(drop),
         Part::Aliases => {
             let remove =
                 |index: String, alias: String| AliasAction::Remove { indices: vec![index], aliases: vec![alias], must_exist: Some(false) };

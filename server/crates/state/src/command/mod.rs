@@ -285,6 +285,7 @@ impl Command {
         let had_copies_as_standby = state.followed_standby_group().is_some() && !state.analysis_files.is_empty();
         let definitions = standby::definitions_before(state, self);
         let removals = standby::alias_removals(state, self);
+        let notes = standby::notes_of(state, self);
         rehearsals::dispatch_beside_branches(self, state, facts)?;
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
@@ -292,6 +293,7 @@ impl Command {
         if let Some(removals) = removals {
             standby::note_removed_aliases(state, facts, removals);
         }
+        standby::keep_notes(state, facts, notes);
         if had_copies_as_standby && state.followed_standby_group().is_none() {
             std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
         }

@@ -79,7 +79,7 @@ impl FollowAgain {
         self.follow(&mut changed)?;
         self.metadata.apply(&mut changed, facts)?;
         super::delay::note_following_again(&mut changed, &self.follower_index);
-        super::standby::keep_given_up(&mut changed, facts, &state.indices[&self.follower_index], &self.metadata.aliases);
+        super::standby::keep_given_up(&mut changed, facts, state, &state.indices[&self.follower_index], &self.metadata.aliases);
         *state = changed;
         Ok(())
     }

@@ -155,7 +155,7 @@ impl LostListJson {
             r#type: one.record.definition.kind.clone(),
             name: one.record.definition.name.clone(),
             saved_at: iso_time(one.record.at_millis),
-            deletion: one.record.definition.text.is_none(),
+            deletion: one.record.is_deletion(),
             conflict: one.is_conflict,
             current_digest: one.current_digest,
             differs: one.differs,

@@ -127,6 +127,7 @@ impl TakeMetadata {
             let led = state.indices.get(&resync.follower_index).filter(|index| state.is_leader_index(index));
             rejoining.extend(led.map(|index| (Arc::clone(index), &taken.leader.aliases)));
         }
+        let former = (!rejoining.is_empty()).then(|| state.clone());
         let mut members = Vec::new();
         for taken in &self.taken {
             let name = match &taken.step {
@@ -144,15 +145,20 @@ impl TakeMetadata {
         for taken in &self.taken {
             let TakeStep::Create { start, .. } = &taken.step else { continue };
             match start.apply(state, facts) {
-                Ok(()) => members.push((taken, start.follower_index.clone())),
+                Ok(()) => {
+                    standby::keep_lost_deletion(state, facts, &start.follower_index, &taken.leader);
+                    members.push((taken, start.follower_index.clone()));
+                }
                 Err(error) => drop(unfollowed.insert(start.follower_index.clone(), error.to_string())),
             }
         }
         for (taken, name) in members {
             taken.apply(state, facts, &name, contact);
         }
-        for (index, leader_aliases) in rejoining {
-            standby::keep_given_up(state, facts, &index, leader_aliases);
+        if let Some(former) = former {
+            for (index, leader_aliases) in rejoining {
+                standby::keep_given_up(state, facts, &former, &index, leader_aliases);
+            }
         }
         for name in self.deleted.iter().filter_map(|uuid| name_of_follower(state, uuid)).collect::<Vec<_>>() {
             mark_deleted(state, &name);

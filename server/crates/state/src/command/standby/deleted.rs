@@ -6,7 +6,8 @@ use crate::command::lifecycle::LifecycleCommand;
 use crate::command::{AliasChange, Command, DeleteTemplates, Facts, PutTemplate, TemplateKind};
 use crate::definitions::{Change, Definitions, Kind, Mismatch};
 use crate::deleted::{DeletedDefinition, DeletedDefinitions};
-use crate::{AliasMetadata, ClusterState, IndexMetadata, lost_parts};
+use crate::lost_parts::{self, Part};
+use crate::{AliasMetadata, ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -166,7 +167,7 @@ pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: 
     }
     // Once an alias is removed, its earlier moves count as removals too.
     for note in state.deleted_definitions.0.iter().filter(|one| one.is_note()).map(|one| &one.definition) {
-        for alias in lost_parts::removed_aliases(note) {
+        for alias in lost_parts::removed(Part::Aliases, note) {
             if gone.contains(&alias) && *note == lost_parts::note(&note.name, &alias, true) {
                 definitions.push(lost_parts::note(&note.name, &alias, false));
             }
@@ -179,7 +180,7 @@ pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: 
     }
     let is_back = |one: &DeletedDefinition| {
         let index = state.indices.get(&one.definition.name).filter(|_| one.is_note());
-        index.is_some_and(|index| lost_parts::removed_aliases(&one.definition).iter().any(|alias| index.aliases.contains_key(alias)))
+        index.is_some_and(|index| lost_parts::removed(Part::Aliases, &one.definition).iter().any(|alias| index.aliases.contains_key(alias)))
     };
     let mut kept = DeletedDefinitions(state.deleted_definitions.0.iter().filter(|one| !is_back(one)).cloned().collect());
     if !notes.is_empty() || kept.0.len() < state.deleted_definitions.0.len() {
@@ -188,22 +189,31 @@ pub(in crate::command) fn note_removed_aliases(state: &mut ClusterState, facts: 
     }
 }
 
-/// Keeps the fields, aliases and settings that an index had `before` it began to follow a leader with these aliases.
+/// Keeps the fields, aliases and settings that an index had `before` it began to follow a leader with these aliases. `former` is the
+/// state of that time.
 pub(in crate::command) fn keep_given_up(
     state: &mut ClusterState,
     facts: &mut Facts,
+    former: &ClusterState,
     before: &IndexMetadata,
     leader_aliases: &BTreeMap<String, AliasMetadata>,
 ) {
     let now = state.indices.get(&before.name).zip(state.replications.get(&before.name));
     let Some((after, entry)) = now.filter(|_| state.feature_level >= feature_level::LOST_WRITES) else { return };
-    let mut removed = BTreeSet::new();
+    let mut removed = BTreeSet::<(String, String)>::new();
     for note in state.deleted_definitions.0.iter().filter(|one| one.is_note()).map(|one| &one.definition) {
         // A move is listed with the index that it went to. Its first half alone would leave the alias nowhere.
         let counts = |alias: &String| note.name != before.name || *note == lost_parts::note(&note.name, alias, false);
-        removed.extend(lost_parts::removed_aliases(note).into_iter().filter(counts).map(|alias| (note.name.clone(), alias)));
+        removed.extend(lost_parts::removed(Part::Aliases, note).into_iter().filter(counts).map(|alias| (note.name.clone(), alias)));
     }
-    for definition in lost_parts::given_up(before, after, leader_aliases, &entry.overrides, &removed) {
+    for alias in before.aliases.keys() {
+        if removed.iter().any(|(index, moved)| moved == alias && *index != before.name) && former.alias(alias).len() == 1 {
+            removed.insert((lost_parts::ANYWHERE.to_owned(), alias.clone()));
+        }
+    }
+    let mut definitions = lost_parts::given_up(before, after, leader_aliases, &entry.overrides, &removed);
+    definitions.extend(super::undone::lost_resets(state, before, after, &entry.overrides));
+    for definition in definitions {
         let (id, kept) = (facts.allocation_id().0, Arc::make_mut(&mut state.deleted_definitions));
         kept.0.retain(|one| one.is_note() || one.definition != definition);
         kept.extend(vec![DeletedDefinition { id, definition, is_replaced: true, is_lost: true, at_millis: facts.at_millis }]);
