@@ -65,9 +65,12 @@ fn is_covered(state: &ClusterState, grants: &Grants, action: &str, parts: &[(Kin
             |index: &Arc<IndexMetadata>| options.expand_hidden || part.starts_with('.') || !index.is_hidden() || !index.aliases.is_empty();
         grants.private_indices(state, action).any(|index| is_matched(index) && is_shown(index))
     };
+    let may_match_forbidden_branch =
+        |part: &str| state.rehearsal_over(part).is_some() && state.branches().any(|index| !grants.allows(state, action, &index.name));
     let mut wildcards = parts.iter().filter(|(kind, _)| *kind == Kind::Wildcard).peekable();
     wildcards.peek().is_none()
-        || (wildcards.all(|(_, part)| grants.covers(action, part) && !may_match_private(part)) && !grants.has_closed_indices(state))
+        || (wildcards.all(|(_, part)| grants.covers(action, part) && !may_match_private(part) && !may_match_forbidden_branch(part))
+            && !grants.has_closed_indices(state))
 }
 
 /// Whether a part that names a remote cluster is allowed. Its wildcards cannot be narrowed here, and the remote cluster cannot apply this

@@ -74,6 +74,21 @@ impl Grant {
     fn reaches(&self, index: &IndexMetadata) -> bool {
         self.names(&index.name) || index.aliases.keys().any(|alias| self.indices.matches(alias))
     }
+
+    /// Whether it reaches an index of a branch by a pattern that spells out the prefix, and so not by chance.
+    fn means_branch(&self, prefix: &str, index: &IndexMetadata) -> bool {
+        let stream = split_backing_name(&index.name).map(|(stream, _)| stream);
+        let mut names = std::iter::once(&index.name).chain(index.aliases.keys()).map(String::as_str).chain(stream);
+        names.any(|name| self.indices.matches_under(prefix, name))
+    }
+
+    /// Whether it reaches the index that an index of a branch is a copy of, which need not exist.
+    fn reaches_source(&self, state: &ClusterState, prefix: &str, index: &IndexMetadata) -> bool {
+        let source = unprefixed(prefix, &index.name);
+        self.names(&source)
+            || index.aliases.keys().any(|alias| self.indices.matches(&unprefixed(prefix, alias)))
+            || state.indices.get(&source).is_some_and(|real| self.reaches(real))
+    }
 }
 
 impl Grants {
@@ -172,12 +187,21 @@ impl Grants {
     }
 
     /// Whether an entry of the wanted kind applies to a name. An alias or data stream needs an entry for its own name, or for each of its
-    /// indices.
+    /// indices. A pattern that matches a branch by chance, as `re*` does `rehearsal-`, counts only beside an entry for the source.
     fn holds(&self, state: &ClusterState, name: &str, wanted: &dyn Fn(&Grant) -> bool) -> bool {
         let is_closed = |index: &IndexMetadata| {
             self.is_closed(&index.name) || index.branch_prefix().is_some_and(|prefix| self.is_closed(&unprefixed(prefix, &index.name)))
         };
-        let is_held = |index: &IndexMetadata| !is_closed(index) && self.entries.iter().any(|entry| entry.reaches(index) && wanted(entry));
+        let is_meant = |index: &IndexMetadata| {
+            index.branch_prefix().is_none_or(|prefix| {
+                self.entries
+                    .iter()
+                    .any(|entry| wanted(entry) && (entry.means_branch(prefix, index) || entry.reaches_source(state, prefix, index)))
+            })
+        };
+        let is_held = |index: &IndexMetadata| {
+            !is_closed(index) && is_meant(index) && self.entries.iter().any(|entry| entry.reaches(index) && wanted(entry))
+        };
         if let Some(index) = state.indices.get(name) {
             return is_held(index);
         }
@@ -185,7 +209,7 @@ impl Grants {
             return false;
         }
         let is_named = self.entries.iter().any(|entry| entry.names(name) && wanted(entry));
-        if is_named && !self.has_closed_indices(state) {
+        if is_named && !self.has_closed_indices(state) && state.rehearsal_over(name).is_none() {
             return true;
         }
         let members: Vec<&Arc<IndexMetadata>> = match state.data_streams.get(name) {
@@ -239,12 +263,7 @@ impl Grants {
         }
         let own = self.merge(&|entry| entry.reaches(index))?;
         let Some(prefix) = index.branch_prefix() else { return Ok(own) };
-        let source = unprefixed(prefix, &index.name);
-        let reaches_source = |entry: &Grant| {
-            entry.names(&source)
-                || index.aliases.keys().any(|alias| entry.indices.matches(&unprefixed(prefix, alias)))
-                || state.indices.get(&source).is_some_and(|real| entry.reaches(real))
-        };
+        let reaches_source = |entry: &Grant| entry.reaches_source(state, prefix, index);
         let Some(inherited) = self.merge(&reaches_source)? else { return Ok(own) };
         let has_own_rule = self.entries.iter().any(|entry| entry.restricts() && entry.reaches(index) && !reaches_source(entry));
         if has_own_rule && own.is_some_and(|own| own != inherited) {

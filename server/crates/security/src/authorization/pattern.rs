@@ -5,6 +5,7 @@ use tandem_common::env::clock;
 use tandem_common::pattern::matches_glob;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::date_math_names;
+use tandem_state::rehearsals::is_under;
 
 /// The largest compiled regular expression.
 const REGEX_BYTES_MAX: usize = 1 << 20;
@@ -66,6 +67,16 @@ impl Pattern {
         }
     }
 
+    /// Whether it spells out the prefix of a rehearsal.
+    fn is_under(&self, prefix: &str) -> bool {
+        let text = match self {
+            Pattern::Exact(text) | Pattern::Prefix(text) | Pattern::Glob(text) => text.as_str(),
+            Pattern::Dated(text) => text.trim_start_matches('<'),
+            Pattern::Regex(regex) => regex.as_str().trim_start_matches("^(?:"),
+        };
+        is_under(prefix, text)
+    }
+
     /// Whether it matches every name that a request's wildcard can match. False negatives are possible.
     fn covers(&self, wildcard: &str) -> bool {
         let is_unsure = match self {
@@ -102,6 +113,11 @@ impl Patterns {
 
     pub(crate) fn matches(&self, text: &str) -> bool {
         self.0.iter().any(|pattern| pattern.matches(text))
+    }
+
+    /// Whether a pattern that spells out the prefix of a rehearsal matches.
+    pub(super) fn matches_under(&self, prefix: &str, text: &str) -> bool {
+        self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.matches(text))
     }
 
     /// Whether `text` is literally among the patterns. Used for permissions that `*` does not grant.

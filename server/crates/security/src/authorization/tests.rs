@@ -160,6 +160,8 @@ fn the_rules_of_all_roles_are_merged_and_an_unrestricted_role_does_not_lift_them
 fn a_branch_is_under_the_rules_of_its_source() {
     let roles = json!({
         "tester": reader(&["drill-*"], json!({})),
+        "by-chance": reader(&["dr*"], json!({})),
+        "by-regex": reader(&["/drill-a.*/"], json!({})),
         "by-name": reader(&["a1"], json!({"fls": ["x"]})),
         "by-alias": reader(&["view"], json!({"fls": ["x"]})),
         "same": reader(&["drill-*"], json!({"fls": ["x"]})),
@@ -179,6 +181,11 @@ fn a_branch_is_under_the_rules_of_its_source() {
         let user = grants(&state, &[("dfm_empty_overrides_all", lifts)], &json!({"roles": roles}));
         let found = user.restrictions(&state, &state.indices["drill-a1"]).map(|rules| rules.unwrap_or_default().fls.join(" "));
         assert_eq!(found.map_err(|error| error.status()), expected.map(str::to_owned), "{roles:?}");
+    }
+    for (roles, expected) in [("tester", true), ("by-regex", true), ("by-chance", false), ("by-chance by-alias", true), ("by-name", false)]
+    {
+        let user = grants(&state, &[], &json!({"roles": roles.split(' ').collect::<Vec<_>>()}));
+        assert_eq!(user.allows(&state, SEARCH, "drill-a1"), expected, "{roles}");
     }
     let settings = [("system_indices.enabled", "true"), ("system_indices.indices", "a1")];
     assert!(!grants(&state, &settings, &json!({"roles": ["tester"]})).allows(&state, SEARCH, "drill-a1"));
