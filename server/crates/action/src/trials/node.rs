@@ -79,8 +79,13 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::LegacyTemplate => Some(indices.of_legacy_template(name)),
             Kind::DataStream => Some(indices.of_stream(name)),
             Kind::Setting => Some(settings::check(&settings, services.memory.total, name, &trial.wanted)),
-            Kind::Repository | Kind::Snapshots | Kind::Channel | Kind::Destination | Kind::SignInFile => None,
-            Kind::Connection | Kind::RemoteSearch => None,
+            Kind::Repository
+            | Kind::Snapshots
+            | Kind::Channel
+            | Kind::Destination
+            | Kind::SignInFile
+            | Kind::Connection
+            | Kind::RemoteSearch => None,
         };
         outcomes.push((trial, outcome));
     }
