@@ -121,21 +121,21 @@ fn a_real_elasticsearch_7_10_is_searched_without_the_parameter_that_it_refuses()
 }
 
 #[test]
-fn a_backing_index_that_was_renamed_is_not_left_behind_in_silence() {
-    const RENAMED: &str = "partial-.ds-logs-000000";
+fn a_backing_index_without_a_generation_is_not_left_behind_in_silence() {
+    const ADDED: &str = "imported-logs";
     let old = Old::start();
     let node = node_beside(&old, "");
     old.node.must(200, "PUT", "/_index_template/logs", Some(&json!({"index_patterns": ["logs"], "data_stream": {}})));
     old.node.must(200, "PUT", "/_data_stream/logs", None);
     migrate(&node, 0, &["start", "logs", "--skip-refused", "--wait"]);
-    create(&old.node, RENAMED, 1, 0);
-    let list_it = |answer: &mut Value| answer["data_streams"][0]["indices"].as_array_mut().unwrap().push(json!({"index_name": RENAMED}));
+    create(&old.node, ADDED, 1, 0);
+    let list_it = |answer: &mut Value| answer["data_streams"][0]["indices"].as_array_mut().unwrap().push(json!({"index_name": ADDED}));
     alter(&old, |request| request.target == "/_data_stream", list_it);
     for (code, step) in [(3, &["plan"][..]), (1, &["cutover", "--yes"])] {
         let printed = migrate(&node, code, step);
-        assert!(printed.contains(RENAMED) && printed.contains("would lack its documents"), "{printed}");
+        assert!(printed.contains(ADDED) && printed.contains("would lack its documents"), "{printed}");
     }
-    migrate(&node, 0, &["plan", "--exclude", "partial-*"]);
+    migrate(&node, 0, &["plan", "--exclude", "imported-*"]);
     migrate(&node, 0, &["start", "--skip-refused"]);
     migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
 }

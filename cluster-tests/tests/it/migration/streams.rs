@@ -1,32 +1,60 @@
-//! Data streams and backing indices that are deleted after the cut-over.
+//! Data streams whose backing indices are renamed, or deleted after the cut-over.
 
 use super::old::Old;
 use super::walk::migrate;
-use super::{moved, sources, status_of};
+use super::{moved, node_beside, sources, status_of};
 use serde_json::json;
+use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::TestNode;
 
 fn append(node: &TestNode, status: u16, stream: &str, id: &str) {
     node.must(status, "PUT", &format!("/{stream}/_create/{id}"), Some(&json!({"@timestamp": "2024-01-15"})));
 }
 
-/// Moves three streams. `logs-a` has two backing indices.
-fn moved_streams() -> (Old, TestNode) {
-    moved("", |old| {
-        let template = json!({"index_patterns": ["logs-*"], "data_stream": {}, "template": {"settings": {"number_of_replicas": 0}}});
-        old.must(200, "PUT", "/_index_template/logs", Some(&template));
-        for stream in ["logs-a", "logs-b", "logs-c"] {
-            append(old, 201, stream, "1");
+/// Creates three streams. `logs-a` has two backing indices.
+fn three_streams(old: &TestNode) {
+    let template = json!({"index_patterns": ["logs-*"], "data_stream": {}, "template": {"settings": {"number_of_replicas": 0}}});
+    old.must(200, "PUT", "/_index_template/logs", Some(&template));
+    for stream in ["logs-a", "logs-b", "logs-c"] {
+        append(old, 201, stream, "1");
+    }
+    old.must(200, "POST", "/logs-a/_rollover", None);
+    append(old, 201, "logs-a", "2");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_searchable_snapshot_that_ilm_has_renamed_moves_with_its_stream_and_leaves_the_way_back_open() {
+    const REAL: &str = ".ds-logs-a-000001";
+    const SHOWN: &str = "partial-.ds-logs-a-000001";
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    three_streams(&old.node);
+    old.node.must(200, "PUT", &format!("/{REAL}/_settings"), Some(&json!({"index.blocks.write": true})));
+    let client = old.node.client();
+    old.intercept(move |request| {
+        let body = request.body.as_ref().map(|body| String::from_utf8_lossy(body).replace(SHOWN, REAL));
+        if request.target.contains(SHOWN) && body.as_ref().is_some_and(|body| body.contains(r#""index.blocks.write":null"#)) {
+            let error = json!({"type": "illegal_argument_exception", "reason": "a searchable snapshot keeps its write block"});
+            return Some((400, json!({"error": error, "status": 400})));
         }
-        old.must(200, "POST", "/logs-a/_rollover", None);
-        append(old, 201, "logs-a", "2");
-    })
+        let (target, body) = (request.target.replace(SHOWN, REAL), body.map(String::into_bytes));
+        let response = client.send(&Request { target, body, ..request.clone() }).unwrap();
+        Some((response.status, serde_json::from_str(&String::from_utf8_lossy(&response.body).replace(REAL, SHOWN)).unwrap()))
+    });
+    assert!(migrate(&node, 0, &["start", "logs-a", "--wait"]).contains(SHOWN));
+    migrate(&node, 0, &["cutover", "--yes"]);
+    append(&node, 201, "logs-a", "3");
+    assert_eq!(Vec::from_iter(sources(&node, "logs-a").into_keys()), ["1", "2", "3"]);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(sources(&old.node, "logs-a"), sources(&node, "logs-a"));
+    append(&old.node, 201, "logs-a", "4");
 }
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write() {
-    let (old, node) = moved_streams();
+    let (old, node) = moved("", three_streams);
     for target in ["/.ds-logs-a-000001", "/_data_stream/logs-b", "/_data_stream/logs-c"] {
         node.must(200, "DELETE", target, None);
     }
@@ -45,7 +73,7 @@ fn what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write(
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_stream_that_was_made_anew_goes_back_as_the_refusal_says() {
-    let (old, node) = moved_streams();
+    let (old, node) = moved("", three_streams);
     node.must(200, "DELETE", "/_data_stream/logs-b", None);
     append(&node, 201, "logs-b", "new");
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("delete the data stream [logs-b] there"));

@@ -29,13 +29,20 @@ pub(super) fn name_here(state: &ClusterState, alias: &str, version: ServerVersio
     undated.unwrap_or_else(|| name.to_owned())
 }
 
-/// Returns the name that the old cluster has for an index; `name` itself if it has no other.
+/// Returns the name that the old cluster has for an index; `name` itself if it has no other. A backing index that was renamed there is found
+/// only while it is followed.
 ///
 /// # Errors
 /// The old cluster does not answer.
-pub(super) async fn name_there(connection: &Connection, name: &str) -> Result<String> {
+pub(super) async fn name_there(state: &ClusterState, connection: &Connection, name: &str) -> Result<String> {
     let Some((stream, generation)) = split_backing_name(name) else { return Ok(name.to_owned()) };
     let version = connection.version().await?;
+    let followed = state.replications.values().find(|entry| entry.leader_alias == connection.alias() && entry.leader_name() == name);
+    if let Some(entry) =
+        followed.filter(|entry| entry.leader_index != name && undated(version, &entry.leader_index).as_deref() != Some(name))
+    {
+        return Ok(entry.leader_index.clone());
+    }
     if !has_dates(version) {
         return Ok(name.to_owned());
     }

@@ -101,7 +101,7 @@ pub struct RestLeader {
     pub histories: Vec<String>,
     /// The highest primary term of its shards.
     pub highest_term: PrimaryTerm,
-    /// Its name without the date, if it is a dated backing index of Elasticsearch that is followed by that name.
+    /// The name by which it is followed, if it is a backing index that has a date in its own or was renamed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undated_name: Option<String>,
     /// Whether it is followed even if its `_source` is filtered.

@@ -44,7 +44,7 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     // The leader sees only the node's credentials, so the caller's right to read the index there is checked here.
     roles::require_each(services, context, roles::START, &[leader.to_owned()])?;
     let connection = Connection::get(services, alias)?;
-    let there = backing::name_there(&connection, leader).await?;
+    let there = backing::name_there(&services.cluster.state(), &connection, leader).await?;
     let undated_name = (there != leader).then(|| leader.to_owned());
     let Described { mut index, cluster_uuid, .. } = describe::describe(&connection, &there, request.accepts_filtered_source).await?;
     roles::require_each(services, context, roles::START, std::slice::from_ref(undated_name.as_ref().unwrap_or(&index.name)))?;
@@ -94,7 +94,7 @@ pub(crate) async fn plan_resume(
     force: bool,
 ) -> Result<Option<ResumeReplication>> {
     let connection = Connection::get(services, &entry.leader_alias)?;
-    let there = backing::name_there(&connection, entry.leader_name()).await?;
+    let there = backing::name_there(&services.cluster.state(), &connection, entry.leader_name()).await?;
     let leader = describe::describe(&connection, &there, entry.accepts_filtered_source()).await?.index;
     analysis::check_follower(services, context, &leader, &entry.overrides).await?;
     let histories = histories(&connection, &leader).await?;

@@ -1,10 +1,10 @@
 //! Gives every selected index here an index in the old cluster, and a push to it.
 
-use super::creating;
 use super::fence::write_block;
 use super::index_settings::{self, is_dynamic};
 use super::phases::{Work, failed, is_lasting};
 use super::survey::{OldIndex, Survey, counterpart};
+use super::{creating, peculiar};
 use crate::push::target::{self, FENCE, Target};
 use crate::push::{self, PushRequest};
 use crate::{Method, backing, encode};
@@ -36,7 +36,7 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
                 return Err(failed(format!("the old index was deleted and created again; {}", way_out(work, there))));
             }
             if push::has_not_begun(found) {
-                push::begin(services, &work.context, name).await?;
+                begin(work, name, there.target.is_blocked() && peculiar::stays_blocked(work.migration, name, found)).await?;
             }
             false
         }
@@ -57,6 +57,18 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
         note(work, old, index);
     }
     Ok(has_put)
+}
+
+/// Begins a push. One whose target `may_stay_blocked` and refuses it can wait until there is a write.
+#[tandem_common::boxed]
+async fn begin(work: &Work<'_>, name: &str, may_stay_blocked: bool) -> Result<()> {
+    match push::begin(work.services, &work.context, name).await {
+        Err(error) if may_stay_blocked && is_lasting(&error) => {
+            let (_, shards) = push::status(work.services, &work.context, name).await?;
+            if shards.iter().any(|shard| shard.pending > 0) { Err(error) } else { Ok(()) }
+        }
+        begun => begun,
+    }
 }
 
 /// An index that has never taken a write may be from an attempt that was cut short.
@@ -134,7 +146,8 @@ async fn create_backing_index(work: &Work<'_>, stream: &str, name: &str) -> Resu
 #[tandem_common::boxed]
 async fn put(work: &Work<'_>, name: &str) -> Result<()> {
     push::remove(work.services, &work.context, name).await?;
-    let (alias, target) = (work.connection.alias().to_owned(), backing::name_there(&work.connection, name).await?);
+    let target = backing::name_there(&work.services.cluster.state(), &work.connection, name).await?;
+    let alias = work.connection.alias().to_owned();
     let request = PushRequest { alias, target, start: Start::Snapshot, keeps_versions: work.migration.keeps_versions, fences: true };
     push::put(work.services, &work.context, name, &request).await
 }

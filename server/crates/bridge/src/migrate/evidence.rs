@@ -27,12 +27,16 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
         return Ok(Attempt::Waiting(String::new()));
     }
     let state = work.services.cluster.state();
-    // An index that was renamed since the start has lost its copy, and nobody has agreed to that. Below this level the ledger is dropped.
+    // A stream may have got an index since the start that cannot move, and nobody has agreed to that. Below this level the ledger is dropped.
     if !work.migration.skips_refused || state.feature_level >= feature_level::MIGRATION_PATTERN {
         let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
         listed.retain(|name, _| !work.migration.ledger.skipped.contains(name));
         if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
             return Err(failed(format!("index [{name}]: {reason}")));
+        }
+        listed.retain(|name, _| work.migration.indices.contains_key(name) && state.data_stream_of(name).is_none());
+        if let Some((name, stream)) = listed.iter().find_map(|(name, listed)| Some((name, listed.stream.as_ref()?))) {
+            return Err(failed(format!("[{name}] backs the data stream [{stream}] there, but not here; reindex it, or exclude it")));
         }
     }
     work.services.memory::<Verified>().0.lock().retain(|uuid, _| state.index_by_uuid(uuid).is_some());

@@ -7,6 +7,7 @@ use super::phases::{Attempt, Work, failed};
 use super::survey::{self, OldIndex, Survey};
 use super::{definition_sync, inventory};
 use crate::follower;
+use crate::streams::Streams;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::{Context, IndexUuid, PrimaryTerm, Result, feature_level, planted};
@@ -70,7 +71,8 @@ fn copies(state: &ClusterState, work: &Work<'_>) -> Vec<Arc<IndexMetadata>> {
     state.indices.values().filter(is_copy).cloned().collect()
 }
 
-/// Returns the copies of the indices that the old cluster has deleted. It must say so twice, and be the cluster that they were copied from.
+/// Returns the copies of the indices that the old cluster has deleted, or has put into or taken out of a data stream. It must say so twice,
+/// and be the cluster that they were copied from.
 #[tandem_common::boxed]
 async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetadata>>> {
     let (state, mut gone) = (work.services.cluster.state(), Vec::new());
@@ -82,12 +84,23 @@ async fn gone_copies(work: &Work<'_>, old: &Survey) -> Result<Vec<Arc<IndexMetad
         if work.connection.fetch("/").await?["cluster_uuid"] != entry.leader_cluster.as_str() {
             return Err(failed(format!("[{}] is not the cluster that [{}] was copied from", entry.leader_alias, index.name)));
         }
-        if !survey::is_gone(&work.connection, &entry.leader_index, entry.leader_uuid.as_str()).await? {
+        if !survey::is_gone(&work.connection, &entry.leader_index, entry.leader_uuid.as_str()).await?
+            && keeps_its_name(work, &entry.leader_index, &index.name).await?
+        {
             return Err(failed(format!("the old cluster neither lists [{}] nor says that it is deleted", index.name)));
         }
         gone.push(index);
     }
     Ok(gone)
+}
+
+/// Whether an old index still goes by this name here, according to the lists of the data streams.
+#[tandem_common::boxed]
+async fn keeps_its_name(work: &Work<'_>, name_there: &str, name: &str) -> Result<bool> {
+    let (streams, version) = (Streams::fetch(&work.connection).await?, work.connection.version().await?);
+    let state = work.services.cluster.state();
+    let renamed = streams.renamed(&state, version, &work.migration.patterns);
+    Ok(renamed.name_here(&state, work.connection.alias(), version, name_there).as_deref() == Some(name))
 }
 
 /// Starts the followers that are missing. Returns why indices that are not to be skipped have none.
@@ -131,11 +144,14 @@ async fn start(work: &Work<'_>, name: &str, there: &OldIndex, moving: &BTreeSet<
     let request = StartRequest {
         follower_index: name.to_owned(),
         leader_alias: Some(work.connection.alias().to_owned()),
-        leader_index: Some(name.to_owned()),
+        leader_index: Some(there.name.clone()),
         accepts_filtered_source: work.migration.accepts_filtered_source,
         ..StartRequest::default()
     };
     let mut command = follower::start_command(work.services, &work.context, &request).await?;
+    if let Some(rest) = &mut command.rest {
+        rest.undated_name = (command.leader_index != name).then(|| name.to_owned());
+    }
     command.index.aliases.retain(|alias, _| there.aliases.contains_key(alias) && !moving.contains(alias));
     work.services.cluster.submit(&work.context, Command::StartReplication(Box::new(command))).await.map(drop)
 }

@@ -25,6 +25,10 @@ pub(super) struct Listed {
     bytes: Option<u64>,
     /// Why it would not back the same data stream here.
     pub(super) misfit: Option<String>,
+    /// The data stream that lists it.
+    pub(super) stream: Option<String>,
+    /// The index that it has replaced in that stream, if that still exists.
+    replaced: Option<String>,
 }
 
 /// Returns the selected indices of the old cluster, by their names here. Those that were closed or blocked in place of a deletion do not count.
@@ -38,11 +42,15 @@ pub(super) async fn list_with_closed(
     let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,health,pri.store.size{wildcards}")).await?;
     let streams = Streams::fetch(connection).await?;
     let state = services.cluster.state();
+    let renamed = streams.renamed(&state, version, patterns);
+    let names = rows.as_array().into_iter().flatten().filter_map(|row| row["index"].as_str());
+    let named = names.map(|there| (backing::name_here(&state, connection.alias(), version, there), there.to_owned()));
+    let replaced: BTreeMap<String, String> = named.filter(|(name, _)| renamed.name_there(name).is_some()).collect();
     let listed = |row: &Value| {
         let there = row["index"].as_str()?;
         let is_of_selected = streams.owner(there, patterns).is_some_and(|stream| selects_index(patterns, stream));
-        let name = Some(backing::name_here(&state, connection.alias(), version, there))
-            .filter(|name| is_of_selected || selects_index(patterns, name))?;
+        let name =
+            renamed.name_here(&state, connection.alias(), version, there).filter(|name| is_of_selected || selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
         let is_open = row["status"] != "close";
         let is_deleted = !is_open && state.migrations.get(connection.alias()).is_some_and(|found| found.ledger.closed.contains(&name));
@@ -51,6 +59,8 @@ pub(super) async fn list_with_closed(
                 name.clone(),
                 Listed {
                     misfit: streams.misfit(there, &name),
+                    stream: streams.owner(there, &[]).map(str::to_owned),
+                    replaced: replaced.get(&name).cloned(),
                     name,
                     name_there: there.to_owned(),
                     is_open,
@@ -101,7 +111,11 @@ pub(super) fn is_ours(state: &ClusterState, alias: &str, name: &str) -> bool {
 pub(super) async fn judge(services: &CcrServices, connection: &Connection, accepts_filtered_source: bool, listed: &Listed) -> Result<Item> {
     let (name, path, mut notes) = (listed.name.as_str(), encode(&listed.name_there), Vec::new());
     if listed.name_there != name {
-        notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), "the name of a backing index has no date"));
+        let reason = "a backing index is named by its data stream and its generation alone";
+        notes.push(Note::new(Verdict::Translated, format!("name [{}]", listed.name_there), reason));
+    }
+    if let Some(replaced) = &listed.replaced {
+        notes.push(Note::new(Verdict::Translated, format!("index [{replaced}]"), "its data stream no longer lists it, so it stays behind"));
     }
     let described =
         ask(connection, &format!("/{path}?flat_settings=true"), "reading its mappings", &mut notes).await?[&listed.name_there].clone();

@@ -1,15 +1,18 @@
 //! Old indices with settings that change how they move: what the plan says of them, and what a cut-over does for them.
 
+use super::cutover::was_blocked;
 use super::phases::{Work, is_lasting};
 use super::survey::{Survey, counterpart};
 use crate::follower::lists;
+use crate::push::has_not_begun;
 use crate::push::target::send_settings;
 use crate::translate::{Note, Verdict};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_common::Result;
 use tandem_common::settings::catalogue::{APPEND_ONLY, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, TRANSLOG_DURABILITY};
-use tandem_state::migration::MigratedIndex;
+use tandem_state::migration::{MigratedIndex, Migration};
+use tandem_state::push::Push;
 
 /// The subject of a note that says why the old index would not take the writes that are made here.
 pub(super) const NO_WAY_BACK: &str = "no way back";
@@ -52,6 +55,12 @@ pub(super) fn notes(settings: &Value) -> Vec<Note> {
 /// Whether the old index was read-only before the cut-over. Pure.
 pub(super) fn was_read_only(index: &MigratedIndex) -> bool {
     index.former_settings.get(BLOCKS_READ_ONLY.key).is_some_and(|blocked| blocked == "true")
+}
+
+/// Whether an index is blocked in both clusters, and its push has not begun. A searchable snapshot stays so, because its block cannot be
+/// lifted. It can go back as long as it has no write to push. Pure.
+pub(super) fn stays_blocked(migration: &Migration, name: &str, push: &Push) -> bool {
+    has_not_begun(push) && migration.indices.get(name).is_some_and(was_blocked)
 }
 
 /// Replaces `index.blocks.read_only`, whose former value has been noted, with a write block. Returns the old indices that have got it.

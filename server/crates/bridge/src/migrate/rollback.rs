@@ -8,7 +8,7 @@ use super::fence::{self, write_block};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, following, set_aside};
+use super::{Plan, Selection, closed, following, peculiar, set_aside};
 use crate::{Connection, push};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -64,12 +64,13 @@ fn present_names(state: &ClusterState, migration: &Migration) -> Vec<String> {
 /// Returns what the pushes still wait for, if an index has more than `allowed` operations left.
 async fn behind(work: &Work<'_>, names: &[String], allowed: u64) -> Result<Option<String>> {
     planted!(RollbackUnchecked, return Ok(None));
-    let (services, context) = (work.services, &work.context);
+    let (services, context, migration) = (work.services, &work.context, &*work.migration);
     let waits = for_each(names.to_vec(), |name| async move {
         let (push, shards) = push::status(services, context, &name).await?;
         let pending: u64 = shards.iter().map(|shard| shard.pending).sum();
         let why = shards.iter().find_map(|shard| shard.failure.as_ref()).map(|failure| format!(": {failure}")).unwrap_or_default();
         match &push.paused {
+            Some(_) if pending == 0 && peculiar::stays_blocked(migration, &name, &push) => Ok(None),
             // Also with nothing pending: the reason may be that the two indices differ.
             Some(reason) => Err(failed(format!("the push of [{name}] is paused: {reason}; mend that, and resume it"))),
             None => Ok((pending > allowed).then(|| format!("the old cluster lacks up to [{pending}] operations of [{name}]{why}"))),
@@ -237,7 +238,8 @@ async fn open(work: &mut Work<'_>) -> Result<()> {
         let mut updates: Vec<Update> = Vec::new();
         for (name, noted) in &work.migration.indices {
             let is_open = !work.migration.ledger.reopened.contains_key(name);
-            let found = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid)).filter(|_| is_open);
+            let found = noted.uuid.as_ref().and_then(|uuid| state.pushes.get(uuid));
+            let found = found.filter(|found| is_open && !peculiar::stays_blocked(work.migration, name, found));
             updates.extend(found.map(|found| (found.target.clone(), noted.former_settings.clone())));
         }
         match survey::put_settings(&work.connection, updates).await {

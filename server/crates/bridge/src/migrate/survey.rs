@@ -3,6 +3,7 @@
 use super::phases::Work;
 use crate::follower::lists;
 use crate::push::target::{self, Target};
+use crate::streams::{Renamed, Streams};
 use crate::{Connection, backing, encode};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use tandem_common::Result;
 use tandem_common::settings::catalogue::VERIFIED_BEFORE_CLOSE;
 use tandem_following::CcrServices;
 use tandem_state::migration::{Migration, selects_index};
+use tandem_state::streams::split_backing_name;
 use tandem_state::{AliasMetadata, index_names};
 
 /// The indices as one state of the old cluster has them, by their names here.
@@ -48,7 +50,7 @@ pub(super) fn is_name_pattern(pattern: &str) -> bool {
 /// Returns an encoded expression that covers all that the patterns select. Pure.
 fn expression(patterns: &[String]) -> String {
     let named = patterns.iter().filter(|pattern| is_name_pattern(pattern));
-    let covered: BTreeSet<String> = named.flat_map(|pattern| [pattern.clone(), format!(".ds-{pattern}-*")]).collect();
+    let covered: BTreeSet<String> = named.flat_map(|pattern| [pattern.clone(), format!("*.ds-{pattern}-*")]).collect();
     <[String; 1]>::try_from(lists(&covered)).map_or_else(|_| "_all".to_owned(), |[list]| list)
 }
 
@@ -66,8 +68,15 @@ pub(super) async fn of(services: &CcrServices, connection: &Connection, patterns
     let path = format!("/{}?flat_settings=true&expand_wildcards=all&ignore_unavailable=true{parts}", expression(patterns));
     let answer = connection.fetch(&path).await?;
     let state = services.cluster.state();
+    let may_be_renamed = |(there, index): (&String, &Value)| {
+        let name = backing::name_here(&state, connection.alias(), version, there);
+        let named = split_backing_name(&name).map(|(stream, _)| stream);
+        named != index["data_stream"].as_str() || (named.is_none() && name.contains(".ds-"))
+    };
+    let asks_streams = answer.as_object().into_iter().flatten().any(may_be_renamed);
+    let renamed = if asks_streams { Streams::fetch(connection).await?.renamed(&state, version, patterns) } else { Renamed::default() };
     let read = |(there, index): (&String, &Value)| {
-        let name = Some(backing::name_here(&state, connection.alias(), version, there)).filter(|name| selects_index(patterns, name))?;
+        let name = renamed.name_here(&state, connection.alias(), version, there).filter(|name| selects_index(patterns, name))?;
         let target = Some(Target::parse(index, version.has_types())).filter(|target| !target.uuid.is_empty())?;
         let aliases = index["aliases"].as_object().into_iter().flatten();
         let aliases = aliases.map(|(alias, body)| (alias.clone(), AliasMetadata::from_json(body))).collect();
@@ -129,7 +138,7 @@ mod tests {
 
     #[test]
     fn one_expression_covers_the_names_and_their_streams() {
-        assert_eq!(expression(&["a*", "-ab", "other:b"].map(str::to_owned)), ".ds-a%2A-%2A,a%2A");
+        assert_eq!(expression(&["a*", "-ab", "other:b"].map(str::to_owned)), "%2A.ds-a%2A-%2A,a%2A");
         assert_eq!(expression(&Vec::from_iter((0..1_000).map(|number| format!("logs-{number}")))), "_all");
     }
 }

@@ -7,7 +7,7 @@ use super::fence::{self, write_block};
 use super::inventory::is_followed;
 use super::phases::{Attempt, Work, is_lasting};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{closed, counterparts, creating, definition_sync, index_settings, only_blocked, set_aside, strayed_aliases, waves};
+use super::{closed, counterparts, creating, definition_sync, index_settings, only_blocked, peculiar, set_aside, strayed_aliases, waves};
 use crate::push::{self, target::FENCE};
 use crate::{Connection, Method};
 use serde_json::Value;
@@ -223,6 +223,9 @@ pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
     let (state, mut updates, mut blocked) = (work.services.cluster.state(), Vec::new(), Vec::<String>::new());
     for index in present(&state, work.migration) {
         let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), counterpart(old, work.migration, &index.name)) else { continue };
+        if peculiar::stays_blocked(work.migration, &index.name, found) {
+            continue;
+        }
         let is_open = found.settings.iter().any(|(key, value)| value == FENCE && there.target.settings[key.as_str()] != FENCE);
         if there.target.is_blocked() || is_open {
             updates.push(there.lacking(&found.settings));
