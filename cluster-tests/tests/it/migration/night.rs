@@ -85,14 +85,26 @@ fn what_the_old_cluster_deletes_does_not_come_back() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
-fn an_alias_moves_in_one_step_to_an_index_that_is_copied() {
-    let (old, node) = copied("", |old| first_version(old, &json!({})));
+fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() {
+    let (old, node) = copied("", |old| {
+        put_template(old, "before", 1);
+        first_version(old, &json!({}));
+    });
+    // The new template is listed only to whoever can have seen the swap.
+    let client = old.node.client();
+    old.intercept(move |request| {
+        (request.target == "/_index_template" && client.json("GET", "/v2/_alias/current", None).unwrap().0 != 200)
+            .then_some((503, Value::Null))
+    });
+    old.node.must(200, "DELETE", "/_index_template/before", None);
+    put_template(&old.node, "after", 2);
     rebuild(&old.node, &json!({}));
     eventually(LIMIT, "the alias has moved", || {
         let holders = holders(&node, "current");
         assert_eq!(holders.len(), 1, "{holders:?}");
         holders == ["v2"]
     });
+    assert_eq!(["before", "after"].map(|name| status_of(&node, "GET", &format!("/_index_template/{name}"))), [404, 200]);
     let is_rebuilt = || sources(&node, "current") == sources(&old.node, "current") && status_of(&node, "GET", "/v1") == 404;
     eventually(LIMIT, "only the new index is left", is_rebuilt);
 }

@@ -38,13 +38,18 @@ pub fn get(cluster: &ClusterService) -> Arc<Templates> {
 /// The name or content is invalid, or `create` is set and the template exists.
 #[tandem_common::boxed]
 pub async fn put_component(services: &Services, context: &Context, name: &str, body: &[u8], create: bool) -> Result<Acknowledged> {
+    let command = new_component(&services.cluster.state().templates, name, body, create)?;
+    put(services, context, command).await
+}
+
+fn new_component(templates: &Templates, name: &str, body: &[u8], create: bool) -> Result<PutTemplate> {
     let template = template_body::component(body)?;
     refuse_bad_names(name, &[])?;
     let settings = template.template.settings.clone().unwrap_or_default();
     settings::check_create(&settings)?;
     Mapping::parse(template.template.mappings.as_ref().unwrap_or(&Value::Null), &MappingRules::from_settings(&settings))?;
     // The composable templates that use this component must remain valid.
-    let mut changed = Templates::clone(&services.cluster.state().templates);
+    let mut changed = templates.clone();
     changed.components.insert(name.to_owned(), Arc::new(template.clone()));
     for (user, composed) in changed.composable.iter().filter(|(_, composed)| composed.components().iter().any(|part| part == name)) {
         compose_checked(user, &changed.layers_of(composed)).map_err(|error| {
@@ -53,7 +58,7 @@ pub async fn put_component(services: &Services, context: &Context, name: &str, b
             refusal(reason, error)
         })?;
     }
-    put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Component(template) }).await
+    Ok(PutTemplate { name: name.to_owned(), create, template: NewTemplate::Component(template) })
 }
 
 /// Stores a composable template.
@@ -100,10 +105,34 @@ pub async fn put_legacy(
     template: LegacyTemplate,
     create: bool,
 ) -> Result<Acknowledged> {
+    let command = new_legacy(name, template, create)?;
+    put(services, context, command).await
+}
+
+fn new_legacy(name: &str, template: LegacyTemplate, create: bool) -> Result<PutTemplate> {
     refuse_bad_names(name, &template.index_patterns)?;
     settings::check_create(&template.settings)?;
     Mapping::parse(&template.mappings, &MappingRules::from_settings(&template.settings))?;
-    put(services, context, PutTemplate { name: name.to_owned(), create, template: NewTemplate::Legacy(template) }).await
+    Ok(PutTemplate { name: name.to_owned(), create, template: NewTemplate::Legacy(template) })
+}
+
+/// Validates one of several templates that are stored together, and returns its command. `templates` gets it, for those that follow.
+///
+/// # Errors
+/// As when it is stored alone.
+pub fn prepare(context: &Context, templates: &mut Templates, kind: TemplateKind, name: &str, body: &Value) -> Result<PutTemplate> {
+    let command = match kind {
+        TemplateKind::Component => new_component(templates, name, body.to_string().as_bytes(), false)?,
+        TemplateKind::Composable => new_composable(templates, name, body.to_string().as_bytes(), false)?,
+        TemplateKind::Legacy => new_legacy(name, template_body::legacy(body, 0)?, false)?,
+    };
+    review_settings(context, templates, &command)?;
+    match command.template.clone() {
+        NewTemplate::Component(template) => drop(templates.components.insert(name.to_owned(), Arc::new(template))),
+        NewTemplate::Composable(template) => drop(templates.composable.insert(name.to_owned(), Arc::new(template))),
+        NewTemplate::Legacy(template) => drop(templates.legacy.insert(name.to_owned(), Arc::new(template))),
+    }
+    Ok(command)
 }
 
 /// Returns the aliases that a template gives new indices, with each of its patterns in the place of `{index}`.

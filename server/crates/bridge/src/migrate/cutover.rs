@@ -5,6 +5,7 @@
 use super::fence::{self, write_block};
 use super::last_writes::{self, Marks};
 use super::phases::{Attempt, Work, failed, is_lasting};
+use super::step::Step;
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
 use super::{definition_sync, following, index_settings, inventory, peculiar, way_back};
 use crate::follower::{self, lists};
@@ -190,7 +191,7 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
     if let Some(detail) = waits.or(held) {
         return Ok(Attempt::Waiting(detail));
     }
-    let problems = definition_sync::take(work).await?;
+    let problems = definition_sync::take(work, Step::default()).await?;
     if !problems.is_empty() {
         return Err(failed(problems.join("; ")));
     }

@@ -7,8 +7,9 @@ use super::definitions::{self, Found};
 use super::kept::is_stored;
 use super::phases::{Work, is_lasting};
 use super::plan::Item;
+use super::step::Step;
 use super::survey::Survey;
-use super::waves;
+use super::{definition_commands, waves};
 use crate::push::target::FENCE;
 use crate::translate::{Product, Verdict};
 use crate::{Connection, Method, encode};
@@ -18,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_action::admin::{scripts, search_pipelines, template_json, templates};
 use tandem_action::{Services, ingest};
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Result};
+use tandem_common::{Context, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_mapping::TIMESTAMP_FIELD;
 use tandem_state::command::TemplateKind;
@@ -86,30 +87,40 @@ pub(super) fn names_of(items: &[Item]) -> Names {
 /// As [`take`], but not more often than the old cluster can be expected to bear. A change of its indices or aliases may rest on
 /// new definitions, so they are taken with it.
 #[tandem_common::boxed]
-pub(super) async fn take_when_due(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
+pub(super) async fn take_when_due(work: &mut Work<'_>, old: &Survey, step: Step) -> Result<Vec<String>> {
     let (services, alias) = (work.services, work.connection.alias().to_owned());
     let selection = (work.migration.definitions.clone(), work.migration.skips_refused);
     let indices: Vec<(String, Vec<String>)> =
         old.values().map(|there| (there.target.uuid.clone(), there.aliases.keys().cloned().collect())).collect();
     let (last, pause) = (services.memory::<LastTaken>().0.lock().get(&alias).cloned(), work.connection.poll_interval() * POLLS_PER_LISTING);
     if let Some(last) = last.filter(|last| last.selection == selection && last.indices == indices && clock::now() < last.at + pause) {
+        work.submit(step).await?;
         return Ok(last.problems);
     }
-    let problems = take(work).await?;
+    let problems = take(work, step).await?;
     services.memory::<LastTaken>().0.lock().insert(alias, Taken { at: clock::now(), selection, indices, problems: problems.clone() });
     Ok(problems)
 }
 
-/// Makes the definitions here as they are in the old cluster. Returns why some are not, unless they are to be skipped.
+/// Makes the definitions here as they are in the old cluster, in one command with the rest of `step`. Returns why some are not, unless
+/// they are to be skipped.
 #[tandem_common::boxed]
-pub(super) async fn take(work: &mut Work<'_>) -> Result<Vec<String>> {
+pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<String>> {
+    let (version, listing) = (work.connection.version().await?, list(&work.connection, &work.migration.definitions).await?);
+    let is_wanted = |_: &str, name: &str| selects(&work.migration.definitions, name);
+    let mut items = definitions::judge_found(work.services, version, listing.found.clone(), is_wanted, no_policy);
+    let state = work.services.cluster.state();
+    waves::keep_own_definitions(&state, work.migration, &mut items);
+    if state.feature_level >= feature_level::MIGRATION_PATTERN {
+        let (here, mut gone) = (Definitions::of_cluster(&state), gone(&listing, &work.migration.ledger.copied));
+        gone.retain(|(kind, name)| can_delete(&here, *kind, name));
+        let changed: Vec<&Item> = items.iter().filter(|item| item.verdict != Verdict::Refused && !is_stored(&here, item)).collect();
+        step.definitions = definition_commands::of(&work.context, &state.templates, &gone, &changed);
+    }
+    work.submit(step).await?;
+    // What the step has passed over is tried alone, which tells the reason.
     let (services, context, migration) = (work.services, &work.context, &mut *work.migration);
-    let (version, listing) = (work.connection.version().await?, list(&work.connection, &migration.definitions).await?);
-    // A template that is gone may be in the way of its successor, or be needed until that is stored.
     delete_gone(services, context, &listing, &mut migration.ledger.copied).await;
-    let is_wanted = |_: &str, name: &str| selects(&migration.definitions, name);
-    let mut items = definitions::judge_found(services, version, listing.found.clone(), is_wanted, no_policy);
-    waves::keep_own_definitions(&services.cluster.state(), migration, &mut items);
     let mut problems: Vec<String> = listing.refused.iter().chain(&items).filter_map(Item::refusal).collect();
     let here = Definitions::of_cluster(&services.cluster.state());
     for item in &items {
@@ -147,20 +158,29 @@ pub(super) async fn make_room(services: &CcrServices, context: &Context, alias: 
 #[tandem_common::boxed]
 async fn delete_gone(services: &CcrServices, context: &Context, listing: &Listing, copied: &mut Names) -> Vec<String> {
     let (here, mut problems) = (Definitions::of_cluster(&services.cluster.state()), Vec::new());
-    for kind in listing.kinds.iter().rev().copied() {
-        let is_listed = |name: &String| listing.found.iter().any(|found| found.0 == kind.name() && found.1 == *name);
-        let gone: Vec<(String, String)> = copied.iter().filter(|(of, name)| of == kind.name() && !is_listed(name)).cloned().collect();
-        for one in gone {
-            // A deletion takes the name as a pattern.
-            let is_due = here.get(kind, &one.1).is_some() && !one.1.contains('*');
-            let deleted = if is_due { delete(services, context, kind, one.1.clone()).await } else { Ok(()) };
-            match deleted {
-                Ok(()) => _ = copied.remove(&one),
-                Err(error) => problems.push(format!("{} [{}] was deleted in the old cluster, and stays here: {error}", one.0, one.1)),
-            }
+    for (kind, name) in gone(listing, copied) {
+        let deleted = if can_delete(&here, kind, &name) { delete(services, context, kind, name.clone()).await } else { Ok(()) };
+        match deleted {
+            Ok(()) => _ = copied.remove(&(kind.name().to_owned(), name)),
+            Err(error) => problems.push(format!("{} [{name}] was deleted in the old cluster, and stays here: {error}", kind.name())),
         }
     }
     problems
+}
+
+/// Returns the `copied` definitions that the old cluster no longer has, each before those that it may need. Pure.
+fn gone(listing: &Listing, copied: &Names) -> Vec<(Kind, String)> {
+    let mut gone = Vec::new();
+    for kind in listing.kinds.iter().rev().copied() {
+        let is_listed = |name: &String| listing.found.iter().any(|found| found.0 == kind.name() && found.1 == *name);
+        gone.extend(copied.iter().filter(|(of, name)| of == kind.name() && !is_listed(name)).map(|(_, name)| (kind, name.clone())));
+    }
+    gone
+}
+
+/// A deletion takes the name as a pattern. Pure.
+fn can_delete(here: &Definitions, kind: Kind, name: &str) -> bool {
+    here.get(kind, name).is_some() && !name.contains('*')
 }
 
 #[tandem_common::boxed]

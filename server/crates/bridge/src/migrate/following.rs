@@ -1,28 +1,28 @@
 //! Keeps the selected indices here as the old cluster has them: their creations, deletions and aliases.
 //!
-//! An alias that leaves an index moves in one command, once the indices that get it are copied. A deleted index stays until its aliases
-//! have moved, and can be restored afterwards.
+//! An alias that leaves an index moves in one command with the definitions, once the indices that get it are copied. A deleted index stays
+//! until its aliases have moved, and can be restored afterwards.
 
 use super::phases::{Attempt, Work, failed};
+use super::step::Step;
 use super::survey::{self, OldIndex, Survey};
 use super::{definition_sync, inventory};
 use crate::follower;
 use crate::streams::Streams;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::{Context, IndexUuid, PrimaryTerm, Result, feature_level, planted};
+use tandem_common::{Result, feature_level, planted};
 use tandem_following::api::StartRequest;
-use tandem_following::{CcrServices, retired};
-use tandem_state::command::{AliasChange, Command, DroppedCopy, MigrationStep};
+use tandem_state::command::{AliasChange, Command};
 use tandem_state::migration::{Migration, Phase};
-use tandem_state::retired::RetiredReason;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata};
 
 /// What keeps the indices here from being as in the old cluster.
-#[derive(Default)]
 pub(super) struct Lacking {
     /// What a person has to mend.
     pub(super) problems: Vec<String>,
+    /// The same for the definitions, as they were last listed.
+    definitions: Vec<String>,
     /// The aliases that wait for a first copy.
     pub(super) held_aliases: BTreeSet<String>,
 }
@@ -30,8 +30,8 @@ pub(super) struct Lacking {
 #[tandem_common::boxed]
 pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
-    let mut problems = follow_all(work, &old).await?.problems;
-    problems.extend(definition_sync::take_when_due(work, &old).await?);
+    let Lacking { mut problems, definitions, .. } = follow_all(work, &old).await?;
+    problems.extend(definitions);
     Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
 }
 
@@ -45,19 +45,26 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
         // A copy could not be restored yet, and each follower takes its own aliases.
         let mut problems = start_missing(work, old).await?;
         problems.extend(gone.iter().map(|index| format!("[{}] was deleted in the old cluster; stop and delete its copy", index.name)));
-        return Ok(Lacking { problems, ..Lacking::default() });
+        let definitions = definition_sync::take_when_due(work, old, Step::default()).await?;
+        return Ok(Lacking { problems, definitions, held_aliases: BTreeSet::new() });
     }
     let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| old.contains_key(&index.name));
     planted!(MigrationKeepsDeleted, deleted.clear());
-    take_step(work, &made_anew, Vec::new()).await?;
+    work.submit(Step::deleting(&made_anew)).await?;
     let problems = start_missing(work, old).await?;
     let held_aliases = held_aliases(work, old).await?;
     let is_held = |index: &IndexMetadata| index.aliases.keys().chain([&index.name]).any(|name| held_aliases.contains(name));
     deleted.retain(|index| !is_held(index));
     let state = work.services.cluster.state();
-    let changes = alias_changes(&state, &copies(&state, work), old, &deleted, &held_aliases);
-    take_step(work, &deleted, changes).await?;
-    Ok(Lacking { problems, held_aliases })
+    let step = Step { aliases: alias_changes(&state, &copies(&state, work), old, &deleted, &held_aliases), ..Step::deleting(&deleted) };
+    let definitions = if held_aliases.is_empty() {
+        definition_sync::take_when_due(work, old, step).await?
+    } else {
+        // The definitions may be meant for the index that an alias waits for.
+        work.submit(step).await?;
+        Vec::new()
+    };
+    Ok(Lacking { problems, definitions, held_aliases })
 }
 
 /// Returns the selected followers, but for those that a group looks after.
@@ -209,34 +216,4 @@ fn alias_changes(
         }
     }
     changes
-}
-
-#[tandem_common::boxed]
-async fn take_step(work: &Work<'_>, deleted: &[Arc<IndexMetadata>], aliases: Vec<AliasChange>) -> Result<()> {
-    let dropped: BTreeMap<_, _> = deleted.iter().map(|index| (index.uuid.clone(), None)).collect();
-    submit_step(work.services, &work.context, (work.connection.alias().to_owned(), work.migration.phase), dropped, aliases).await
-}
-
-/// Drops copies and changes aliases in one command, if the connection's migration is still in the phase `seen`.
-/// A copy with a reason is retired.
-#[tandem_common::boxed]
-pub(super) async fn submit_step(
-    services: &CcrServices,
-    context: &Context,
-    seen: (String, Phase),
-    dropped: BTreeMap<IndexUuid, Option<RetiredReason>>,
-    aliases: Vec<AliasChange>,
-) -> Result<()> {
-    if dropped.is_empty() && aliases.is_empty() {
-        return Ok(());
-    }
-    let uuids: Vec<IndexUuid> = dropped.keys().cloned().collect();
-    let terms = retired::highest_op_terms(services, context, uuids).await;
-    let copy = |(uuid, highest_op_term): (IndexUuid, PrimaryTerm)| DroppedCopy {
-        reason: dropped.get(&uuid).cloned().flatten(),
-        uuid,
-        highest_op_term,
-    };
-    let step = MigrationStep { alias: seen.0, phase: seen.1, dropped: terms.into_iter().map(copy).collect(), aliases };
-    services.cluster.submit(context, Command::MigrationStep(Box::new(step))).await.map(drop)
 }

@@ -1,5 +1,6 @@
 //! Migrations as a workflow: what each phase does, how long it may wait, and where it retreats to.
 
+use super::step::{self, Step};
 use super::{cutover, entering, following, keep_readable, rollback, store, way_back};
 use crate::Connection;
 use futures::future::BoxFuture;
@@ -31,6 +32,11 @@ impl Work<'_> {
     /// The names of the indices.
     pub(super) fn names(&self) -> Vec<String> {
         self.migration.indices.keys().cloned().collect()
+    }
+
+    /// Takes a step, unless the migration has gone on.
+    pub(super) async fn submit(&self, step: Step) -> Result<()> {
+        step::submit(self.services, &self.context, self.connection.alias(), self.migration.phase, step).await
     }
 }
 

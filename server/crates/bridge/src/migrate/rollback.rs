@@ -6,9 +6,10 @@
 use super::cutover::{for_each, was_blocked};
 use super::fence::{self, write_block};
 use super::phases::{Attempt, Work, failed, is_lasting};
+use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, following, peculiar, set_aside};
+use super::{Plan, Selection, closed, peculiar, set_aside};
 use crate::{Connection, push};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -314,5 +315,5 @@ pub(super) async fn drop_copies(
         }
         dropped.insert(index.uuid.clone(), reason);
     }
-    following::submit_step(services, context, (alias.to_owned(), Phase::RolledBack), dropped, Vec::new()).await
+    step::submit(services, context, alias, Phase::RolledBack, Step { dropped, ..Step::default() }).await
 }

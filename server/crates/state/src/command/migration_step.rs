@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, IndexUuid, PrimaryTerm, Result, feature_level};
 
-/// Drops copies and changes aliases at once, so that no search sees half of a swap.
+/// Drops copies, and changes aliases and definitions, at once, so that no search sees half of a swap.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MigrationStep {
     /// The connection to the old cluster.
@@ -20,6 +20,9 @@ pub struct MigrationStep {
     pub dropped: Vec<DroppedCopy>,
     /// The changes of the aliases of the others.
     pub aliases: Vec<AliasChange>,
+    /// The commands that store and delete definitions. One that fails is passed over, so that it cannot hold the rest up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub definitions: Vec<Command>,
 }
 
 /// A copy that gives up its name. Its documents are kept.
@@ -46,6 +49,9 @@ impl MigrationStep {
             }
         }
         UpdateAliases { changes: self.aliases.clone() }.apply(&mut changed)?;
+        for command in &self.definitions {
+            let _ = command.apply(&mut changed, facts);
+        }
         *state = changed;
         Ok(())
     }
