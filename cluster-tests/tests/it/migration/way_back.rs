@@ -108,3 +108,43 @@ fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
     migrate(&node, 0, &["rollback", "--yes"]);
     assert_eq!(old.node.must(200, "GET", "/a/_mapping", None), node.must(200, "GET", "/a/_mapping", None));
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is_blocked() {
+    let path = |id: &str| format!("/_plugins/_ism/policies/{id}");
+    let policy = |text: &str| json!({"policy": {"description": text, "default_state": "s", "states": [{"name": "s", "actions": [], "transitions": []}]}});
+    let field = |limit: u32| json!({"properties": {"k": {"type": "keyword", "ignore_above": limit}}});
+    let (old, node) = moved("", |old| {
+        two_indices(old);
+        old.must(200, "PUT", "/a/_mapping", Some(&field(5)));
+        for id in ["changed", "deleted"] {
+            old.must(201, "PUT", &path(id), Some(&policy("first")));
+        }
+    });
+    for id in ["changed", "deleted"] {
+        node.must(200, "DELETE", &path(id), None);
+    }
+    for id in ["changed", "new", "refused"] {
+        node.must(201, "PUT", &path(id), Some(&policy("second")));
+    }
+    node.must(200, "POST", "/_plugins/_ism/add/b", Some(&json!({"policy_id": "new"})));
+    node.must(200, "PUT", "/a/_mapping", Some(&field(9)));
+    let client = node.client();
+    let (noted, writes) = mpsc::channel();
+    old.intercept(move |request| {
+        (request.method == "PUT" && request.target.ends_with("/policies/refused")).then(|| {
+            let _ = noted.send(client.json("POST", "/a/_doc", Some(&json!({}))).unwrap().0);
+            (400, Value::Null)
+        })
+    });
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the old cluster refuses policy [refused]"));
+    assert_eq!(writes.recv_timeout(LIMIT), Ok(201));
+    old.intercept(|request| request.target.ends_with("/policies/refused").then_some((400, Value::Null)));
+    migrate(&node, 0, &["rollback", "--yes"]);
+
+    assert_eq!(old.node.must(200, "GET", &path("changed"), None)["policy"]["description"], "second");
+    assert_eq!(status_of(&old.node, "GET", &path("deleted")), 404);
+    assert_eq!(old.node.must(200, "GET", "/_plugins/_ism/explain/b", None)["b"]["index.plugins.index_state_management.policy_id"], "new");
+    assert_eq!(old.node.must(200, "GET", "/a/_mapping", None), node.must(200, "GET", "/a/_mapping", None));
+}

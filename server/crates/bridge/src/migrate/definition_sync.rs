@@ -1,7 +1,7 @@
 //! Keeps the scripts, pipelines and templates of the side that does not lead as the other has them.
 //!
 //! Only what the migration has copied is ever deleted. Only what has changed here since the cut-over is sent back, because the rest may be
-//! a translation. Policies would act on both sides, so they move once, with the promotion.
+//! a translation. Policies would act on both sides, so they move only with the promotion and the rollback (`policies`).
 
 use super::definitions::{self, Found};
 use super::kept::is_stored;

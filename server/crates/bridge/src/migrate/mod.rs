@@ -29,6 +29,7 @@ mod only_blocked;
 mod peculiar;
 mod phases;
 pub mod plan;
+mod policies;
 pub mod rollback;
 mod set_aside;
 pub mod status;

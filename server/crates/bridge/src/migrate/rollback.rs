@@ -9,18 +9,19 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, peculiar, set_aside};
-use crate::{Connection, push};
+use super::{Plan, Selection, closed, peculiar, policies, set_aside};
+use crate::Connection;
+use crate::push::{self, ShardPush};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::admin::{block, put_settings};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_WRITE, WAIT_FOR_ACTIVE_SHARDS};
-use tandem_common::{Context, Error, IndexUuid, Result, Subject, planted};
+use tandem_common::{Context, Error, IndexUuid, Result, Subject, feature_level, planted, poll_until};
 use tandem_following::CcrServices;
 use tandem_following::changes::ask_primaries;
-use tandem_following::drain::{Drain, finish_writes};
+use tandem_following::drain::{Drain, LOOK_INTERVAL, finish_writes};
 use tandem_state::migration::{Migration, Phase, selects_index};
 use tandem_state::resolve::IndexNames;
 use tandem_state::retired::RetiredReason;
@@ -102,6 +103,10 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
         fence::raise(work, &old).await?;
         return Ok(Attempt::Waiting(String::new()));
     }
+    let before = work.services.cluster.state();
+    if let Some(detail) = send_ahead(work, &before, &known).await? {
+        return Ok(Attempt::Waiting(detail));
+    }
     if let Some(detail) = stop_writes(work, &known).await? {
         return Ok(Attempt::Waiting(detail));
     }
@@ -113,7 +118,12 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     if !has_aliases {
         return Ok(Attempt::Waiting("the aliases have not moved yet".to_owned()));
     }
-    send_mappings(work, &known).await?;
+    // Only what has changed since is left.
+    let mut changed = known;
+    let now = work.services.cluster.state();
+    changed.retain(|name| now.indices.get(name).map(|index| &index.mapping) != before.indices.get(name).map(|index| &index.mapping));
+    send_mappings(work, &now, &changed).await?;
+    policies::send(work).await?;
     refuse_stalled(work, &old).await?;
     work.migration.ledger.is_ready_to_open = true;
     Ok(Attempt::Done(Phase::Restoring))
@@ -127,10 +137,62 @@ async fn check(work: &mut Work<'_>) -> Result<(Survey, bool)> {
     if mirrored.obstacles.is_empty() { Ok((old, mirrored.has_aliases)) } else { Err(failed(mirrored.obstacles.join("; "))) }
 }
 
+/// Sends the mappings of `state` and the policies before anything is blocked. Returns what that waits for.
+///
+/// # Errors
+/// The old cluster refuses something that the status has not named yet. So a person decides whether to go back without it.
+#[tandem_common::boxed]
+async fn send_ahead(work: &mut Work<'_>, state: &ClusterState, names: &[String]) -> Result<Option<String>> {
+    if let Some(detail) = behind(work, names, PENDING_MAX).await? {
+        return Ok(Some(detail));
+    }
+    if !has_earlier_writes(work, names).await?
+        && let Some(detail) = behind(work, names, 0).await?
+    {
+        return Ok(Some(detail));
+    }
+    let named = work.migration.ledger.refused.clone();
+    send_mappings(work, state, names).await?;
+    policies::send(work).await?;
+    let unnamed = work.migration.ledger.refused.iter().filter(|(subject, _)| !named.contains_key(*subject));
+    let reasons: Vec<String> = unnamed.map(|(subject, reason)| format!("{subject}: {reason}")).collect();
+    // Below this level the ledger is dropped, so every rollback would fail.
+    if reasons.is_empty() || state.feature_level < feature_level::MIGRATION_PATTERN {
+        return Ok(None);
+    }
+    Err(failed(format!("the old cluster refuses {}; repeat the rollback to go back without that", reasons.join("; "))))
+}
+
+/// Waits briefly for the old cluster to have the writes that were made until now, and returns whether it has.
+#[tandem_common::boxed]
+async fn has_earlier_writes(work: &Work<'_>, names: &[String]) -> Result<bool> {
+    let (services, context, time) = (work.services, &work.context, &Drain::within(DRAIN_SLICE));
+    let outcomes = for_each(names.to_vec(), |name| async move {
+        let look = || push::status(services, context, &name);
+        let (_, first) = look().await?;
+        let has_all = |now: &[ShardPush]| {
+            now.iter()
+                .zip(&first)
+                .all(|(now, first)| now.pending == 0 || reached(now) >= reached(first).saturating_add_unsigned(first.pending))
+        };
+        if has_all(&first) {
+            return Ok(true);
+        }
+        let (_, last) = poll_until(LOOK_INTERVAL, time.left(), look, |seen| seen.as_ref().is_ok_and(|(_, now)| has_all(now))).await?;
+        Ok(has_all(&last))
+    });
+    Ok(!outcomes.await?.contains(&false))
+}
+
+/// Returns the first operation that the old cluster may lack. Pure.
+fn reached(shard: &ShardPush) -> i64 {
+    shard.position.snapshot.unwrap_or(shard.position.next)
+}
+
 /// Sends the changes of the mappings that no document has taken along. What is refused is noted.
 #[tandem_common::boxed]
-async fn send_mappings(work: &mut Work<'_>, names: &[String]) -> Result<()> {
-    let (state, connection) = (&*work.services.cluster.state(), &work.connection);
+async fn send_mappings(work: &mut Work<'_>, state: &ClusterState, names: &[String]) -> Result<()> {
+    let connection = &work.connection;
     let sent = for_each(names.to_vec(), |name| async move {
         let index = state.index(&name)?;
         let found = state.pushes.get(&index.uuid).ok_or_else(|| failed(format!("[{name}] has no push")))?;
@@ -225,6 +287,7 @@ pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
              [force] opens this one instead"
         )));
     }
+    policies::attach(work).await;
     set_aside::note_clones(work).await;
     way_back::remove_pushes(work).await?;
     Ok(Attempt::Done(Phase::RolledBack))

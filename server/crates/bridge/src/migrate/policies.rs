@@ -1,0 +1,115 @@
+//! Takes back the lifecycle policies that have changed here since the cut-over, and which index has which.
+//!
+//! A policy would act on a fenced index too. So it is sent only by a rollback, and an index gets it only once the old cluster is open.
+
+use super::definitions::POLICY;
+use super::phases::{Work, is_lasting};
+use super::way_back::present;
+use crate::follower::lists;
+use crate::{Connection, Method, encode};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use tandem_common::{Error, Result};
+use tandem_state::migration::{Migration, selects};
+use tandem_state::{ClusterState, IndexMetadata};
+use tandem_tls::sha256;
+
+const API: &str = "/_plugins/_ism";
+
+/// Null stands for a policy that does not exist.
+fn digest(policy: &Value) -> String {
+    sha256(policy.to_string().as_bytes())
+}
+
+/// Returns the policy that manages an index here, or is about to. Pure.
+fn policy_of<'a>(state: &'a ClusterState, index: &IndexMetadata) -> Option<&'a String> {
+    let managed = state.lifecycle.managed.get(&index.uuid)?;
+    Some(managed.change.as_ref().map_or(&managed.policy.id, |change| &change.policy.id))
+}
+
+/// Returns the policies that the old cluster does not have as they are here; null for a deleted one. One that this cluster had of its own
+/// counts only if an index of the migration has it. Pure.
+fn changes(state: &ClusterState, migration: &Migration) -> BTreeMap<String, Value> {
+    let (none, indices) = (BTreeMap::new(), present(state, migration));
+    let sent = migration.ledger.digests.as_ref().and_then(|digests| digests.get(POLICY)).unwrap_or(&none);
+    let mut ids: BTreeSet<&String> = indices.iter().filter_map(|index| policy_of(state, index)).collect();
+    ids.extend(migration.policies.keys().chain(sent.keys()));
+    for (id, policy) in &state.lifecycle.policies {
+        let is_new = policy.definition["last_updated_time"].as_i64().is_some_and(|millis| millis >= migration.started_millis);
+        ids.extend((is_new && selects(&migration.definitions, id)).then_some(id));
+    }
+    let mut changes = BTreeMap::new();
+    for id in ids {
+        let ours = state.lifecycle.policies.get(id).map(|policy| policy.definition.clone()).unwrap_or_default();
+        let theirs = sent.get(id).cloned().unwrap_or_else(|| digest(migration.policies.get(id).unwrap_or(&Value::Null)));
+        if digest(&ours) != theirs {
+            changes.insert(id.clone(), ours);
+        }
+    }
+    changes
+}
+
+/// Stores and deletes policies in the old cluster. What it refuses is noted.
+#[tandem_common::boxed]
+pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
+    let mut refused = BTreeMap::new();
+    for (id, policy) in changes(&work.services.cluster.state(), work.migration) {
+        match send_one(&work.connection, &id, &policy).await {
+            Ok(()) => {
+                let digests = work.migration.ledger.digests.get_or_insert_default();
+                digests.entry(POLICY.to_owned()).or_default().insert(id, digest(&policy));
+            }
+            Err(error) if is_lasting(&error) => _ = refused.insert(format!("{POLICY} [{id}]"), error.to_string()),
+            Err(error) => return Err(error),
+        }
+    }
+    work.migration.ledger.refused.retain(|subject, _| !subject.starts_with(POLICY));
+    work.migration.ledger.refused.extend(refused);
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<()> {
+    let mut path = format!("{API}/policies/{}", encode(id));
+    match connection.fetch(&path).await {
+        Ok(_) if policy.is_null() => return connection.json(Method::DELETE, &path, None).await.map(drop),
+        Ok(found) => path = format!("{path}?if_seq_no={}&if_primary_term={}", found["_seq_no"], found["_primary_term"]),
+        Err(error) if error.status() != 404 => return Err(error),
+        Err(_) if policy.is_null() => return Ok(()),
+        Err(_) => {}
+    }
+    connection.json(Method::PUT, &path, Some(&Value::from_iter([("policy", policy.clone())]))).await.map(drop)
+}
+
+/// Gives the old indices the policies that the indices here have got or lost. The writes have moved back, so a failure is only noted.
+#[tandem_common::boxed]
+pub(super) async fn attach(work: &mut Work<'_>) {
+    let (state, mut wanted) = (work.services.cluster.state(), BTreeMap::<Option<String>, BTreeSet<String>>::new());
+    for index in present(&state, work.migration) {
+        // One that has not moved still manages the old index.
+        let moved = work.migration.indices[&index.name].policy.as_ref().filter(|id| work.migration.policies.contains_key(*id));
+        let ours = policy_of(&state, &index);
+        if let Some(push) = state.pushes.get(&index.uuid).filter(|_| ours != moved) {
+            wanted.entry(ours.cloned()).or_default().insert(push.target.clone());
+        }
+    }
+    for (policy, names) in wanted {
+        if let Err(error) = replace(&work.connection, &names, policy.as_deref()).await {
+            work.migration.ledger.refused.insert(format!("the policy of [{}]", Vec::from_iter(names).join(", ")), error.to_string());
+        }
+    }
+}
+
+#[tandem_common::boxed]
+async fn replace(connection: &Connection, names: &BTreeSet<String>, policy: Option<&str>) -> Result<()> {
+    for list in lists(names) {
+        // It reports an index that has no policy as a failure.
+        connection.json(Method::POST, &format!("{API}/remove/{list}"), None).await?;
+        let Some(policy) = policy else { continue };
+        let added = connection.json(Method::POST, &format!("{API}/add/{list}"), Some(&Value::from_iter([("policy_id", policy)]))).await?;
+        if added["failures"] == true {
+            return Err(Error::illegal_argument(format!("not every index has got [{policy}]: {}", added["failed_indices"])));
+        }
+    }
+    Ok(())
+}
