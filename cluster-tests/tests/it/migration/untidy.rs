@@ -111,3 +111,28 @@ fn a_plan_outlasts_a_busy_server_and_an_api_that_amazon_lacks_and_says_what_cann
     let printed = migrate(&node, 0, &["plan"]);
     assert!(printed.contains("There is no way back once [events] has taken a write here: it is append-only"), "{printed}");
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_move_goes_on_without_a_followed_index_that_is_closed_and_a_later_wave_takes_it() {
+    let (old, node) = copied("", |old| {
+        for index in ["a", "shut"] {
+            create(old, index, 1, 0);
+            write(old, index, 0..10, "first");
+        }
+    });
+    write(&old.node, "shut", 10..20, "last");
+    old.node.must(200, "POST", "/shut/_close", None);
+    assert!(migrate(&node, 3, &["plan"]).contains("it is closed"));
+    assert!(migrate(&node, 1, &["cutover", "--yes"]).contains("go on without it"));
+    assert!(migrate(&node, 0, &["start", "--skip-refused"]).contains("[shut] stays in the old cluster"));
+    migrate(&node, 0, &["cutover", "--yes"]);
+    assert_eq!(status_of(&node, "GET", "/shut"), 404);
+    assert!(node.must(200, "GET", "/_plugins/_replication/_retired", None).to_string().contains("shut"));
+    migrate(&node, 0, &["finish", "--yes"]);
+    old.node.must(200, "POST", "/shut/_open", None);
+    write(&old.node, "shut", 20..30, "later");
+    migrate(&node, 0, &["start", "shut", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    assert_eq!(sources(&node, "shut"), sources(&old.node, "shut"));
+}

@@ -76,7 +76,7 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     for name in work.names() {
         // This phase has no timeout.
         if old.get(&name).is_some_and(OldIndex::is_closed) {
-            return Err(failed(format!("[{name}] is closed in the old cluster, so its last writes cannot be read; open it")));
+            return Err(failed(format!("[{name}] is closed in the old cluster, so its last writes cannot be read; open it, or skip it")));
         }
         require_running(work, &name)?;
         let shards = follower::known_progress(work.services, &work.context, &name).await?;

@@ -1,7 +1,7 @@
 //! Lists the indices of an old cluster, and judges each.
 
 use super::plan::Item;
-use super::{only_blocked, peculiar};
+use super::{only_blocked, peculiar, unreadable};
 use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
@@ -121,10 +121,9 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
         ask(connection, &format!("/{path}?flat_settings=true"), "reading its mappings", &mut notes).await?[&listed.name_there].clone();
     let mut documents = None;
     if !listed.is_open {
-        notes.push(Note::new(Verdict::Refused, "state", "it is closed; open it, or leave it out"));
+        notes.push(unreadable::note("closed"));
     } else if listed.is_red {
-        let reason = "it is red, so a copy would lack documents; if it is skipped, it is followed once it has all its primary shards";
-        notes.push(Note::new(Verdict::Refused, "health", reason));
+        notes.push(unreadable::note("red"));
     } else {
         documents = ask(connection, &format!("/{path}/_count"), "searching it", &mut notes).await?["count"].as_u64();
         ask(connection, &format!("/{path}/_stats/docs?level=shards"), "reading its statistics", &mut notes).await?;

@@ -36,6 +36,7 @@ pub mod status;
 mod step;
 mod strayed_aliases;
 mod survey;
+mod unreadable;
 mod waves;
 mod way_back;
 
@@ -164,6 +165,9 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     plan.require_accepted(selection)?;
     if let Some(before) = before.filter(|before| before.phase == Phase::RolledBack) {
         rollback::drop_copies(services, context, alias, before, selection, &mut plan).await?;
+    }
+    if before.is_some_and(|before| before.phase == Phase::Following) {
+        unreadable::retire_copies(services, context, alias, &mut plan).await?;
     }
     // What a finished migration has copied is this cluster's own.
     let earlier = before.filter(|before| before.phase != Phase::Finished).map(|before| before.ledger.clone()).unwrap_or_default();

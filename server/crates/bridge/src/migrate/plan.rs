@@ -114,7 +114,7 @@ impl Plan {
         if reasons.is_empty() || selection.skips_refused { Ok(()) } else { Err(Error::Validation { reasons }) }
     }
 
-    /// Fails if an index is refused that was accepted before, because that is never skipped.
+    /// Fails if an index is refused that was accepted before, because only another start skips that.
     pub(super) fn require_movable(&self, migration: &Migration) -> Result<()> {
         let followed = self.items.iter().filter(|item| item.kind == Item::INDEX && migration.indices.contains_key(&item.name));
         let reasons: Vec<String> = followed.filter_map(Item::refusal).collect();
