@@ -3,6 +3,7 @@
 use super::walk::migrate;
 use super::{LIMIT, copied, create, moved, sources, status_of, write};
 use serde_json::{Value, json};
+use std::sync::mpsc;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 /// Returns the indices that have an alias.
@@ -90,15 +91,23 @@ fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() 
         put_template(old, "before", 1);
         first_version(old, &json!({}));
     });
-    // The new template is listed only to whoever can have seen the swap.
-    let client = old.node.client();
+    let (noted, listings) = mpsc::channel();
     old.intercept(move |request| {
-        (request.target == "/_index_template" && client.json("GET", "/v2/_alias/current", None).unwrap().0 != 200)
-            .then_some((503, Value::Null))
+        (request.target == "/_index_template").then(|| {
+            let _ = noted.send(());
+            (503, Value::Null)
+        })
     });
     old.node.must(200, "DELETE", "/_index_template/before", None);
     put_template(&old.node, "after", 2);
     rebuild(&old.node, &json!({}));
+    // The second listing from now on follows a look that has seen the swap.
+    listings.try_iter().for_each(drop);
+    for _ in 0..2 {
+        listings.recv_timeout(LIMIT).unwrap();
+    }
+    assert_eq!(holders(&node, "current"), ["v1"], "the alias has moved without the definitions");
+    old.intercept(|_| None);
     eventually(LIMIT, "the alias has moved", || {
         let holders = holders(&node, "current");
         assert_eq!(holders.len(), 1, "{holders:?}");
