@@ -113,7 +113,8 @@ fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
 #[ignore = "long: scripts/check.sh runs it"]
 fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is_blocked() {
     let path = |id: &str| format!("/_plugins/_ism/policies/{id}");
-    let policy = |text: &str| json!({"policy": {"description": text, "default_state": "s", "states": [{"name": "s", "actions": [], "transitions": []}]}});
+    let states = json!([{"name": "s", "actions": [], "transitions": []}]);
+    let policy = |text: &str| json!({"policy": {"description": text, "default_state": "s", "states": states}});
     let field = |limit: u32| json!({"properties": {"k": {"type": "keyword", "ignore_above": limit}}});
     let (old, node) = moved("", |old| {
         two_indices(old);

@@ -29,8 +29,8 @@ pub(super) fn name_here(state: &ClusterState, alias: &str, version: ServerVersio
     undated.unwrap_or_else(|| name.to_owned())
 }
 
-/// Returns the name that the old cluster has for an index; `name` itself if it has no other. A backing index that was renamed there is found
-/// only while it is followed.
+/// Returns the name that the old cluster has for an index; `name` itself if it has no other. A backing index that was renamed there is
+/// found only while it is followed.
 ///
 /// # Errors
 /// The old cluster does not answer.

@@ -79,8 +79,8 @@ impl Streams {
         if excluded.any(|text| pattern::matches(text, name_there)) { None } else { self.0.get(name_there).map(String::as_str) }
     }
 
-    /// Names the listed indices that are called otherwise than their stream. One is left out if its generation is unknown or taken, or would
-    /// make it the write index. A cluster manager of release 0.10 would not find any of them again. Pure.
+    /// Names the listed indices that are called otherwise than their stream. One is left out if its generation is unknown or taken, or
+    /// would make it the write index. A cluster manager of release 0.10 would not find any of them again. Pure.
     pub(super) fn renamed(&self, state: &ClusterState, version: ServerVersion, patterns: &[String]) -> Renamed {
         let mut renamed = Renamed::default();
         if state.feature_level < feature_level::MIGRATION_PATTERN {

@@ -27,7 +27,8 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
         return Ok(Attempt::Waiting(String::new()));
     }
     let state = work.services.cluster.state();
-    // A stream may have got an index since the start that cannot move, and nobody has agreed to that. Below this level the ledger is dropped.
+    // A stream may have got an index since the start that cannot move, and nobody has agreed to that. Below this level the ledger is
+    // dropped.
     if !work.migration.skips_refused || state.feature_level >= feature_level::MIGRATION_PATTERN {
         let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
         listed.retain(|name, _| !work.migration.ledger.skipped.contains(name));

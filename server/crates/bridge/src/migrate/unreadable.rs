@@ -18,8 +18,8 @@ const SUBJECT: &str = "state";
 /// Returns what the plan says of an index that is `closed` or `red`. Pure.
 pub(super) fn note(state: &str) -> Note {
     let reason = format!(
-        "it is {state}, so not all its documents can be read; mend that, or go on without it by a start that skips what is refused: it then \
-         stays in the old cluster, a copy here is kept as a retired index, and it is followed if it can be read before the cut-over"
+        "it is {state}, so not all its documents can be read; mend that, or go on without it by a start that skips what is refused: it \
+         then stays in the old cluster, a copy here is kept as a retired index, and it is followed if it can be read before the cut-over"
     );
     Note::new(Verdict::Refused, SUBJECT, reason)
 }
