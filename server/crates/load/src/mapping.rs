@@ -21,6 +21,22 @@ pub(crate) fn definition_of<'a>(mapping: &'a Value, name: &str) -> &'a Value {
     name.split('.').fold(mapping, |parent, part| if is_leaf(parent) { parent } else { &parent["properties"][part] })
 }
 
+/// Repeats in `added` which of its objects are nested in `existing`, since an update of a mapping is refused otherwise.
+pub(crate) fn repeat_nesting(added: &mut Value, existing: &Value) {
+    for (name, definition) in added.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+        let known = &existing["properties"][name];
+        if known["type"] == "nested"
+            && let Some(definition) = definition.as_object_mut()
+        {
+            let keys = ["type", "include_in_parent", "include_in_root"];
+            definition.extend(keys.into_iter().filter_map(|key| Some((key.to_owned(), known.get(key)?.clone()))));
+        }
+        if !known.is_null() {
+            repeat_nesting(definition, known);
+        }
+    }
+}
+
 /// Adds a field, unless its name is invalid or it contradicts an earlier one. The server then refuses the rows that have it.
 pub(crate) fn define(mapping: &mut Value, name: &str, field_type: &str) {
     if name.split('.').enumerate().any(|(depth, part)| depth == DEPTH_MAX || part.trim().is_empty()) {

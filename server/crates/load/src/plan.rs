@@ -5,7 +5,7 @@ use super::column::{Column, Evidence};
 use super::conversion::{Conversion, Preview, Reading, SERIAL};
 use super::dates::Order;
 use super::export::{self, ExportHeader};
-use super::mapping::{UNINDEXED, define, definition_of, is_object, prefixes};
+use super::mapping::{UNINDEXED, define, definition_of, is_object, prefixes, repeat_nesting};
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
 use super::survey::Survey;
@@ -108,6 +108,7 @@ impl Plan {
             planner.add_file(survey, &chosen)?;
         }
         let mut plan = planner.plan;
+        repeat_nesting(&mut plan.mappings, destination.mapping);
         if layout_questions > 0 {
             plan.questions.truncate(layout_questions);
         }

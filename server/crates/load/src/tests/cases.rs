@@ -165,6 +165,22 @@ fn exports_keep_their_ids_their_routing_and_their_digits() {
     }
 }
 
+/// What loading a file into an index with these fields would do.
+fn plan_for(properties: &Value, file: &str, words: &str) -> Plan {
+    let (mapping, options) = (json!({"properties": properties}), options(words));
+    let mut survey = Survey::new("f".into(), &mapping);
+    survey.read(file.as_bytes(), true, &options).unwrap();
+    Plan::new(&[survey], &options, Destination { mapping: &mapping, exists: true }).unwrap()
+}
+
+#[test]
+fn a_new_field_in_a_nested_object_leaves_it_nested() {
+    let lines = json!({"type": "nested", "include_in_parent": true, "properties": {"a": {"type": "long"}}});
+    let plan = plan_for(&json!({"lines": lines}), r#"[{"lines":[{"a":1,"b":2}]}]"#, "");
+    let expected = json!({"type": "nested", "include_in_parent": true, "properties": {"b": {"type": "long"}}});
+    assert_eq!(plan.mappings["properties"], json!({"lines": expected}));
+}
+
 #[test]
 fn an_index_that_exists_decides_without_a_question() {
     let day = json!({"type": "date", "format": "yyyy/MM/dd"});
