@@ -55,16 +55,18 @@ pub(crate) fn read(bytes: &[u8], options: &Options, known: &[String]) -> Result<
 /// A node opens only XLSX. For the other formats the library allocates at once what a few bytes of the file ask for: the empty cells of
 /// all sheets in XLS and ODS, and the length of a record in XLSB.
 fn open<'a>(bytes: &'a [u8], options: &Options) -> Result<Sheets<Metered<'a>>> {
-    const UNREADABLE: &str = "the file is an archive, another document, or a workbook that is damaged or has a password";
+    const UNREADABLE: &str =
+        "the file is an archive, another document, or a workbook that is damaged or has a password; unpack it, or save it as CSV";
+    const ONLY_XLSX: &str = "the console reads only XLSX workbooks, and cannot open this file as one. If it is XLS, XLSB or ODS, use the \
+                             command tandem load, or save it as XLSX or CSV. Otherwise it is an archive or another document, is damaged, \
+                             or has a password";
     let file = Metered(Cursor::new(bytes));
     if options.is_of_command {
-        let opened = calamine::open_workbook_auto_from_rs(file);
-        return opened.map_err(|_| Error::illegal_argument(format!("{UNREADABLE}; unpack it, or save it as CSV")));
+        return calamine::open_workbook_auto_from_rs(file).map_err(|_| Error::illegal_argument(UNREADABLE));
     }
     let opened = if bytes.starts_with(b"PK") { Xlsx::new(file).ok() } else { None };
-    opened.map(Sheets::Xlsx).ok_or_else(|| {
-        Error::illegal_argument(format!("{UNREADABLE}, or it is XLS, XLSB or ODS, which only tandem load reads; save it as XLSX or CSV"))
-    })
+    // Another document of Office may open, without sheets.
+    opened.map(Sheets::Xlsx).filter(|workbook| !workbook.sheets_metadata().is_empty()).ok_or_else(|| Error::illegal_argument(ONLY_XLSX))
 }
 
 fn choose(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {

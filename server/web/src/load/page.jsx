@@ -175,7 +175,8 @@ function DropTarget({ onFiles }) {
     <label class={`drop-target ${isOver ? "over" : ""}`} onDragOver={drag} onDragLeave={drag} onDrop={drag}>
       <Icon name="upload" />
       <strong>Drop files here, or choose them</strong>
-      <small>CSV, workbooks, JSON, bulk files or access logs, gzipped or not</small>
+      <small>CSV, XLSX, JSON, bulk files or access logs, gzipped or not</small>
+      <small>For XLS, XLSB and ODS, use the command tandem load</small>
       <input
         type="file"
         multiple
