@@ -35,6 +35,14 @@ fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     at(&node, &format!("load orders {} --id n", path("d.csv"))).ends_with(0).says(&["1 row loaded", "1 header skipped"]);
     assert_eq!(node.must(200, "GET", "/orders/_source/1.234", None), json!({"n": 1234, "total": 5}));
 
+    // The command refuses the cell, and the server the value of JSON.
+    fs::write(path("f.csv"), "n,total\n80,1\n12a,2\n").unwrap();
+    fs::write(path("g.json"), r#"[{"n": "12b"}]"#).unwrap();
+    let odd = format!("load orders {} {} --refused {}", path("f.csv"), path("g.json"), path("refused"));
+    at(&node, &odd).ends_with(1).says(&["say --ignore-malformed n", "2 rows refused for a value", "--once --ignore-malformed FIELD"]);
+    at(&node, &format!("{odd} --once --ignore-malformed n")).ends_with(0).says(&["2 rows loaded", "1 row already there"]);
+    assert_eq!(node.must(200, "GET", "/orders/_count?q=_ignored:n", None)["count"], 2);
+
     let place = json!({"_id": "a", "_routing": "r", "geometry": {"type": "Point", "coordinates": [13.4, 52.5]}, "mixed": 1});
     fs::write(path("e.json"), json!({"features": [place, {"mixed": {"a": 1}}]}).to_string()).unwrap();
     at(&node, &format!("load places {}", path("e.json"))).ends_with(0).says(&["geo_shape", "2 rows loaded"]);

@@ -1,6 +1,6 @@
 //! The second reading of a file, which turns its rows into the lines of bulk requests.
 
-use super::converter::Converter;
+use super::converter::{Converter, Fault};
 use super::dates::Order;
 use super::decoder::MALFORMED;
 use super::document::Document;
@@ -102,6 +102,8 @@ pub struct Refusal {
     pub reason: String,
     /// The row as it was read.
     pub row: String,
+    /// Whether one of its values does not fit the type of its field.
+    pub is_misfit: bool,
 }
 
 /// One of the first rows of a file.
@@ -136,13 +138,15 @@ impl Conversion {
         self.reader.read(chunk, is_last, options, &mut |row| {
             let line = row.line;
             let row_id = self.row_ids.as_mut().filter(|_| !matches!(row.content, Ok(Content::Skipped(_)))).map(|ids| ids.advance(line));
-            match row.content.and_then(|content| converter.convert(content)) {
+            match row.content.map_err(Fault::other).and_then(|content| converter.convert(content)) {
                 Ok(Some((id, mut bulk))) => {
                     let row_id = row_id.filter(|row_id| id.is_none() && row_ids::insert(&mut bulk, row_id));
                     batch.items.push(Item { line, row: row.text.to_owned(), bulk, id, row_id });
                 }
                 Ok(None) => {}
-                Err(reason) => batch.refusals.push(Refusal { line, reason, row: row.text.replace(MALFORMED, "\u{fffd}") }),
+                Err(Fault { reason, is_misfit }) => {
+                    batch.refusals.push(Refusal { line, reason, row: row.text.replace(MALFORMED, "\u{fffd}"), is_misfit });
+                }
             }
         })?;
         Ok(batch)
@@ -163,8 +167,9 @@ impl Conversion {
                 })),
                 Parts::Action => bulk::action(text, true)?.1?,
             };
-            let (converted, refusal) =
-                content.and_then(|content| converter.convert(content)).map_or_else(|why| (None, Some(why)), |to| (to, None));
+            let (converted, refusal) = content
+                .and_then(|content| converter.convert(content).map_err(|fault| fault.reason))
+                .map_or_else(|why| (None, Some(why)), |to| (to, None));
             let (id, stored) = converted.map_or((None, None), |(id, bulk)| (id, bulk.lines().nth(1).map(str::to_owned)));
             let named = self.readings.keys().zip(&cells).filter(|(_, cell)| !cell.is_empty());
             let cells = named.map(|(name, cell)| (name.clone(), cell.to_string())).collect();

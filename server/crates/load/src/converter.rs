@@ -25,6 +25,23 @@ pub(crate) struct Converter<'a> {
     iso: DateFormat,
 }
 
+/// Why a row is refused.
+pub(crate) struct Fault {
+    pub(crate) reason: String,
+    /// Whether a value does not fit the type of its field.
+    pub(crate) is_misfit: bool,
+}
+
+impl Fault {
+    pub(crate) fn other(reason: String) -> Self {
+        Self { reason, is_misfit: false }
+    }
+
+    fn misfit(value: &str, field: &str, kind: &str) -> Self {
+        Self { reason: format!("{} in {} is not {kind}", shown(value), shown(field)), is_misfit: true }
+    }
+}
+
 struct Field<'a> {
     /// The name as JSON, and a colon.
     key: String,
@@ -65,7 +82,7 @@ impl<'a> Converter<'a> {
     }
 
     /// Returns the id that a row overwrites and its lines; `None` if it has no data; or why it is refused.
-    pub(crate) fn convert(&self, content: Content<'_>) -> Result<Option<(Option<String>, String)>, String> {
+    pub(crate) fn convert(&self, content: Content<'_>) -> Result<Option<(Option<String>, String)>, Fault> {
         let (id, routing, source) = match content {
             Content::Skipped(_) => return Ok(None),
             Content::Cells(_, cells) => {
@@ -92,7 +109,7 @@ impl<'a> Converter<'a> {
             }
         };
         if let (None, Some(name)) = (&id, self.id) {
-            return Err(format!("{} is missing, which is the id", shown(name)));
+            return Err(Fault::other(format!("{} is missing, which is the id", shown(name))));
         }
         let metadata =
             [(ID, id.clone()), ("routing", routing)].into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.into())));
@@ -101,7 +118,7 @@ impl<'a> Converter<'a> {
         Ok(Some((id, format!("{action}{source}\n"))))
     }
 
-    fn of_cells(&self, cells: &[Cow<'_, str>]) -> Result<String, String> {
+    fn of_cells(&self, cells: &[Cow<'_, str>]) -> Result<String, Fault> {
         let mut source = Vec::with_capacity(256);
         source.push(b'{');
         for ((name, field), cell) in self.fields.iter().zip(cells) {
@@ -112,7 +129,7 @@ impl<'a> Converter<'a> {
             source.extend_from_slice(field.key.as_bytes());
             let (json, kind) = match field.reading {
                 Reading::Text | Reading::Verbatim | Reading::Metadata => {
-                    serde_json::to_writer(&mut source, cell.as_ref()).map_err(|error| error.to_string())?;
+                    serde_json::to_writer(&mut source, cell.as_ref()).map_err(|error| Fault::other(error.to_string()))?;
                     continue;
                 }
                 Reading::Boolean => (read_boolean(cell).map(|is| Cow::Borrowed(if is { "true" } else { "false" })), "true or false"),
@@ -125,11 +142,11 @@ impl<'a> Converter<'a> {
                 }
             };
             let json = json.or_else(|| self.lenient.contains(*name).then(|| Cow::Owned(Value::from(cell.to_string()).to_string())));
-            let json = json.ok_or_else(|| format!("{} in {} is not {kind}", shown(cell), shown(name)))?;
+            let json = json.ok_or_else(|| Fault::misfit(cell, name, kind))?;
             source.extend_from_slice(json.as_bytes());
         }
         source.push(b'}');
-        String::from_utf8(source).map_err(|error| error.to_string())
+        String::from_utf8(source).map_err(|error| Fault::other(error.to_string()))
     }
 
     /// Returns a date as its field takes it.
@@ -153,7 +170,7 @@ impl<'a> Converter<'a> {
     }
 
     /// Rewrites the dates of a JSON document that the server would not read, and nothing else.
-    fn with_dates<'b>(&self, source: &'b str) -> Result<Cow<'b, str>, String> {
+    fn with_dates<'b>(&self, source: &'b str) -> Result<Cow<'b, str>, Fault> {
         if self.date_paths.is_empty() {
             return Ok(Cow::Borrowed(source));
         }
@@ -168,7 +185,10 @@ impl<'a> Converter<'a> {
             };
             let date = self.date(field, &text);
             if date.is_none() && !text.is_empty() && !is_missing(&text) {
-                failure = Some(format!("{} in {} is not a date", shown(&text), shown(path)));
+                if !self.lenient.contains(path) {
+                    failure = Some(Fault::misfit(&text, path, "a date"));
+                }
+                return;
             }
             // The values are parts of the source, and come in its order.
             let start = json.as_ptr().addr() - source.as_ptr().addr();

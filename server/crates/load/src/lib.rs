@@ -28,6 +28,7 @@ mod json;
 mod logs;
 mod mapping;
 mod metadata;
+mod misfits;
 mod numbers;
 mod options;
 mod plan;

@@ -3,6 +3,9 @@
 use super::document::DEPTH_MAX;
 use serde_json::{Value, json};
 
+pub(crate) const WHOLE_TYPES: [&str; 4] = ["long", "integer", "short", "byte"];
+pub(crate) const FRACTION_TYPES: [&str; 4] = ["double", "float", "half_float", "scaled_float"];
+
 /// Stands for the type of a field that is stored, and not indexed.
 pub(crate) const UNINDEXED: &str = "not indexed";
 

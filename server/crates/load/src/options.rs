@@ -18,6 +18,10 @@ pub struct Options {
     #[arg(long = "type", value_name = "FIELD=TYPE")]
     #[serde(rename = "type")]
     pub(crate) types: Vec<String>,
+    /// Set ignore_malformed in the mapping of a field, so that a value of another type is stored, but not indexed; may be given many times
+    #[arg(long, value_name = "FIELD")]
+    #[serde(rename = "ignore-malformed")]
+    pub(crate) ignore_malformed: Vec<String>,
     /// The format of dates, such as dd/MM/yyyy; for one field also epoch_second, or serial for the day numbers of spreadsheets
     #[arg(long = "date-format", value_name = "[FIELD=]FORMAT")]
     #[serde(rename = "date-format")]
@@ -120,7 +124,8 @@ impl Options {
             return Err(Error::illegal_argument(format!("the type {} must be given as FIELD=TYPE", shown(bare))));
         }
         let named = [&self.types, &self.date_formats, &self.decimal].into_iter().flat_map(|pairs| by_field(pairs).into_keys());
-        let unknown = named.chain(self.id.as_deref()).find(|name| !fields.contains(name));
+        let unknown =
+            named.chain(self.ignore_malformed.iter().map(String::as_str)).chain(self.id.as_deref()).find(|name| !fields.contains(name));
         unknown.map_or(Ok(()), |name| Err(Error::illegal_argument(format!("no file has a field {}", shown(name)))))
     }
 }

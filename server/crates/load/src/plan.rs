@@ -5,18 +5,15 @@ use super::column::{Column, Evidence};
 use super::conversion::{Conversion, Preview, Reading, SERIAL};
 use super::dates::Order;
 use super::export::{self, ExportHeader};
-use super::mapping::{UNINDEXED, define, definition_of, is_object, prefixes, repeat_nesting};
+use super::mapping::{FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_of, is_object, prefixes, repeat_nesting};
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
 use super::survey::Survey;
-use super::{Options, Question, shown, types};
+use super::{Options, Question, misfits, shown, types};
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use tandem_common::{Error, Result, budget};
-
-const WHOLE_TYPES: [&str; 4] = ["long", "integer", "short", "byte"];
-const FRACTION_TYPES: [&str; 4] = ["double", "float", "half_float", "scaled_float"];
 
 /// The index that is loaded into.
 #[derive(Clone, Copy, Debug)]
@@ -34,7 +31,7 @@ pub struct Plan {
     pub files: Vec<FilePlan>,
     /// The fields of the index.
     pub fields: Vec<FieldPlan>,
-    /// The fields that the index lacks.
+    /// The fields that the index lacks, and those that get `ignore_malformed`.
     pub mappings: Value,
     /// The settings of a new index, which only an export has.
     pub settings: Map<String, Value>,
@@ -99,6 +96,9 @@ impl Plan {
         for name in columns.keys().copied().chain(only_given) {
             budget::spend(16);
             chosen.extend(planner.add_field(name).map(|field_type| (name, field_type)));
+        }
+        for name in options.ignore_malformed.iter().collect::<IndexSet<_>>() {
+            misfits::allow(&mut planner.plan, destination.mapping, name);
         }
         planner.plan.is_export = exports.len() == surveys.len();
         for (survey, header) in exports {
@@ -262,6 +262,8 @@ impl<'a> Planner<'a> {
                 (Some(column), Some(field_type)) => self.reading(column, field_type, &mut conversion),
             };
             conversion.readings.insert(name.clone(), reading);
+            let typed = column.zip(chosen.get(name.as_str()));
+            self.plan.warnings.extend(typed.and_then(|(column, field_type)| misfits::warning(column, field_type, &conversion)));
         }
         let is_id_unused = self.options.id.as_deref().is_some_and(|id| id != ID);
         let names = survey.fields.keys().filter(|name| is_metadata(survey, name)).chain(&survey.metadata);
@@ -287,7 +289,8 @@ impl<'a> Planner<'a> {
     fn reading(&mut self, column: &Column<'_>, field_type: &str, conversion: &mut Conversion) -> Reading {
         let (name, is_whole) = (column.name, WHOLE_TYPES.contains(&field_type));
         let known = definition_of(self.destination.mapping, name);
-        conversion.lenient.extend((known["ignore_malformed"] == true).then(|| name.to_owned()));
+        let is_lenient = known["ignore_malformed"] == true || definition_of(&self.plan.mappings, name)["ignore_malformed"] == true;
+        conversion.lenient.extend(is_lenient.then(|| name.to_owned()));
         if is_whole || FRACTION_TYPES.contains(&field_type) {
             let is_imposed = !known.is_null() || self.given.contains_key(name);
             if let Some(code) = column.tally.code.as_ref().filter(|_| !known.is_null()) {

@@ -8,7 +8,7 @@ import { ApiError, errorOf, path } from "../lib/api.js";
 /** @typedef {Record<string, string | number | boolean | string[]>} Options the options of `tandem load`, by their names */
 /** @typedef {{line: number, row: string, bulk: string, id: string | null, row_id: string | null}} Item */
 /** @typedef {{line: number, row: string, id: string | null, stored: string | null, refusal: string | null}} FirstRow */
-/** @typedef {{line: number, row: string, reason: string}} Refusal */
+/** @typedef {{line: number, row: string, reason: string, is_misfit: boolean}} Refusal */
 /** @typedef {{text: string, choices: [string, string][]}} Question */
 /** @typedef {{mappings: {properties?: object} | undefined, exists: boolean}} Destination */
 /**
@@ -43,6 +43,8 @@ import { ApiError, errorOf, path } from "../lib/api.js";
  * @property {Record<string, any>} aliases by index
  */
 
+/** The type of the error for a value that does not fit its field. */
+const MISFIT = "mapper_parsing_exception";
 const IDS_PER_SEARCH = 5000;
 const CHUNK_BYTES = 1 << 20;
 const BUSY_PAUSE_MILLIS = 1000;
@@ -203,7 +205,6 @@ async function absent({ cluster, signal }, { index, isSeveral }, items, outcome)
 async function send(job, target, items, outcome) {
   /** @type {Refusal[]} */
   const refusals = [];
-  const refuse = (/** @type {Item} */ { line, row }, /** @type {ApiError} */ { message }) => refusals.push({ line, reason: message, row });
   const parts = [];
   for (let at = 0; at < items.length; at += REQUEST_ROWS_MAX) parts.unshift(items.slice(at, at + REQUEST_ROWS_MAX));
   for (let part = parts.pop(), pauses = 0; part?.length; part = parts.pop()) {
@@ -230,7 +231,7 @@ async function send(job, target, items, outcome) {
       else if (response.ok && !error) count(outcome, item, result);
       else if (status === 429) busy.push(item);
       else if ([401, 403, 503].includes(status)) fatal ??= failure();
-      else refuse(item, failure());
+      else refusals.push({ line: item.line, reason: failure().message, row: item.row, is_misfit: error?.type === MISFIT });
     }
     if (fatal) throw fatal;
     pauses = busy.length ? pauses + 1 : 0;

@@ -15,7 +15,7 @@ import "./load.css";
 
 const TYPES = ["text", "keyword", "long", "double", "boolean", "date", "ip", "geo_point"];
 /** The options that may be given many times. */
-const LISTS = ["type", "date-format", "decimal"];
+const LISTS = ["type", "date-format", "decimal", "ignore-malformed"];
 /** The options that change how a file is cut into rows; `decimal` does in a workbook. */
 const LAYOUT = ["encoding", "format", "delimiter", "header-line", "all-rows", "sheet", "records", "decimal"];
 const SHOWN_REFUSALS = 20;
@@ -30,6 +30,9 @@ const indexFor = (name) =>
     .replace(/(\.(csv|tsv|txt|json|jsonl|ndjson|geojson|log|xlsx|xlsb|xlsm|xls|ods|gz))+$/, "")
     .replace(/[^\p{L}\p{N}]+/gu, "-")
     .replace(/^-|-$/g, "");
+
+/** @param {string} list with commas */
+const namesIn = (list) => list.split(",").flatMap((name) => name.trim() || []);
 
 /** @param {{cluster: Cluster}} props */
 function Page({ cluster }) {
@@ -132,6 +135,12 @@ function Page({ cluster }) {
               {input("header-line", "Line of the header", "0 for none")}
               {input("sheet", "Sheet", "Of a workbook")}
               {input("records", "Records", "Where a JSON object has them, such as data.items")}
+              <Field label="Ignore malformed values in" hint="Fields, with commas between them; this changes their mapping">
+                <input
+                  value={[options["ignore-malformed"] ?? []].flat().join(", ")}
+                  onChange={(event) => setOptions({ ...options, "ignore-malformed": namesIn(event.currentTarget.value) })}
+                />
+              </Field>
               {checkbox("all-rows", "Also load totals and notes")}
               {checkbox("again", "Add the rows again if they have been loaded before")}
             </div>
@@ -305,8 +314,9 @@ function Skipped({ files }) {
 
 /** @param {{outcome: Outcome, files: Plan["files"], index: string, isWhole: boolean}} props */
 function Result({ outcome: { loaded, replaced, present, refused }, files, index, isWhole }) {
+  const misfits = refused.filter((refusal) => refusal.is_misfit).length;
   const download = () => {
-    const url = URL.createObjectURL(new Blob(refused.map(refusalLine)));
+    const url = URL.createObjectURL(new Blob(refused.map(({ file, line, reason, row }) => refusalLine({ file, line, reason, row }))));
     Object.assign(document.createElement("a"), { href: url, download: `${index}-refused.ndjson` }).click();
     URL.revokeObjectURL(url);
   };
@@ -319,6 +329,13 @@ function Result({ outcome: { loaded, replaced, present, refused }, files, index,
         <a href={href("search", { index })}>Search {index}</a>
       </Note>
       <Skipped files={files} />
+      {misfits > 0 && (
+        <Note tone="warn">
+          {plural(misfits, "row")} refused for a value that does not fit the type of its field. To store such values without indexing them,
+          name the field under More options, in “Ignore malformed values in”, and load again. That works for numbers, dates, IP addresses
+          and places. Otherwise correct the values, or load into a new index.
+        </Note>
+      )}
       {refused.length > 0 && (
         <Panel title={`${plural(refused.length, "row")} refused`} actions={<Button onClick={download}>Download the refused rows</Button>}>
           <ul class="entries">

@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, Result};
-use tandem_load::Refusal;
+use tandem_load::{Options, Refusal};
 
 /// How many reasons are also printed.
 const SHOWN_MAX: usize = 5;
@@ -21,6 +21,8 @@ pub(super) struct RefusedRows {
     /// Created for the first row.
     file: Option<File>,
     pub(super) count: u64,
+    /// Those of them with a value that does not fit the type of its field.
+    pub(super) misfits: u64,
     first: Vec<String>,
 }
 
@@ -31,7 +33,7 @@ impl RefusedRows {
             format!("{}-refused{}.ndjson", index.replace('/', "_"), if number > 1 { format!("-{number}") } else { String::new() })
         };
         let path = path.or_else(|| (1..).map(|number| PathBuf::from(name(number))).find(|path| !fs::exists(path))).unwrap_or_default();
-        Self { path, file: None, count: 0, first: Vec::new() }
+        Self { path, file: None, count: 0, misfits: 0, first: Vec::new() }
     }
 
     pub(super) fn path(&self) -> Option<&Path> {
@@ -46,17 +48,27 @@ impl RefusedRows {
         let shown = refusals.iter().take(SHOWN_MAX - self.first.len());
         self.first.extend(shown.map(|refusal| format!("  {source}, line {}: {}", refusal.line, refusal.reason)));
         self.count += refusals.len() as u64;
-        let line = |Refusal { line, reason, row }| {
+        self.misfits += refusals.iter().filter(|refusal| refusal.is_misfit).count() as u64;
+        let line = |Refusal { line, reason, row, .. }| {
             without_formulas(&json!({"file": source, "line": line, "reason": reason, "row": row}).to_string()) + "\n"
         };
         let file = self.file.take().map_or_else(|| File::create(&self.path), Ok)?;
         Ok(self.file.insert(file).write_all(refusals.into_iter().map(line).collect::<String>().as_bytes())?)
     }
 
-    pub(super) fn describe(&self, page: &mut Page) {
+    pub(super) fn describe(&self, options: &Options, page: &mut Page) {
         if self.count > 0 {
             page.toned(Tone::Warning, &format!("{} refused, and written to {}", counted(self.count, "row"), self.path.display()));
             self.first.iter().for_each(|line| page.line(line));
+        }
+        if self.misfits > 0 {
+            page.line(&format!("{} refused for a value that does not fit the type of its field.", counted(self.misfits, "row")));
+            page.line(if options.again {
+                "--ignore-malformed FIELD stores such values without indexing them, but --again would add the other rows once more."
+            } else {
+                "To store such values without indexing them, run the same command with --once --ignore-malformed FIELD."
+            });
+            page.line("That works for numbers, dates, IP addresses and places. Otherwise correct the values, or load into a new index.");
         }
     }
 }

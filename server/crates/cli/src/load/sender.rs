@@ -164,7 +164,8 @@ impl<'a> Sender<'a> {
                 }
                 Err(error) if error.status() == 429 => part,
                 Err(error) if matches!(error.status(), 400 | 413) => {
-                    refusals.extend(part.into_iter().map(|Item { line, row, .. }| Refusal { line, reason: error.to_string(), row }));
+                    let refusal = |Item { line, row, .. }| Refusal { line, reason: error.to_string(), row, is_misfit: false };
+                    refusals.extend(part.into_iter().map(refusal));
                     continue;
                 }
                 Err(error) => return Err(error),
@@ -242,7 +243,10 @@ impl<'a> Sender<'a> {
                 Some(error) if matches!(outcome.status, 401 | 403 | 503) => {
                     failure = failure.or_else(|| Some(Error::named("exception", outcome.status, reason(error))));
                 }
-                Some(error) => refusals.push(Refusal { line: item.line, reason: reason(error), row: item.row }),
+                Some(error) => {
+                    let is_misfit = error["type"] == "mapper_parsing_exception";
+                    refusals.push(Refusal { line: item.line, reason: reason(error), row: item.row, is_misfit });
+                }
             }
         }
         self.journal.add(&Entry::Answered { added, changed });

@@ -54,7 +54,7 @@ fn a_sheet_is_a_table_whose_lines_are_its_rows() {
 fn a_request_cannot_have_a_node_open_other_workbooks_than_xlsx() {
     let requested: Options = serde_json::from_value(json!({"is_of_command": true})).unwrap();
     for file in [b"\xd0\xcf\x11\xe0", b"PK\x03\x04"] {
-        assert!(loaded(file, 100, &requested).unwrap_err().starts_with("f: the console reads only XLSX"));
+        assert!(loaded(file, 100, &requested).unwrap_err().contains("the console reads only XLSX"));
         assert!(load(file).unwrap_err().contains("unpack it"));
     }
 }
