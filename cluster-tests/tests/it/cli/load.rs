@@ -1,12 +1,13 @@
 //! `tandem load`.
 
-use super::{at, command, run};
+use super::{LIMIT, at, command, run};
 use crate::NODE;
 use flate2::{Compression, write::GzEncoder};
 use serde_json::{Value, json};
 use std::fs;
 use std::io::Write as _;
-use tandem_cluster_tests::process::TestNode;
+use std::process::{Command, Stdio};
+use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
 fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
@@ -95,4 +96,32 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
     block(false);
     here(load).ends_with(0).says(&["2 rows already there"]);
     assert_eq!((count("numbers"), journals()), (json!(3), None));
+}
+
+#[test]
+fn a_load_ends_at_ctrl_c_with_the_answer_to_its_last_request_and_can_go_on() {
+    let (node, folder) = (TestNode::start(NODE, "interrupt"), tempfile::tempdir().unwrap());
+    let path = |name: &str| folder.path().join(name);
+    let load = || {
+        let mut load = command("load stuck a.json b.json --once");
+        load.env("TANDEM_URL", node.url()).current_dir(folder.path());
+        load
+    };
+    let has = |name: &str, text: &str| fs::read_to_string(path(name)).unwrap().contains(text);
+    fs::write(path("a.json"), r#"[{"n": 1}]"#).unwrap();
+    fs::write(path("b.json"), r#"[{"n": 2}]"#).unwrap();
+
+    // The first request waits until the index has a primary.
+    let index = json!({"settings": {"routing.allocation.require._name": "none"}, "mappings": {"properties": {"n": {"type": "long"}}}});
+    node.must(200, "PUT", "/stuck?wait_for_active_shards=0", Some(&index));
+    let mut running = load().stdout(Stdio::null()).stderr(fs::File::create(path("errors")).unwrap()).spawn().unwrap();
+    eventually(LIMIT, "the journal names the first request", || {
+        tandem_common::env::fs::list(folder.path()).unwrap().iter().any(|name| name.ends_with(".undo") && has(name, "sending"))
+    });
+    assert!(Command::new("sh").args(["-c", &format!("kill -INT {}", running.id())]).status().unwrap().success());
+    eventually(LIMIT, "the command has noticed the signal", || has("errors", "waiting for the answer"));
+    node.must(200, "PUT", "/stuck/_settings", Some(&json!({"index.routing.allocation.require._name": null})));
+    assert_eq!(running.wait().unwrap().code(), Some(130));
+    assert!(has("errors", "ended after 1 row") && has("errors", "--undo"));
+    run(&mut load()).ends_with(0).says(&["1 row loaded", "1 row already there"]);
 }
