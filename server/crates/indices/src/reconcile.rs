@@ -638,7 +638,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
             progress.comes_from(&index.origin);
             recovery::resize::fill(indices, key, index, uuid, &open).await
         }
-        IndexOrigin::Branch { .. } if !desired.forced_empty => recovery::branch::fill(indices, index, key.1, &open).await,
+        IndexOrigin::Branch { .. } if !desired.forced_empty => recovery::branch::fill(indices, index, key.1, open()?).await,
         IndexOrigin::Empty | IndexOrigin::Snapshot(_) | IndexOrigin::Resize { .. } | IndexOrigin::Branch { .. } => {
             IndexShard::create(open()?, shard.history.clone()).await
         }

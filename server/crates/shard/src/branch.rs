@@ -1,14 +1,17 @@
 //! Makes a store that holds a shard exactly up to one sequence number, while the shard goes on.
 //!
 //! A commit is pinned first, and the sequence number is chosen afterwards, at or above it. The new store has hard links to the files of the
-//! commit, and replays the operations in between. The files are not read: a link cannot differ from its source.
+//! commit and to their block checksums, so no file is read whole. Its translog holds the operations in between.
 
 use super::engine::CommitPayload;
+use super::seqno::Lineage;
+use super::store::block_checksums;
 use super::store::directory::FilesLease;
 use super::store::files::META;
-use super::store::open::{OpenedStore, index_folder};
+use super::store::open::{OpenedStore, index_folder, log_folder};
+use super::translog::Translog;
 use super::{IndexShard, OpenShard};
-use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -16,7 +19,7 @@ use tandem_common::blocking::{self, Lane};
 use tandem_common::env::fs;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
 
-/// About how many bytes of operations are replayed at once.
+/// About how many bytes of operations are copied at once.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// A durable commit and the history after it. Both are kept until this value is dropped.
@@ -67,7 +70,7 @@ impl BranchPoint {
     #[tandem_common::boxed]
     pub async fn branch(
         point: Arc<BranchPoint>,
-        open: &(dyn Fn() -> Result<OpenShard> + Sync),
+        open: OpenShard,
         seq_no: SeqNo,
         history: HistoryId,
         primary_term: PrimaryTerm,
@@ -75,48 +78,62 @@ impl BranchPoint {
         if seq_no < point.checkpoint() {
             return Err(Error::IllegalState { reason: format!("{} was pinned above [{seq_no}]", point.source.shard_id()) });
         }
-        let is_complete = seq_no == point.checkpoint();
-        let (owned, opened, fork) = (Arc::clone(&point), open()?, is_complete.then(|| history.clone()));
-        let store = blocking::run_in(Lane::Stores, move || owned.link(opened, fork)).await?;
-        if is_complete {
-            return Ok(store);
+        if seq_no == point.checkpoint() {
+            return blocking::run_in(Lane::Stores, move || point.adopt(open, history)).await;
         }
-        let replayed = async {
-            point.replay(&store, seq_no, primary_term).await?;
-            store.begin_resize(history, primary_term).await
-        };
-        let replayed = replayed.await;
-        // Closing flushes, so the copy is on disk before it is reported.
-        replayed.and(store.close().await)?;
-        IndexShard::open(open()?).await
+        let path = open.path.clone();
+        blocking::run_in(Lane::Stores, move || point.write_store(&path, seq_no, history, primary_term)).await?;
+        IndexShard::open(open).await
     }
 
-    /// Creates a store from the commit, on the history `fork` if there is one. Blocking.
-    fn link(&self, open: OpenShard, fork: Option<HistoryId>) -> Result<Arc<IndexShard>> {
-        let (from, to) = (index_folder(&self.source.inner.path), index_folder(&open.path));
+    /// Opens the commit as a store that goes on under `history`. Blocking.
+    fn adopt(&self, open: OpenShard, history: HistoryId) -> Result<Arc<IndexShard>> {
+        self.link(&open.path)?;
+        let mut lineage = self.lineage();
+        lineage.fork(history, self.checkpoint());
+        Ok(OpenedStore::adopt(&open, self.checkpoint(), &lineage, || Ok(()))?.assemble(open))
+    }
+
+    /// Writes a store of the commit and a translog up to `until`, which is replayed when the store opens. Blocking.
+    fn write_store(&self, path: &Path, until: SeqNo, history: HistoryId, primary_term: PrimaryTerm) -> Result<()> {
+        self.source.inner.check()?;
+        self.link(path)?;
+        let log = Translog::create(&log_folder(path), self.checkpoint().next(), self.lineage(), primary_term)?;
+        while log.max_seq_no() < until {
+            let from = log.max_seq_no().next();
+            let operations = self.source.inner.log.read(from, until.min(self.source.inner.global()), BATCH_BYTES)?;
+            if operations.first().is_none_or(|first| first.seq_no != from) {
+                return Err(Error::IllegalState { reason: format!("{} lacks operation [{from}]", self.source.shard_id()) });
+            }
+            log.append(operations);
+            if log.commit(log.max_seq_no() == until, u64::MAX)?.full {
+                return Err(Error::DiskFull { reason: format!("there is no space for the translog in [{}]", path.display()) });
+            }
+        }
+        if log.lineage().last_op_term().is_some_and(|last| last >= primary_term) {
+            return Err(Error::IllegalState { reason: format!("{} has operations of term [{primary_term}]", self.source.shard_id()) });
+        }
+        log.fork(history, until);
+        log.set_global_checkpoint(until);
+        log.finish()?;
+        Ok(fs::sync_folder(path)?)
+    }
+
+    /// Links the files of the commit into the store at `path`, durably.
+    fn link(&self, path: &Path) -> Result<()> {
+        let (from, to) = (index_folder(&self.source.inner.path), index_folder(path));
         fs::create_folders(&to)?;
         for name in &self.files.commit.files {
             fs::hard_link(&from.join(name), &to.join(name))?;
+            block_checksums::link(&from.join(name), &to.join(name));
         }
-        fs::write_durably(&to.join(META), &self.files.commit.sealed_meta())?;
-        let mut lineage = self.payload.lineage.clone();
-        if let Some(history) = fork {
-            lineage.fork(history, self.checkpoint());
-        }
-        Ok(OpenedStore::adopt(&open, self.checkpoint(), &lineage, || Ok(fs::sync_folder(&to)?))?.assemble(open))
+        Ok(fs::write_durably(&to.join(META), &self.files.commit.sealed_meta())?)
     }
 
-    async fn replay(&self, store: &IndexShard, until: SeqNo, primary_term: PrimaryTerm) -> Result<()> {
-        store.activate_follower(primary_term, &BTreeSet::new()).await?;
-        while store.max_seq_no() < until {
-            let from = store.max_seq_no().next();
-            let mut operations = self.source.operations(from, BATCH_BYTES).await?;
-            operations.retain(|operation| operation.seq_no <= until);
-            if operations.is_empty() {
-                return Err(Error::IllegalState { reason: format!("{} lacks operation [{from}]", self.source.shard_id()) });
-            }
-            store.append_batch(&operations).await?;
-        }
-        Ok(())
+    /// Returns the lineage up to the commit. The stored one is that of the whole translog at the time.
+    fn lineage(&self) -> Lineage {
+        let mut lineage = self.payload.lineage.clone();
+        lineage.truncate(self.checkpoint());
+        lineage
     }
 }

@@ -55,7 +55,7 @@ pub(crate) async fn fill(
     indices: &IndicesService,
     index: &IndexMetadata,
     shard: u32,
-    open: &(dyn Fn() -> Result<OpenShard> + Sync),
+    open: OpenShard,
 ) -> Result<Arc<IndexShard>> {
     let IndexOrigin::Branch { rehearsal, uuid, shards } = &index.origin else { return Err(Error::internal("a branch without a source")) };
     let planned = shards.get(shard as usize).zip(index.shards.get(shard as usize));

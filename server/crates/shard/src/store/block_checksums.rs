@@ -40,6 +40,14 @@ pub(super) fn discard(segment_file: &Path) {
     }
 }
 
+/// Gives a hard link of a segment file the stored checksums of its source, if there are any.
+pub(crate) fn link(source: &Path, link: &Path) {
+    match fs::hard_link(&cache_path(source), &cache_path(link)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => log::debug!(%error, "block checksums were not linked"),
+        _ => {}
+    }
+}
+
 /// Computes the checksums of a file from its bytes.
 #[derive(Default)]
 pub(super) struct BlockHasher {

@@ -158,3 +158,26 @@ async fn block_checksums_go_with_their_file_which_an_older_searcher_still_reads(
     assert_eq!(fs::list(file.parent().unwrap()).unwrap().into_iter().find(|name| name.contains(stem)), None);
     assert!(older.get("0").unwrap().is_some());
 }
+
+#[tokio::test]
+async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage() {
+    let store = LargeStore::new().await;
+    let source = store.open().await.unwrap();
+    source.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
+    let point = Arc::new(crate::BranchPoint::pin(Arc::clone(&source)).await.unwrap());
+    let pinned = point.checkpoint();
+    source.all(vec![index("before", "a"), delete("0"), index("after", "b")]).await;
+    flip(&store.file(".store"), 3 * BLOCK_BYTES);
+
+    for (name, seq_no) in [("pinned", pinned), ("later", pinned.next().next())] {
+        let open = || OpenShard { path: store.0.path().join(name), ..store.open_shard() };
+        let made = crate::BranchPoint::branch(Arc::clone(&point), open(), seq_no, HistoryId(name.into()), PrimaryTerm(3)).await.unwrap();
+        made.close().await.unwrap();
+        let branch = IndexShard::open(open()).await.unwrap();
+        branch.activate_primary(PrimaryTerm(3), &alone()).await.unwrap();
+        assert_eq!((branch.max_seq_no(), branch.inner.log.lineage().history), (seq_no, HistoryId(name.into())));
+        assert_eq!(branch.searchable("before").await.is_some(), seq_no > pinned);
+        assert!(branch.searchable("after").await.is_none());
+        assert!(matches!(branch.scrub(&unthrottled()).await, Err(Error::Corrupt { .. })));
+    }
+}
