@@ -123,8 +123,8 @@ fn refuse_excess(services: &Services, caller: &Caller, permissions: &Role) -> Re
     if caller.user.kind == UserKind::Admin {
         return Ok(());
     }
-    let (document, grants) =
-        (document(services)?, services.access.authorizer.grants(&services.cluster.state(), &services.settings, &caller.user));
+    let state = services.cluster.state();
+    let (document, grants) = (document(services)?, services.access.authorizer.grants(&state, &services.settings, &caller.user));
     let excess = |what: String| Refusal::Status(403, format!("A token cannot have a permission that its creator lacks: {what}"));
     // Wildcards do not grant permissions that must be named explicitly.
     let is_special = |action: &str| (action.starts_with("restapi:") || action.starts_with("system:")) && !grants.spells(action);
@@ -138,7 +138,7 @@ fn refuse_excess(services: &Services, caller: &Caller, permissions: &Role) -> Re
             // Other kinds of pattern cannot be compared with the caller's, so they are treated as `*`.
             let wildcard = if pattern.contains(['/', '?', '<', '$']) { "*" } else { pattern.as_str() };
             for action in expand(&document, &entry.allowed_actions) {
-                if is_special(&action) || !grants.covers(&action, wildcard) || grants.may_restrict(wildcard) {
+                if is_special(&action) || !grants.may_pass_on(&state, &action, wildcard) {
                     return Err(excess(format!("[{action}] on all of [{pattern}]")));
                 }
             }

@@ -23,7 +23,7 @@ use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::rehearsals::RehearsalCommand;
 use tandem_state::groups::Group;
-use tandem_state::rehearsals::{Ending, Phase, Rehearsal, Schedule, Terms, is_under};
+use tandem_state::rehearsals::{DEFAULT_PREFIX, Ending, Phase, Rehearsal, Schedule, Terms, is_under};
 
 const ACTION: Action = Action("internal:replication/rehearsal");
 /// The longest time to live. A branch keeps the files that merges of its source would have freed.
@@ -48,7 +48,7 @@ pub struct RehearsalRequest {
 
 impl Default for RehearsalRequest {
     fn default() -> Self {
-        Self { prefix: "rehearsal-".to_owned(), ttl: Duration::from_secs(3600), timeout: Duration::from_secs(30) }
+        Self { prefix: DEFAULT_PREFIX.to_owned(), ttl: Duration::from_secs(3600), timeout: Duration::from_secs(30) }
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tandem_common::security::{DlsQuery, Restrictions};
 use tandem_common::{Error, Result, log};
 use tandem_state::index_names::write_index;
-use tandem_state::rehearsals::unprefixed;
+use tandem_state::rehearsals::{DEFAULT_PREFIX, is_under, unprefixed};
 use tandem_state::security::IndexPermission;
 use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::streams::split_backing_name;
@@ -137,6 +137,20 @@ impl Grants {
     /// Whether a single pattern with this permission matches every name that a wildcard could match. System indices are not considered.
     pub fn covers(&self, action: &str, wildcard: &str) -> bool {
         self.entries.iter().any(|entry| entry.indices.covers(wildcard) && entry.permits(action))
+    }
+
+    /// Whether the user may give a token a permission on a wildcard. A token is under no document or field rule, and a wildcard under the
+    /// prefix of a rehearsal opens its branch to it. The default prefix always counts, since a standby takes its leader's tokens.
+    pub fn may_pass_on(&self, state: &ClusterState, action: &str, wildcard: &str) -> bool {
+        let has_branch = |prefix: &str| {
+            let source = unprefixed(prefix, wildcard);
+            let is_meant = self.entries.iter().any(|entry| entry.permits(action) && entry.indices.covers_under(prefix, wildcard));
+            (is_meant || self.covers(action, &source)) && !self.may_restrict(&source)
+        };
+        let prefixes = state.rehearsals.prefixes().chain([DEFAULT_PREFIX]);
+        self.covers(action, wildcard)
+            && !self.may_restrict(wildcard)
+            && prefixes.filter(|prefix| is_under(prefix, wildcard)).all(has_branch)
     }
 
     /// Whether the user has a permission on an index, alias or data stream, which need not exist.

@@ -120,6 +120,11 @@ impl Patterns {
         self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.matches(text))
     }
 
+    /// Whether a pattern that spells out the prefix of a rehearsal matches every name that a wildcard can match.
+    pub(super) fn covers_under(&self, prefix: &str, wildcard: &str) -> bool {
+        self.0.iter().any(|pattern| pattern.is_under(prefix) && pattern.covers(wildcard))
+    }
+
     /// Whether `text` is literally among the patterns. Used for permissions that `*` does not grant.
     pub(super) fn spells(&self, text: &str) -> bool {
         self.0.iter().any(|pattern| matches!(pattern, Pattern::Exact(exact) if exact == text))

@@ -192,6 +192,29 @@ fn a_branch_is_under_the_rules_of_its_source() {
 }
 
 #[test]
+fn a_token_gets_no_more_of_a_branch_than_its_creator_has() {
+    let roles = json!({
+        "tester": reader(&["rehearsal-*"], json!({})),
+        "by-chance": reader(&["re*"], json!({})),
+        "source": reader(&["shop-*"], json!({})),
+        "limited": reader(&["shop-*"], json!({"fls": ["x"]})),
+    });
+    let state = state_with(&json!({"roles": roles}), &[]);
+    for (roles, wildcard, expected) in [
+        ("tester", "rehearsal-*", true),
+        ("all_access", "rehearsal-*", true),
+        ("by-chance", "re*", true),
+        ("by-chance", "rehearsal-*", false),
+        ("by-chance", "rehearsal-shop-orders", false),
+        ("by-chance source", "rehearsal-shop-*", true),
+        ("tester limited", "rehearsal-*", false),
+    ] {
+        let user = grants(&state, &[], &json!({"roles": roles.split(' ').collect::<Vec<_>>()}));
+        assert_eq!(user.may_pass_on(&state, SEARCH, wildcard), expected, "{roles} {wildcard}");
+    }
+}
+
+#[test]
 fn grants_are_cached_until_the_document_changes() {
     let (authorizer, settings, user) = (Authorizer::default(), Settings::new(), User::default());
     let (before, after) = (state_with(&json!({}), &[]), state_with(&json!({"role_mappings": {"readall": {"users": ["*"]}}}), &[]));

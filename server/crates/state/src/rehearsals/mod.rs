@@ -16,6 +16,9 @@ use std::time::Duration;
 use tandem_common::settings::catalogue::BRANCH_PREFIX;
 use tandem_common::{Error, Result};
 
+/// The prefix of a rehearsal whose request names none.
+pub const DEFAULT_PREFIX: &str = "rehearsal-";
+
 /// The rehearsals of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
