@@ -7,7 +7,7 @@ use super::last_writes::{self, Marks};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::Step;
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{definition_sync, following, index_settings, inventory, peculiar, way_back};
+use super::{definition_sync, following, index_settings, inventory, peculiar, unreadable, way_back};
 use crate::follower::{self, lists};
 use crate::push::{self, Found, target};
 use crate::{Connection, Method, encode};
@@ -61,7 +61,8 @@ pub(super) fn require_running(work: &Work<'_>, name: &str) -> Result<()> {
 /// Makes the indices here as they are in `old`. Returns what that waits for.
 #[tandem_common::boxed]
 async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Option<String>> {
-    let lacking = following::follow_all(work, old).await?;
+    let mut lacking = following::follow_all(work, old).await?;
+    lacking.problems.extend(unreadable::open_writers(old, |name| work.migration.indices.contains_key(name)));
     if !lacking.problems.is_empty() {
         return Err(failed(lacking.problems.join("; ")));
     }
