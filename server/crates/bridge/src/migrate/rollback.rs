@@ -153,12 +153,13 @@ async fn send_ahead(work: &mut Work<'_>, state: &ClusterState, names: &[String])
     }
     let named = work.migration.ledger.refused.clone();
     send_mappings(work, state, names).await?;
-    policies::send(work).await?;
+    // A refusal counts as named in the next attempt, so no other error may hide it.
+    let sent = policies::send(work).await;
     let unnamed = work.migration.ledger.refused.iter().filter(|(subject, _)| !named.contains_key(*subject));
     let reasons: Vec<String> = unnamed.map(|(subject, reason)| format!("{subject}: {reason}")).collect();
     // Below this level the ledger is dropped, so every rollback would fail.
     if reasons.is_empty() || state.feature_level < feature_level::MIGRATION_PATTERN {
-        return Ok(None);
+        return sent.map(|()| None);
     }
     Err(failed(format!("the old cluster refuses {}; repeat the rollback to go back without that", reasons.join("; "))))
 }
