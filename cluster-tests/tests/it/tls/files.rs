@@ -46,6 +46,7 @@ fn certificate_files_identify_nodes_and_are_reloaded_on_change() {
     eventually(LIMIT, "the node answers", || health()["status"] == "green");
     assert!(without.json("GET", "/", None).is_err());
     assert_eq!(health()["tls"]["warnings"].as_array().unwrap().len(), 2, "both certificates expire soon");
+    assert_eq!(health()["tls"]["tandem"]["expiry_warnings"].as_array().unwrap().len(), 2);
 
     let seed = [format!("discovery.seed_hosts={}", first.seed())];
     refuses(&mut node(folder, "c", &seed), "[CN=c,OU=node,O=Tandem] is not that of a node");

@@ -170,7 +170,7 @@ fn certificates(facts: &Facts, report: &mut Report<'_>) {
     }
     // The node's warnings of expiry repeat what its certificates have told.
     let tls = &facts.health["tls"];
-    let told = if facts.certificates.is_null() { Vec::new() } else { texts(&tls["expiry_warnings"]) };
+    let told = if facts.certificates.is_null() { Vec::new() } else { texts(&tls["tandem"]["expiry_warnings"]) };
     for warning in texts(&tls["warnings"]).into_iter().filter(|warning| !told.contains(warning)) {
         report.add(Warning, "certificate", warning.to_owned());
     }

@@ -79,7 +79,7 @@ fn a_certificate_is_named_once_unless_its_node_renews_it() {
 
 #[test]
 fn a_warning_about_tls_is_left_out_only_if_the_certificates_tell_the_same() {
-    let health = json!({"tls": {"warnings": ["of a new kind", "it expires"], "expiry_warnings": ["it expires"]}});
+    let health = json!({"tls": {"warnings": ["of a new kind", "it expires"], "tandem": {"expiry_warnings": ["it expires"]}}});
     let facts = Facts { health, ..Facts::default() };
     assert_finds(&facts, &[&["of a new kind"], &["it expires"]]);
     assert_finds(&Facts { certificates: json!({"nodes": {}}), ..facts }, &[&["of a new kind"]]);

@@ -123,6 +123,11 @@ pub(crate) struct TlsHealthJson {
     expires_at: String,
     expires_in_days: i64,
     warnings: Vec<String>,
+    tandem: OwnTlsHealthJson,
+}
+
+#[response]
+struct OwnTlsHealthJson {
     /// Those of the warnings that are about the expiry of a certificate.
     expiry_warnings: Vec<String>,
 }
@@ -137,7 +142,8 @@ pub(crate) fn health(app: &App) -> Option<TlsHealthJson> {
         warnings.push(format!("the transport port also takes connections without TLS, from anybody, until [{DUAL_MODE}] is false"));
     }
     let expires_in_days = (expires - clock::wall_millis()).div_euclid(24 * 3_600_000);
-    Some(TlsHealthJson { dual_mode: tls.is_dual_mode(), expires_at: iso_time(expires), expires_in_days, warnings, expiry_warnings })
+    let tandem = OwnTlsHealthJson { expiry_warnings };
+    Some(TlsHealthJson { dual_mode: tls.is_dual_mode(), expires_at: iso_time(expires), expires_in_days, warnings, tandem })
 }
 
 /// Returns the Prometheus metrics of the certificates of all nodes; nothing on an open node.
