@@ -3,14 +3,22 @@
 use super::*;
 use std::io::{Cursor, Write as _};
 
+/// Returns a ZIP archive of files with these names and contents.
+pub(super) fn archive(files: &[(impl AsRef<str>, impl AsRef<[u8]>)]) -> Vec<u8> {
+    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    let options = || zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
+    for (name, content) in files {
+        zip.start_file(name.as_ref(), options()).unwrap();
+        zip.write_all(content.as_ref()).unwrap();
+    }
+    zip.finish().unwrap().into_inner()
+}
+
 /// Returns a workbook whose sheets have rows of cells: `#1.5` is a number, `@45376` a date, `$12` has two decimals, and all else is text.
 pub(super) fn workbook(sheets: &[(&str, Vec<Vec<String>>)]) -> Vec<u8> {
     const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
-    let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    let mut add = |name: &str, xml: &str| {
-        zip.start_file(name, zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored)).unwrap();
-        zip.write_all(xml.as_bytes()).unwrap();
-    };
+    let mut files = Vec::new();
+    let mut add = |name: &str, xml: &str| files.push((name.to_owned(), xml.to_owned()));
     let cell = |text: &String| match ["#", "@", "$"].iter().position(|mark| text.starts_with(mark)) {
         Some(style) => format!(r#"<c s="{style}"><v>{}</v></c>"#, &text[1..]),
         None => format!(r#"<c t="inlineStr"><is><t>{text}</t></is></c>"#),
@@ -27,10 +35,10 @@ pub(super) fn workbook(sheets: &[(&str, Vec<Vec<String>>)]) -> Vec<u8> {
     add("xl/_rels/workbook.xml.rels", &format!("<Relationships>{links}</Relationships>"));
     add("xl/workbook.xml", &format!(r#"<workbook xmlns:r="{RELATIONS}"><sheets>{names}</sheets></workbook>"#));
     add("xl/styles.xml", r#"<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="2"/></cellXfs></styleSheet>"#);
-    zip.finish().unwrap().into_inner()
+    archive(&files)
 }
 
-fn rows(text: &str) -> Vec<Vec<String>> {
+pub(super) fn rows(text: &str) -> Vec<Vec<String>> {
     text.split('/').map(|row| row.split('|').map(str::to_owned).collect()).collect()
 }
 
