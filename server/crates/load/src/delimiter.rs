@@ -10,6 +10,8 @@ use tandem_common::{Error, Result};
 const USUAL: [u8; 4] = [b',', b'|', b';', b'\t'];
 /// These stand in values so often that they are only offered.
 const UNUSUAL: [u8; 5] = [SPACES, b':', b'#', b'^', b'~'];
+/// How many titles may stand above a table that has spaces between its cells.
+const TITLES_MAX: usize = 4;
 const WORDS: [(&str, u8); 4] = [("tab", b'\t'), ("\\t", b'\t'), ("spaces", SPACES), ("none", NO_DELIMITER)];
 
 /// Reads the value of the option.
@@ -45,12 +47,14 @@ pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question
         }
         rows
     };
-    let ask = |row: &Row<'_>, delimiter: u8| {
-        let text = format!("{} in line {} may be one cell or several", shown(row.text), row.line);
-        Some(Question::new(text, [delimiter, NO_DELIMITER].map(|choice| ("delimiter", word_for(choice)))))
-    };
+    let ask = |row: &Row<'_>, delimiter: u8| Some(one_or_several(row, [delimiter, NO_DELIMITER]));
     let scored = USUAL.into_iter().filter_map(|delimiter| Some((score(&rows_of(delimiter))?, delimiter)));
-    let Some((_, best)) = scored.max_by_key(|(score, _)| *score) else {
+    let best = scored.max_by_key(|(score, _)| *score).map(|(_, delimiter)| delimiter);
+    if let Some(header) = header_with_spaces(&rows_of(SPACES)) {
+        let other = best.unwrap_or(NO_DELIMITER);
+        return (other, Some(one_or_several(header, [SPACES, other])));
+    }
+    let Some(best) = best else {
         let question = UNUSUAL.into_iter().find_map(|delimiter| {
             let rows = rows_of(delimiter);
             let (count, width) = most_frequent(rows.iter().map(|row| row.cells.len()))?;
@@ -71,6 +75,27 @@ pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question
         _ if rows.iter().all(is_number) => (best, ask(first, best)),
         _ => (best, None),
     }
+}
+
+fn one_or_several(row: &Row<'_>, delimiters: [u8; 2]) -> Question {
+    let text = format!("{} in line {} may be one cell or several", shown(row.text), row.line);
+    Question::new(text, delimiters.map(|choice| ("delimiter", word_for(choice))))
+}
+
+/// Returns a row of names without a usual delimiter, if spaces split it and most of the file into a table with values. The commas of
+/// its numbers and dates would otherwise pass for delimiters.
+fn header_with_spaces<'a, 'b>(rows: &'a [Row<'b>]) -> Option<&'a Row<'b>> {
+    (0..rows.len().min(TITLES_MAX + 1)).find_map(|start| {
+        let block = rows[start..].chunk_by(|row, next| row.touches(next)).next()?;
+        let (header, below) = block.split_first()?;
+        let width = header.cells.len();
+        let fits = |row: &&Row<'_>| {
+            row.cells.len().abs_diff(width) < 2 && (0..width).filter(|column| row.kind(*column).is_value()).nth(1).is_some()
+        };
+        let has_names = width > 2 && !header.text.bytes().any(|byte| USUAL.contains(&byte)) && !header.has_values();
+        let is_most = !below.is_empty() && 2 * block.len() >= rows.len();
+        (has_names && is_most && 10 * below.iter().filter(fits).count() >= 9 * below.len()).then_some(header)
+    })
 }
 
 /// Rates how many rows are split, into the same number of cells, and without leaving another delimiter or a quote in a cell.

@@ -88,6 +88,12 @@ impl Attempt {
     fn is_language(&self) -> bool {
         self.has_words && ALPHABETS.iter().any(|alphabet| self.letters.iter().all(|letter| alphabet.contains(*letter)))
     }
+
+    /// The `ß` of DOS is the `á` of Windows, so that `Straße` without an umlaut beside it looks like a word in both.
+    fn is_german_of_dos(&self) -> bool {
+        let follows_vowels = |cell: &String| cell.match_indices('ß').all(|(at, _)| cell[..at].ends_with(['a', 'e', 'i', 'o', 'u']));
+        self.name == DOS && self.has_words && self.letters.iter().eq(&['ß']) && self.cells.iter().all(follows_vowels)
+    }
 }
 
 /// Returns the likeliest encoding, with a question unless it is certain; `None` for ASCII.
@@ -98,13 +104,16 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     }
     let cells = bytes.split(|byte| b"\r\n\t,;\"".contains(byte)).filter(|cell| !cell.is_ascii());
     let cells: BTreeSet<&[u8]> = cells.take(CELLS_MAX).collect();
+    // Where bars or spaces stand between the cells, these are whole lines, and a word that they repeat proves nothing more.
+    let words: BTreeSet<&[u8]> =
+        cells.iter().flat_map(|&cell| cell.split(|byte| b"| ".contains(byte))).filter(|word| !word.is_ascii()).collect();
     let (detected, latin) = (Attempt::new(detected, &cells), LATIN.map(|name| Attempt::new(name, &cells)));
     let (western, is_latin) = (&latin[0], LATIN.contains(&detected.name) || RARE_LATIN.contains(&detected.name));
     let has_rival = latin[1..].iter().any(Attempt::is_language);
     let is_western = if detected.cells == western.cells {
         // A word or two do not tell `Gdańsk` from `España`.
         let is_close = |rival: &Attempt| CLOSE.contains(&rival.name) && rival.is_language() && rival.cells != western.cells;
-        let is_open = cells.len() < 3 && !western.letters.is_empty() && latin.iter().any(is_close);
+        let is_open = cells.len().min(words.len()) < 3 && !western.letters.is_empty() && latin.iter().any(is_close);
         (western.is_language() && !is_open) || (western.has_words && !has_rival)
     } else {
         // The characters of other scripts come in runs.
@@ -114,9 +123,9 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     let is_detected = if is_latin {
         detected.is_language() && (!western.is_language() || cells.len() >= TRUSTED_CELLS)
     } else {
-        !western.has_words && !has_rival && cells.iter().copied().flatten().filter(|byte| !byte.is_ascii()).count() >= TRUSTED_BYTES
+        !western.has_words && !has_rival && words.iter().copied().flatten().filter(|byte| !byte.is_ascii()).count() >= TRUSTED_BYTES
     };
-    if is_western || is_detected {
+    if (is_western || is_detected) && !latin.iter().any(Attempt::is_german_of_dos) {
         return Some((if is_western { WESTERN } else { detected.name }, None));
     }
     let mut rivals: Vec<&Attempt> = Vec::new();

@@ -51,6 +51,8 @@ fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
         ("Aachen\nAalen\nBonn\nCelle\nEssen\nGera\nHof\nJena\nKiel\nMainz\nTrier\n", "--header-line 1 --header-line 0"),
         ("1,5\n2,25\n", "--delimiter , --delimiter none"),
         ("x  y\n1  2\n30 4\n", "--delimiter spaces"),
+        ("town  n  price\nBonn  1  2,5\nKiel  3  4,5\n", "--delimiter spaces --delimiter ,"),
+        ("Prices\n\ntown  n  price\nBonn  1  2.5\nKiel  3  4.5\n", "--delimiter spaces --delimiter none"),
         ("2024-03-05 10:15:01,123 INFO started, at last\n2024-03-05 10:15:02,004 WARN slow\n", "--format lines"),
         (r#"{"order":1,"lines":[{"a":1}]}"#, "--records lines --records ."),
         (r#"{"x":{"a":1},"y":{"a":2}}"#, "--records *"),
@@ -83,6 +85,8 @@ fn an_encoding_is_right_or_asked() {
             Err(question) => assert!(!is_certain && question.contains("--encoding"), "{text}: {question}"),
         }
     }
+    assert!(load(b"street,n\nStra\xe1e,1\n").unwrap_err().contains("--encoding ibm850"));
+    assert!(load(b"town|n\nGda\xf1sk|1\nGda\xf1sk|2\nGda\xf1sk|3\n").unwrap_err().contains("--encoding windows-1250"));
     assert_eq!(load(b"item,cost\nPens,\xa312.50\n").unwrap()["documents"], json!([{"item": "Pens", "cost": 12.5}]));
     assert_eq!(load_with(b"a,n\nM\x81ller \x9c5\xfd,1\n", "--encoding cp850").unwrap()["documents"][0]["a"], "Müller £5²");
 }

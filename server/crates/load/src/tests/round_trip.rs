@@ -2,21 +2,32 @@
 
 use super::workbooks::workbook;
 use super::*;
-use encoding_rs::{Encoding, SHIFT_JIS, UTF_8, UTF_16LE, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
+use encoding_rs::Encoding;
 use jiff::civil::{Date, date};
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
 
-const LANGUAGES: [(&Encoding, [&str; 4]); 7] = [
-    (UTF_8, ["Zoë; \"Z\"", "東京", "two\nlines", "a|b, c"]),
-    (UTF_16LE, ["Zoë", "東京", "tab\there", "plain"]),
-    (WINDOWS_1252, ["Pens, £3", "it’s", "Ink", "Café"]),
-    (WINDOWS_1252, ["Müller", "Köln", "Straße", "Bonn"]),
-    (WINDOWS_1250, ["Łódź", "Gdańsk", "Wrocław", "Radom"]),
-    (WINDOWS_1251, ["Москва", "Нижний Новгород", "Казань", "Omsk"]),
-    (SHIFT_JIS, ["東京都", "おおさか", "ソフト表", "Kobe"]),
+const GERMAN: [&str; 4] = ["Müller", "Köln", "Straße", "Bonn"];
+const RUSSIAN: [&str; 4] = ["Москва", "Нижний Новгород", "Казань", "Omsk"];
+const JAPANESE: [&str; 4] = ["東京都", "おおさか", "ソフト表", "Kobe"];
+/// An encoding, and names that it can write.
+const LANGUAGES: [(&str, [&str; 4]); 13] = [
+    ("utf-8", ["Zoë; \"Z\"", "東京", "two\nlines", "a|b, c"]),
+    ("utf-16le", ["Zoë", "東京", "tab\there", "plain"]),
+    ("windows-1252", ["Pens, £3", "it’s", "Ink", "Café"]),
+    ("windows-1252", GERMAN),
+    ("windows-1250", ["Łódź", "Gdańsk", "Wrocław", "Radom"]),
+    ("windows-1251", RUSSIAN),
+    ("ibm850", GERMAN),
+    ("ibm866", RUSSIAN),
+    ("shift_jis", JAPANESE),
+    ("euc-jp", JAPANESE),
+    ("gbk", ["北京市", "上海", "广东省广州", "Xian"]),
+    ("big5", ["臺北市", "高雄", "成功大學", "Tainan"]),
+    ("euc-kr", ["서울특별시", "부산", "경기도 수원", "Jeju"]),
 ];
+const SPACES: &str = "  ";
 /// The decimal mark, and what groups thousands.
 const NUMBERS: [(&str, &str); 6] = [(".", ""), (".", ","), (".", "'"), (",", ""), (",", "."), (",", " ")];
 /// Each for `strftime`, and for the option.
@@ -54,7 +65,7 @@ fn records() -> impl Strategy<Value = Vec<Record>> {
 }
 
 fn dialects() -> impl Strategy<Value = Dialect> {
-    let (delimiters, ends) = (select(vec![",", ";", "\t", "|"]), select(vec!["\n", "\r\n", "\r"]));
+    let (delimiters, ends) = (select(vec![",", ";", "\t", "|", SPACES]), select(vec!["\n", "\r\n", "\r"]));
     (0..LANGUAGES.len(), delimiters, ends, select(NUMBERS.to_vec()), select(DATES.to_vec()), 1..=3_usize, any::<[bool; 4]>()).prop_map(
         |(language, delimiter, line_end, numbers, dates, decimals, habits)| Dialect {
             language,
@@ -66,6 +77,21 @@ fn dialects() -> impl Strategy<Value = Dialect> {
             habits,
         },
     )
+}
+
+fn encoded(text: &str, encoding: &str) -> Vec<u8> {
+    // The library writes neither UTF-16 nor the Western encoding of DOS.
+    let of_dos = |letter: char| match letter {
+        'ü' => 0x81,
+        'ö' => 0x94,
+        'ß' => 0xe1,
+        ascii => u8::try_from(ascii).unwrap(),
+    };
+    match encoding {
+        "utf-16le" => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        "ibm850" => text.chars().map(of_dos).collect(),
+        _ => Encoding::for_label(encoding.as_bytes()).unwrap().encode(text).0.into_owned(),
+    }
 }
 
 impl Dialect {
@@ -97,7 +123,7 @@ impl Dialect {
             [self.number(record.1.into(), 0), self.number(record.2.into(), self.decimals), record.3.strftime(self.dates.0).to_string()]
         };
         let cell = |text: &String| {
-            let is_quoted = self.habits[0] || text.contains(self.delimiter) || text.contains(['"', '\n']);
+            let is_quoted = self.habits[0] || text.contains(&self.delimiter[..1]) || text.contains(['"', '\n']);
             if is_quoted { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.clone() }
         };
         let line = |mut row: Vec<String>| {
@@ -105,10 +131,7 @@ impl Dialect {
             row.iter().map(cell).collect::<Vec<_>>().join(self.delimiter) + self.line_end
         };
         let text: String = self.rows(records, values).into_iter().map(line).collect();
-        match LANGUAGES[self.language].0 {
-            encoding if encoding == UTF_16LE => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            encoding => encoding.encode(&text).0.into_owned(),
-        }
+        encoded(&text, LANGUAGES[self.language].0)
     }
 
     fn documents(&self, records: &[Record]) -> Value {
@@ -123,13 +146,14 @@ impl Dialect {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 200, max_shrink_iters: 0, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 300, max_shrink_iters: 0, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn a_table_gives_the_same_documents_however_it_is_written_or_asks(records in records(), dialect in dialects()) {
         let (csv, expected) = (dialect.csv(&records), dialect.documents(&records));
         let mark = if dialect.numbers.0 == "." { "point" } else { "comma" };
-        let answers = format!("--encoding {} --decimal {mark} --date-format {}", LANGUAGES[dialect.language].0.name(), dialect.dates.1);
+        let spaces = if dialect.delimiter == SPACES { "--delimiter spaces" } else { "" };
+        let answers = format!("--encoding {} --decimal {mark} --date-format {} {spaces}", LANGUAGES[dialect.language].0, dialect.dates.1);
         let sheet = dialect.rows(&records, |record| {
             let serial = record.3.since(date(1899, 12, 30)).unwrap().get_days();
             [format!("#{}", record.1), format!("${}", dialect.amount(record)), format!("@{serial}")]
