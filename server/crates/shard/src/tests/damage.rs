@@ -164,14 +164,14 @@ async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage()
     let store = LargeStore::new().await;
     let source = store.open().await.unwrap();
     source.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
-    let point = Arc::new(crate::BranchPoint::pin(Arc::clone(&source)).await.unwrap());
+    let point = Arc::new(BranchPoint::pin(Arc::clone(&source)).await.unwrap());
     let pinned = point.checkpoint();
     source.all(vec![index("before", "a"), delete("0"), index("after", "b")]).await;
     flip(&store.file(".store"), 3 * BLOCK_BYTES);
 
     for (name, seq_no) in [("pinned", pinned), ("later", pinned.next().next())] {
         let open = || OpenShard { path: store.0.path().join(name), ..store.open_shard() };
-        let made = crate::BranchPoint::branch(Arc::clone(&point), open(), seq_no, HistoryId(name.into()), PrimaryTerm(3)).await.unwrap();
+        let made = BranchPoint::branch(Arc::clone(&point), open(), seq_no, HistoryId(name.into()), PrimaryTerm(3)).await.unwrap();
         made.close().await.unwrap();
         let branch = IndexShard::open(open()).await.unwrap();
         branch.activate_primary(PrimaryTerm(3), &alone()).await.unwrap();
