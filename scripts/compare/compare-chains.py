@@ -6,7 +6,7 @@
 It sends only `_analyze`. Each filter runs alone, in every ordered pair, in seeded triples, and in the chains of a `multiplexer`. The
 text is lines of the FILEs, by default of this repository's manual. Term, offsets, position, position length and type are compared.
 A chain is left out if OpenSearch refuses it, or if a part of it differs already, so each line of the output is a cause of its own.
-The exit status is 1 if a chain differs.
+The exit status is 1 if a chain differs, and 2 if a server is gone or no chain was compared.
 """
 
 import argparse
@@ -18,7 +18,8 @@ from collections.abc import Iterator
 from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from lib.client import Connection
+from lib import Failure
+from lib.client import PROBLEMS, Connection
 
 Chain = tuple[str, ...]
 Token = tuple[str, int, int, int, int, str]
@@ -69,7 +70,10 @@ def chains(rng: random.Random, triples: int) -> Iterator[Chain]:
 
 def tokens(server: Connection, filters: list[dict[str, Any]], text: str) -> list[Token] | None:
     """Returns None if the server refuses."""
-    answer = server.call("POST", "/_analyze", {"tokenizer": "whitespace", "filter": filters, "text": text}, fine=(200, 400, 500))
+    try:
+        answer = server.call("POST", "/_analyze", {"tokenizer": "whitespace", "filter": filters, "text": text}, fine=(200, 400, 500))
+    except PROBLEMS as problem:
+        raise Failure(f"{server.url} failed on the filters {filters}: {problem}") from problem
     if "tokens" not in answer:
         return None
     return [
@@ -123,9 +127,15 @@ def main() -> None:
         if found := next(filter(None, (difference(servers, filters, text) for text in texts)), None):
             differing.add(chain)
             print(f"{' > '.join(chain)}: {found}", flush=True)
+    if not compared:
+        raise Failure("no chain was compared")
     print(f"{len(differing)} of {compared} chains differ")
     sys.exit(1 if differing else 0)
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except PROBLEMS as failure:
+        print(f"the comparison is incomplete: {failure}", file=sys.stderr)
+        sys.exit(2)

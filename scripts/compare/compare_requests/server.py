@@ -50,9 +50,11 @@ class Server:
     def empty(self) -> None:
         """Deletes all that a page can have stored."""
         if any(self.get("/_cluster/settings").values()):
-            blocks = {"cluster.blocks.*": None}
-            for settings in (blocks, {"*": None}):
-                self.ask(Request("PUT", "/_cluster/settings", json.dumps({"persistent": settings, "transient": settings})))
+            # A read-only cluster takes only an update that names one of these blocks and nothing else.
+            for scope in ("persistent", "transient"):
+                for block in ("cluster.blocks.read_only", "cluster.blocks.read_only_allow_delete"):
+                    self.ask(Request("PUT", "/_cluster/settings", json.dumps({scope: {block: None}})))
+            self.ask(Request("PUT", "/_cluster/settings", json.dumps({"persistent": {"*": None}, "transient": {"*": None}})))
         metadata = self.get("/_cluster/state/metadata").get("metadata", {})
         if any("read_only" in json.dumps(index["settings"]) or "metadata" in index["settings"]["index"].get("blocks", {})
                for index in metadata.get("indices", {}).values()):

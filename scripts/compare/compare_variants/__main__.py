@@ -5,7 +5,7 @@
 
 A variant has one change: a null, capitals, an extra key, a number or a boolean as a string, and so on. Each change is tried once for each
 place in a route's body. OpenSearch is asked only about what Tandem refuses. This DELETES EVERYTHING on both servers, and needs ruamel.yaml.
-Prints a line of JSON for each finding, and exits with 1 if there is any.
+Prints a line of JSON for each finding, and exits with 1 if there is any. Exits with 2 if a server gives no answer or stays read-only.
 """
 import argparse
 import json
@@ -16,6 +16,8 @@ from pathlib import Path
 from typing import Any
 
 from compare_requests.server import NO_ANSWER, Answer, Request, Server
+from lib import Failure
+from lib.client import PROBLEMS
 from ruamel.yaml import YAML  # type: ignore[import-not-found, unused-ignore]
 
 from .variants import Variant, field_names, variants
@@ -25,6 +27,21 @@ SCENARIOS = Path(__file__).parents[3] / "cluster-tests" / "scenarios"
 REACHES_OUT = re.compile(r'cluster\.remote|"remote":|/_notifications|/_snapshot')
 # A `Step` of a scenario, with the variants to send ahead of it.
 Plan = list[tuple[dict[str, Any], list[Variant]]]
+
+
+class RequiredServer(Server):
+    """Ends the run when it is gone or blocked, because it would then seem to refuse everything."""
+
+    def ask(self, request: Request) -> Answer:
+        answer = super().ask(request)
+        if answer.status == NO_ANSWER:
+            raise Failure(f"{self.connection.url} gave no answer to {request.method} {request.path} {request.body[:500]}: {answer.text}")
+        return answer
+
+    def empty(self) -> None:
+        super().empty()
+        if "read_only" in json.dumps(self.get("/_cluster/settings")):
+            raise Failure(f"{self.connection.url} stays read-only")
 
 
 def route_of(step: dict[str, Any]) -> str:
@@ -76,7 +93,7 @@ def play(server: Server, plan: Plan) -> Iterator[tuple[int, Variant, Answer]]:
 
 def is_accepted(answer: Answer) -> bool:
     """`_bulk` and `_msearch` report the errors of their parts with the status 200."""
-    return NO_ANSWER < answer.status < 300 and '"status":400' not in answer.text
+    return answer.status < 300 and '"status":400' not in answer.text
 
 
 def compare(tandem: Server, opensearch: Server, plan: Plan) -> Iterator[dict[str, Any]]:
@@ -114,7 +131,7 @@ def main() -> int:
     parser.add_argument("--opensearch", required=True)
     parser.add_argument("parts", nargs="*", default=["."])
     arguments = parser.parse_args()
-    tandem, opensearch = Server(arguments.tandem), Server(arguments.opensearch)
+    tandem, opensearch = RequiredServer(arguments.tandem), RequiredServer(arguments.opensearch)
     for server in (tandem, opensearch):
         server.empty()
     tried: set[tuple[str, str, str]] = set()
@@ -130,4 +147,8 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except PROBLEMS as problem:
+        print(f"the comparison is incomplete: {problem}", file=sys.stderr)
+        sys.exit(2)

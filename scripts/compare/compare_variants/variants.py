@@ -49,13 +49,16 @@ def variants(value: Any, fields: set[str], keys: tuple[str, ...] = ()) -> Iterat
                 yield variant._replace(body=[*value[:at], variant.body, *value[at + 1:]])
     elif isinstance(value, dict) and not (keys and keys[-1] in DATA):
         is_named = bool(keys) and keys[-1].removesuffix("[]") in NAMED_BY_USER
+        # A null in a `script` query fails an assertion in OpenSearch, which ends a server that runs with assertions.
+        is_script_query = keys[-1:] == ("script",) and "script" in value
         # The type of a field, a filter or a repository decides which parser reads the rest.
         if keys and isinstance(value.get("type"), str):
             keys = ("", f"{keys[-1]}({value['type']})")
         for key, item in value.items():
             name = "*" if is_named or (key in fields and len(keys) > 1 and keys[-1] != "*") else str(key)
             for variant in variants(item, fields, (*keys, name)):
-                yield variant._replace(body={**value, key: variant.body})
+                if variant.body is not None or not is_script_query:
+                    yield variant._replace(body={**value, key: variant.body})
 
 
 def field_names(value: Any) -> set[str]:
