@@ -261,7 +261,8 @@ impl ObjectDefinition {
 
 fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &MappingRules) -> Result<NodeDefinition> {
     budget::spend(16);
-    let type_name = match body.get("type") {
+    let is_left_out = |value: &Value| value.is_null() && body.contains_key("properties") && !rules.is_for_command;
+    let type_name = match body.get("type").filter(|value| !is_left_out(value)) {
         Some(value) => java_value(value),
         None if body.contains_key("properties") => "object".to_owned(),
         // `enabled: false` alone is an object too. Anything else needs a `type`.

@@ -22,11 +22,12 @@ pub fn level_3_feature(body: &Value) -> Option<String> {
     })
 }
 
-/// Whether a mapping parameter is `dynamic` in capitals, or an integer with a fraction such as `256.0`.
+/// Whether a mapping parameter is `dynamic` in capitals, a `type` that is null, or an integer with a fraction such as `256.0`.
 pub fn is_loosely_written(key: &str, value: &Value) -> bool {
     match value {
         Value::String(text) => key == "dynamic" && text.contains(char::is_uppercase),
         Value::Number(number) => number.as_i64().is_none() && INTEGER_PARAMETERS.contains(&key),
+        Value::Null => key == "type",
         _ => false,
     }
 }

@@ -5,8 +5,10 @@ use crate::streams::rollover_body::wrong_type;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_common::json::{self, Location, Node, NodeValue};
+use tandem_common::settings::SettingValue;
 use tandem_common::{Error, Result, Settings};
 use tandem_mapping::TIMESTAMP_FIELD;
+use tandem_mapping::field_types::plain_integer;
 use tandem_state::streams::DataStreamTemplate;
 use tandem_state::{AliasMetadata, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts, index_names};
 
@@ -103,7 +105,7 @@ pub fn legacy(body: &Value, order: i32) -> Result<LegacyTemplate> {
             ("order", value) => read.order = number(value)?,
             ("version", Value::Number(version)) if version.is_i64() => read.version = Some(number(value)?),
             ("version", _) => return Err(Error::illegal_argument("Malformed [version] value, should be an integer")),
-            ("settings", Value::Object(_)) => read.settings = Settings::from_json(value)?.with_index_prefix(),
+            ("settings", Value::Object(_)) => read.settings = index_settings(value)?,
             ("settings", _) => return Err(Error::illegal_argument("Malformed [settings] section, should include an inner object")),
             ("mappings", Value::Object(_)) => {
                 if value.get("_doc").is_some_and(Value::is_object) {
@@ -127,16 +129,29 @@ pub fn legacy(body: &Value, order: i32) -> Result<LegacyTemplate> {
     Ok(read)
 }
 
+/// Reads the settings of a new index or a template. A null in place of a normalizer's filters becomes an empty list: nulls are not stored,
+/// and the normalizer may have no other setting.
+pub(super) fn index_settings(value: &Value) -> Result<Settings> {
+    let mut settings = Settings::from_json(value)?.with_index_prefix();
+    let normalizers = settings.under("index.analysis.normalizer.");
+    for (key, value) in normalizers.iter() {
+        if *value == SettingValue::Null && matches!(key.rsplit('.').next(), Some("filter" | "char_filter")) {
+            settings.insert(key, SettingValue::List(Vec::new()));
+        }
+    }
+    Ok(settings)
+}
+
 fn number(value: &Value) -> Result<i32> {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    text.parse().map_err(|_| Error::NumberFormat { input: text })
+    plain_integer(&text).parse().map_err(|_| Error::NumberFormat { input: text.clone() })
 }
 
 fn parts(node: &Node<'_>) -> Result<TemplateParts> {
     let mut parts = TemplateParts::default();
     for_each_field(node, |name, node| {
         match name {
-            "settings" => parts.settings = Some(Settings::from_json(&node.to_value()?)?.with_index_prefix()),
+            "settings" => parts.settings = Some(index_settings(&node.to_value()?)?),
             "mappings" => {
                 let mappings = node.to_value()?;
                 // The mapping may be nested under the legacy type name `_doc`.
@@ -206,7 +221,7 @@ fn whole(node: &Node<'_>) -> Result<i64> {
         NodeValue::Text(text) => text,
         _ => return Err(Error::XContentParse { reason: format!("expected a number but found [{}]", node.token_name()), cause: None }),
     };
-    text.parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })
+    plain_integer(text).parse().map_err(|_| Error::NumberFormat { input: text.to_owned() })
 }
 
 fn object(node: &Node<'_>) -> Result<Option<Value>> {

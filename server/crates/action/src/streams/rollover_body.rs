@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 use std::time::Duration;
 use tandem_common::json::{self, Node, failed_exactly_at, located, unknown_field};
 use tandem_common::{Error, Result, units};
+use tandem_mapping::field_types::plain_integer;
 
 /// A limit at which an index is rolled over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,7 +24,10 @@ impl Condition {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         Some(match name {
             "max_age" => units::parse_time(&text, name).map(|age| Condition::Age(age.unwrap_or_default())),
-            "max_docs" => text.parse().map(Condition::Docs).map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\""))),
+            "max_docs" => plain_integer(&text)
+                .parse()
+                .map(Condition::Docs)
+                .map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\""))),
             "max_size" => units::parse_bytes(&text, name).map(|bytes| Condition::Size(u64::try_from(bytes).unwrap_or(0))),
             _ => return None,
         })

@@ -5,6 +5,7 @@ use serde_json::Value;
 use tandem_common::json::{self, Fields, Location, Node, NodeValue, failed_exactly_at, located, token_name};
 use tandem_common::settings::parse_bool;
 use tandem_common::{Error, Result};
+use tandem_mapping::field_types::plain_integer;
 use tandem_query::SourceFilter;
 use tandem_script::Script;
 use tandem_shard::Condition;
@@ -57,7 +58,8 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
                 _ => Err(wrong_kind()),
             };
             let number = || {
-                let number = value.as_i64().or_else(|| value.as_str()?.parse().ok()).filter(|number| *number >= 0);
+                let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+                let number = plain_integer(&text).parse::<i64>().ok().filter(|number| *number >= 0);
                 number.ok_or_else(|| located(PARSER, at, &format!("failed to parse field [{key}]"), None))
             };
             match &*key {

@@ -31,6 +31,7 @@ mod value_error;
 mod values;
 mod vector;
 mod vector_mapping;
+mod whole_numbers;
 
 pub(crate) use binary::read_base64;
 pub use collation::{COLLATION_TYPE, collation_options};
@@ -69,6 +70,7 @@ pub use values::{number_of_query, query_number, round_to_float, round_to_half_fl
 pub use vector::{SpaceType, VectorDataType, VectorEngine, VectorOptions};
 pub(crate) use vector::{pack_vector, read_vector};
 pub(crate) use vector_mapping::{complete_vector, read_method};
+pub use whole_numbers::{plain_integer, with_plain_integers};
 
 use serde::{Deserialize, Serialize};
 

@@ -14,7 +14,9 @@ use tandem_common::json::Params;
 use tandem_common::{Error, Result};
 use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
-use tandem_mapping::field_types::{DateFormat, Rounding, number_of_query, parse_date_math, parse_ip, parse_zone, query_number};
+use tandem_mapping::field_types::{
+    DateFormat, Rounding, number_of_query, parse_date_math, parse_ip, parse_zone, plain_integer, query_number,
+};
 use tandem_mapping::{FieldType, FieldValue, LeafField};
 use tandem_script::{DecimalFormat, Script};
 use tantivy::InvertedIndexReader;
@@ -117,7 +119,7 @@ impl ValuesParams {
             return Err(params.refused("value_type", Error::illegal_argument(format!("Unknown value type [{unknown}]"))));
         }
         // A number is an offset in hours. `+0530` does not count as a number.
-        let zone = params.text_or_number("time_zone")?;
+        let zone = params.text_or_number("time_zone")?.map(|zone| plain_integer(&zone).into_owned());
         let zone =
             zone.map(|zone| zone.parse::<i32>().ok().filter(|_| zone.len() <= "+18".len()).map_or(zone, |hours| format!("{hours:+03}:00")));
         let field = params.text("field")?;

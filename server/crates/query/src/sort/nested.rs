@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use smallvec::SmallVec;
 use std::sync::Arc;
-use tandem_common::json::{Location, Node};
+use tandem_common::json::{Location, Node, long_of};
 use tandem_common::{Error, Result};
 use tantivy::query::EnableScoring;
 use tantivy::{DocId, DocSet, SegmentReader, TERMINATED};
@@ -55,10 +55,7 @@ impl NestedSort {
                         filter = Some(value.to_value()?);
                     }
                     "max_children" => {
-                        sort.children_max = match value.to_value()?.as_i64() {
-                            Some(max) => usize::try_from(max).unwrap_or(0),
-                            None => usize::MAX,
-                        };
+                        sort.children_max = long_of(value).map_or(usize::MAX, |max| usize::try_from(max).unwrap_or(0));
                     }
                     "nested" => level = Some(value),
                     other => {

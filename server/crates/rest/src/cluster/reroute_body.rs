@@ -2,6 +2,7 @@
 
 use tandem_common::json::{Node, NodeValue, ObjectField, failed_exactly_at, parse_tree};
 use tandem_common::{Error, Result};
+use tandem_mapping::field_types::plain_integer;
 use tandem_state::allocation::explain::CopySelector;
 use tandem_state::command::RerouteCommand;
 
@@ -121,8 +122,8 @@ fn text(node: &Node<'_>) -> Option<String> {
 
 fn number(node: &Node<'_>) -> Option<u32> {
     match &node.value {
-        NodeValue::Text(text) => text.parse().ok(),
-        NodeValue::Number(number) => number.parse().ok(),
+        NodeValue::Text(text) => plain_integer(text).parse().ok(),
+        NodeValue::Number(number) => plain_integer(number).parse().ok(),
         _ => None,
     }
 }

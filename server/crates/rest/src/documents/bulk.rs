@@ -18,7 +18,7 @@ use tandem_action::write::{DocumentAction, DocumentWrite, UpdateBody};
 use tandem_common::env::clock;
 use tandem_common::json::{NodeValue, parse_partial, token_name};
 use tandem_common::{Action, Error, Result, budget};
-use tandem_mapping::field_types::date_math_names;
+use tandem_mapping::field_types::{date_math_names, plain_integer};
 use tandem_query::SourceFilter;
 
 const BULK: &[&[&str]] =
@@ -348,8 +348,10 @@ fn field(fields: &mut Fields, name: &str, value: Value, number: usize) -> Result
 }
 
 fn long(text: &str) -> Result<i64> {
-    // Some languages write every number with a fraction.
-    text.strip_suffix(".0").unwrap_or(text).parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))
+    // A double cannot hold the largest versions, so their digits are read as they are.
+    plain_integer(text.strip_suffix(".0").unwrap_or(text))
+        .parse()
+        .map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))
 }
 
 fn item(action: &str, fields: Fields, source: Bytes, defaults: &Defaults) -> Result<DocumentWrite> {

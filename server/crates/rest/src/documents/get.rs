@@ -18,7 +18,7 @@ use tandem_action::write::versioning::VersionType;
 use tandem_common::env::clock;
 use tandem_common::json::token_name;
 use tandem_common::{Action, Error, Result, budget};
-use tandem_mapping::field_types::date_math_names;
+use tandem_mapping::field_types::{date_math_names, plain_integer};
 use tandem_query::SourceFilter;
 
 const READ: &[Method] = &[Method::GET, Method::HEAD];
@@ -220,7 +220,8 @@ impl Wanted {
                 ("routing", value) => wanted.routing = Some(id_text(value)),
                 ("version", value) => {
                     let text = id_text(value);
-                    let version = text.parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))?;
+                    let version =
+                        plain_integer(&text).parse().map_err(|_| Error::illegal_argument(format!("For input string: \"{text}\"")))?;
                     wanted.version = Some(version);
                 }
                 ("version_type", value) => drop(VersionType::parse(Some(&id_text(value)))?),

@@ -11,6 +11,7 @@ use tandem_action::read::get::GetRequest;
 use tandem_action::read::term_vectors::{self, TermVectorsRequest, TermVectorsResponse};
 use tandem_action::write::versioning::VersionType;
 use tandem_common::{Action, Error, Result, budget};
+use tandem_mapping::field_types::plain_integer;
 use tandem_query::{TermFilter, TermVectorOptions};
 
 const METHODS: &[Method] = &[Method::GET, Method::POST];
@@ -214,7 +215,7 @@ fn text(value: &Value) -> String {
 }
 
 fn integer(value: &Value) -> Result<i64> {
-    text(value).parse().map_err(|_| Error::NumberFormat { input: text(value) })
+    plain_integer(&text(value)).parse().map_err(|_| Error::NumberFormat { input: text(value) })
 }
 
 fn flag(value: &Value) -> Result<bool> {

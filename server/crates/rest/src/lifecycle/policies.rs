@@ -11,6 +11,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tandem_common::{Action, Error, Result};
+use tandem_mapping::field_types::with_plain_integers;
 use tandem_node::lifecycle::policies;
 use tandem_security::access;
 use tandem_state::command::lifecycle::Expected;
@@ -58,7 +59,8 @@ async fn put(app: App, call: Call) -> Result<Response> {
     let number = |name| Ok::<_, Error>(call.params.long(name)?.and_then(|number| u64::try_from(number).ok()));
     let expected =
         number("if_seq_no")?.zip(number("if_primary_term")?).map_or(Expected::Absent, |(seq_no, term)| Expected::Numbers(seq_no, term));
-    let stored = policies::put(&app.services, &call.context, id, &call.required_json()?["policy"], expected).await?;
+    let sent = with_plain_integers(call.required_json()?);
+    let stored = policies::put(&app.services, &call.context, id, &sent["policy"], expected).await?;
     let body = render(&stored, &json!({"policy": stored.definition}));
     match expected {
         Expected::Absent => Ok(Response::json(201, &body)?

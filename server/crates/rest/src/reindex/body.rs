@@ -9,7 +9,7 @@ use tandem_common::env::clock;
 use tandem_common::json::{self, Node, ObjectField};
 use tandem_common::settings::split_list;
 use tandem_common::{Error, Result, units};
-use tandem_mapping::field_types::date_math_names;
+use tandem_mapping::field_types::{date_math_names, plain_integer};
 use tandem_query::SearchSource;
 use tandem_script::Script;
 
@@ -175,5 +175,5 @@ pub(super) fn text(value: &Value) -> String {
 
 pub(super) fn integer(value: &Value) -> Result<i32> {
     let input = text(value);
-    input.parse().map_err(|_| Error::NumberFormat { input })
+    plain_integer(&input).parse().map_err(|_| Error::NumberFormat { input: input.clone() })
 }

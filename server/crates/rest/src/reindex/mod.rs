@@ -17,6 +17,7 @@ use tandem_action::monitor::tasks::TaskId;
 use tandem_action::read::search::SearchRequest;
 use tandem_action::reindex::{self, ByScrollRequest, Operation, Slices};
 use tandem_common::{Action, Error, Result, json};
+use tandem_mapping::field_types::plain_integer;
 
 const TASK: &[&str] = &[
     "refresh",
@@ -139,7 +140,7 @@ fn by_query(call: &mut Call, mut fields: Map<String, Value>, operation: Operatio
     // Here `size` is the old name of `max_docs`, and `timeout` applies to the writes.
     let size = call.params.int("size")?;
     let batch = call.params.int("scroll_size")?.map(Value::from).or_else(|| fields.get("size").cloned());
-    call.params.set("size", batch.as_ref().map_or_else(|| BATCH_SIZE.to_string(), body::text));
+    call.params.set("size", batch.as_ref().map_or_else(|| BATCH_SIZE.to_string(), |size| plain_integer(&body::text(size)).into_owned()));
     call.params.set("timeout", call.params.owned("search_timeout").unwrap_or_default());
     call.body = json::to_bytes(&fields)?;
     let mut request = request(operation, parse_search(call)?);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use tandem_action::snapshots::policies;
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result, pattern};
+use tandem_mapping::field_types::with_plain_integers;
 use tandem_state::ClusterState;
 use tandem_state::command::lifecycle::Expected;
 use tandem_state::snapshot_policies::{ExecutionStatus, SnapshotPolicy, Workflow};
@@ -70,7 +71,8 @@ async fn update(app: App, call: Call) -> Result<Response> {
 
 async fn put(app: &App, call: &Call, expected: Expected, status: u16) -> Result<Response> {
     call.refresh()?;
-    let stored = policies::put(&app.services, &call.context, call.value("name"), &call.required_json()?, expected).await?;
+    let sent = with_plain_integers(call.required_json()?);
+    let stored = policies::put(&app.services, &call.context, call.value("name"), &sent, expected).await?;
     Response::json(status, &render(call.value("name"), &stored))
 }
 

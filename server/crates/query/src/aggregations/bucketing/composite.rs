@@ -27,7 +27,7 @@ use tandem_common::json::{Node, Params, text_of};
 use tandem_common::{Error, Result, budget, units};
 use tandem_index::columns::{BLOCK, group_blocks};
 use tandem_index::searcher::ShardSearcher;
-use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone};
+use tandem_mapping::field_types::{DateRounding, Rounding, parse_date_math, parse_zone, plain_integer};
 use tantivy::DocId;
 
 const SIZE_DEFAULT: i32 = 10;
@@ -228,7 +228,7 @@ impl Source {
 
 /// Parses an offset: `+6h`, `-1d`, or milliseconds.
 pub(super) fn offset_millis(text: &str) -> Result<i64> {
-    if let Ok(millis) = text.parse() {
+    if let Ok(millis) = plain_integer(text).parse() {
         return Ok(millis);
     }
     let (sign, size) = match text.strip_prefix('-') {

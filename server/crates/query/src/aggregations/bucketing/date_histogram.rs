@@ -22,7 +22,7 @@ use std::ops::Range;
 use tandem_common::json::{Params, text_of};
 use tandem_common::{Error, Result, units};
 use tandem_index::searcher::ShardSearcher;
-use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone};
+use tandem_mapping::field_types::{DateInterval, DateRounding, parse_zone, plain_integer};
 use tantivy::DocId;
 
 /// `date_histogram` with its parameters.
@@ -67,7 +67,7 @@ const NO_TIME: &str = "Zero or negative time interval not supported";
 pub(super) fn read_interval(params: &Params<'_>) -> Result<Interval> {
     let calendar = params.text("calendar_interval")?;
     let fixed = params.text("fixed_interval")?;
-    let either = params.text_or_number("interval")?;
+    let either = params.text_or_number("interval")?.map(|text| plain_integer(&text).into_owned());
     let mut given = Vec::new();
     for field in params.node.fields() {
         given.extend(

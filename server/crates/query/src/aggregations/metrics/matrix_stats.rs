@@ -240,7 +240,11 @@ impl MatrixStatsAggregation {
         }
         names.sort_unstable();
         names.dedup();
-        let values = |name: String| ValuesParams { missing: missing.remove(&name), field: Some(name), ..ValuesParams::default() };
+        let values = |name: String| ValuesParams {
+            missing: missing.remove(&name).filter(|value| !value.is_null()),
+            field: Some(name),
+            ..ValuesParams::default()
+        };
         Ok(MatrixStatsAggregation { name: name.to_owned(), fields: names.into_iter().map(values).collect(), mode })
     }
 }
