@@ -44,6 +44,23 @@ scenarios:
         length: {tokens: 5}
         match: {tokens.2.token: OF, tokens.2.position: 1, tokens.3.token: war, tokens.3.position: 2}
 
+  - name: a stop word after punctuation has its own position in a multiplexer
+    steps:
+      - do: POST /_analyze
+        body: {tokenizer: whitespace, filter: [{type: multiplexer, filters: [stop, word_delimiter], preserve_original: false}], text: '| the'}
+        status: 200
+        match: {tokens.1.token: the, tokens.1.position: 1}
+
+  - name: a decompounder does not cost a later filter its synonyms
+    steps:
+      - do: POST /_analyze
+        body:
+          tokenizer: whitespace
+          filter: [{type: dictionary_decompounder, word_list: [stand]}, {type: synonym, synonyms: ['follower, standby cluster'], lenient: true}]
+          text: follower
+        status: 200
+        match: {tokens.1.token: standby, tokens.2.token: cluster}
+
   - name: kstem has the dictionary of Krovetz
     steps:
       - {do: POST /tokens-chains/_count, body: {query: {match_phrase: {s: stop quick}}}, status: 200, match: {count: 1}}

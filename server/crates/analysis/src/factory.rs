@@ -4,15 +4,16 @@ use super::analyzer::Analyzer;
 use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::{self, CharFilter};
 use super::components::{AnalyzerComponents, NamedFilter};
-use super::filters::{self, Condition, Part};
+use super::filters::{self, Condition, Part, SynonymSettings};
 use super::registry::{AnalyzerRegistry, built_in};
 use super::section::{Limits, Section};
 use super::token::Word;
 use super::tokenizers::{self, Made};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::analysis::plugin_components;
+use tandem_common::settings::token_rule::TokenRule;
 use tandem_common::{Error, Result, Settings, budget};
 
 /// The default position gap between the values of a multi-valued field.
@@ -30,6 +31,8 @@ pub(crate) struct AnalyzerFactory<'s> {
     filters: RefCell<BTreeMap<String, Filter>>,
     /// The names of the updateable filters that were built since this was last emptied.
     pub(crate) updateable: RefCell<Vec<String>>,
+    /// Whether synonyms could be read only under the other rule for tokens.
+    pub(crate) has_used_other_rule: Cell<bool>,
 }
 
 /// The components that precede a filter in its analyzer.
@@ -59,6 +62,7 @@ impl<'s> AnalyzerFactory<'s> {
             tokenizers: RefCell::default(),
             filters: RefCell::default(),
             updateable: RefCell::default(),
+            has_used_other_rule: Cell::default(),
         }
     }
 
@@ -160,11 +164,14 @@ impl<'s> AnalyzerFactory<'s> {
                 if let Some(bad) = before.filters.iter().find(|filter| filters::is_invalid_before_synonyms(&filter.type_name)) {
                     return Err(Error::illegal_argument(format!("Token filter [{}] cannot be used to parse synonyms", bad.name)));
                 }
-                let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();
-                all.extend(before.filters.iter().map(|filter| filter.filter.clone()));
-                let char_filters = before.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
-                let reader = Analyzer { char_filters, ..Analyzer::new(Arc::clone(before.tokenizer), all) };
-                settings.build(|text| words_of(&reader, text))
+                // Settings are validated without a rule, so what one rule can read must open under the other too.
+                let is_original = self.limits.token_rule == Some(TokenRule::Original);
+                let (own, other) =
+                    if is_original { (TokenRule::Original, TokenRule::Revised) } else { (TokenRule::Revised, TokenRule::Original) };
+                synonyms(&settings, before, own).or_else(|_| {
+                    self.has_used_other_rule.set(true);
+                    synonyms(&settings, before, other)
+                })
             }
             Part::Multiplexer { chains, preserve_original } => {
                 if nesting >= NESTING_MAX {
@@ -309,6 +316,18 @@ fn present_name(type_name: &str) -> &str {
         "edgeNGram" => "edge_ngram",
         other => other,
     }
+}
+
+/// Builds a synonym filter whose rules are analyzed with what precedes it.
+fn synonyms(settings: &SynonymSettings, before: Before<'_>, rule: TokenRule) -> Result<Filter> {
+    let mut all: Vec<Filter> = before.own_filter.cloned().into_iter().collect();
+    all.extend(before.filters.iter().filter_map(|named| match rule {
+        TokenRule::Original => Some(named.filter.clone()),
+        TokenRule::Revised => filters::for_synonym_rules(&named.type_name, &named.filter),
+    }));
+    let char_filters = before.char_filters.iter().map(|(_, filter)| Arc::clone(filter)).collect();
+    let reader = Analyzer { char_filters, ..Analyzer::new(Arc::clone(before.tokenizer), all) };
+    settings.build(|text| words_of(&reader, text))
 }
 
 fn words_of(analyzer: &Analyzer, text: &str) -> Vec<Word> {

@@ -265,3 +265,22 @@ fn invalid_analyzer_settings_are_rejected() {
     }
     assert_eq!(AnalyzerRegistry::default().analyze("nope", "x").unwrap_err().to_string(), "failed to find analyzer [nope]");
 }
+
+#[test]
+fn only_the_revised_rule_reads_synonyms_without_the_filters_that_stack_tokens() {
+    let chain = |lenient: bool| {
+        settings(&json!({
+            "filter": {
+                "parts": {"type": "dictionary_decompounder", "word_list": ["stand"]},
+                "same": {"type": "synonym", "synonyms": ["follower, standby"], "lenient": lenient},
+            },
+            "analyzer": {"a": {"tokenizer": "whitespace", "filter": ["parts", "same"]}},
+        }))
+    };
+    let tokens = |lenient, rule| shown(&AnalyzerRegistry::with_rule(&chain(lenient), rule).unwrap(), "a", "follower");
+    assert_eq!(tokens(true, TokenRule::Original), "follower/0/word");
+    assert_eq!(tokens(true, TokenRule::Revised), "follower/0/word standby/0/SYNONYM");
+    // Earlier releases refused this, so no index has other tokens to keep.
+    assert_eq!(tokens(false, TokenRule::Original), tokens(false, TokenRule::Revised));
+    assert_eq!([true, false].map(|lenient| AnalyzerRegistry::has_revised_synonyms(&chain(lenient))), [false, true]);
+}

@@ -11,7 +11,7 @@ use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
     NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, warnings,
 };
-use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings, feature_level};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::Mapping;
 use tandem_mapping::field_types::date_math_names;
@@ -227,13 +227,16 @@ impl NewIndex<'_> {
         }
         let command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
         super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
+        if state.feature_level < feature_level::TOKEN_RULE && AnalyzerRegistry::has_revised_synonyms(&command.settings) {
+            state.require_feature_level(feature_level::TOKEN_RULE, "a synonym filter after a filter that stacks tokens")?;
+        }
         Ok(command)
     }
 
     /// Builds the command, with the body on top of `layers`.
     pub(crate) fn on_layers(&self, mut layers: Layers) -> Result<CreateIndex> {
         let parts = Parts::of(self.body)?;
-        let own = Settings::from_json(parts.settings)?.with_index_prefix();
+        let own = template_body::index_settings(parts.settings)?;
         settings::check_create(&own)?;
         settings::check_time_bounds(&own, None)?;
         layers.settings.apply(&own);

@@ -93,6 +93,16 @@ pub(crate) fn is_for_normalizers(type_name: &str) -> bool {
         || Normalization::named(type_name).is_some()
 }
 
+/// Returns the form in which a filter analyzes the rules of a later synonym filter under the revised rule for tokens. A rule must be a
+/// plain sequence, so what stacks tokens is left out. `IndexMetadata::revised_components` names the indices in which this matters.
+pub(crate) fn for_synonym_rules(type_name: &str, filter: &Filter) -> Option<Filter> {
+    match type_name {
+        "dictionary_decompounder" | "hyphenation_decompounder" | "synonym" | "synonym_graph" => None,
+        "asciifolding" => Some(Filter::word(folding::AsciiFolding)),
+        _ => Some(filter.clone()),
+    }
+}
+
 /// Whether the filter must not precede a synonym filter, because synonym rules cannot be analyzed with it.
 pub(crate) fn is_invalid_before_synonyms(type_name: &str) -> bool {
     matches!(

@@ -67,7 +67,12 @@ impl Expander for InSequence<'_> {
                 }
             }
             let gap = trailing.cast_signed() - borrowed.cast_signed();
-            self.gap = if has_words { gap } else { gap.max(0) };
+            self.gap = match (has_words, number) {
+                (true, _) => gap,
+                // A token that the first chain removes gets a position of its own, even if the token before asked for it to be stacked.
+                (false, 0) if self.gap < 0 => trailing.cast_signed(),
+                (false, _) => gap.max(0),
+            };
         }
     }
 
