@@ -120,7 +120,7 @@ pub struct Ledger {
     pub copied: BTreeSet<(String, String)>,
     /// The digests of the definitions here, by kind and name, as they were at the cut-over or were last sent.
     pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
-    /// The indices that the plan of the last start has refused.
+    /// What the plan of the last start has refused: the names of indices, and `kind [name]` for the rest.
     pub skipped: BTreeSet<String>,
     /// The selected indices that the cut-over has left to the old cluster.
     pub left_behind: Option<BTreeSet<String>>,
@@ -257,6 +257,11 @@ impl Migration {
     /// Whether its patterns select the name of an index.
     pub fn selects(&self, name: &str) -> bool {
         selects_index(&self.patterns, name)
+    }
+
+    /// Whether a person has agreed to go on without this subject of [`Ledger::skipped`]. A start below feature level 11 has left no list.
+    pub fn skips(&self, subject: &str) -> bool {
+        self.skips_refused && (self.ledger.own.is_none() || self.ledger.skipped.contains(subject))
     }
 
     /// Whether `index` is one of its indices, and not another of the same name.

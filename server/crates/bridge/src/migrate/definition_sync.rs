@@ -51,8 +51,8 @@ struct LastTaken(Mutex<BTreeMap<String, Taken>>);
 #[derive(Clone)]
 struct Taken {
     at: Instant,
-    /// The patterns, and whether refusals were skipped.
-    selection: (Vec<String>, bool),
+    /// The patterns, whether refusals were skipped, and which.
+    selection: (Vec<String>, bool, BTreeSet<String>),
     /// The UUIDs of the old indices, each with the names of its aliases.
     indices: Vec<(String, Vec<String>)>,
     problems: Vec<String>,
@@ -89,7 +89,7 @@ pub(super) fn names_of(items: &[Item]) -> Names {
 #[tandem_common::boxed]
 pub(super) async fn take_when_due(work: &mut Work<'_>, old: &Survey, step: Step) -> Result<Vec<String>> {
     let (services, alias) = (work.services, work.connection.alias().to_owned());
-    let selection = (work.migration.definitions.clone(), work.migration.skips_refused);
+    let selection = (work.migration.definitions.clone(), work.migration.skips_refused, work.migration.ledger.skipped.clone());
     let indices: Vec<(String, Vec<String>)> =
         old.values().map(|there| (there.target.uuid.clone(), there.aliases.keys().cloned().collect())).collect();
     let (last, pause) = (services.memory::<LastTaken>().0.lock().get(&alias).cloned(), work.connection.poll_interval() * POLLS_PER_LISTING);
@@ -121,7 +121,7 @@ pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<Stri
     // What the step has passed over is tried alone, which tells the reason.
     let (services, context, migration) = (work.services, &work.context, &mut *work.migration);
     delete_gone(services, context, &listing, &mut migration.ledger.copied).await;
-    let mut problems: Vec<String> = listing.refused.iter().chain(&items).filter_map(Item::refusal).collect();
+    let mut problems: Vec<String> = listing.refused.iter().chain(&items).filter_map(|item| item.unskipped_refusal(migration)).collect();
     let here = Definitions::of_cluster(&services.cluster.state());
     for item in &items {
         if item.verdict == Verdict::Refused {
@@ -130,12 +130,16 @@ pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<Stri
         let stored = if is_stored(&here, item) { Ok(()) } else { definitions::put(services, context, item, None).await };
         match stored {
             Ok(()) => migration.ledger.copied.extend([(item.kind.to_owned(), item.name.clone())]),
+            Err(error) if is_lasting(&error) && migration.skips(&item.subject()) => {}
             Err(error) if is_lasting(&error) => problems.push(format!("{} [{}]: {error}", item.kind, item.name)),
             Err(error) => return Err(error),
         }
     }
-    problems.extend(delete_gone(services, context, &listing, &mut migration.ledger.copied).await);
-    Ok(if migration.skips_refused { Vec::new() } else { problems })
+    let staying = delete_gone(services, context, &listing, &mut migration.ledger.copied).await;
+    if !migration.skips_refused {
+        problems.extend(staying);
+    }
+    Ok(problems)
 }
 
 fn no_policy(_: &Services, _: &str, body: &Value) -> Result<Value> {

@@ -122,11 +122,9 @@ async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>>
     let accepts_filtered_source = work.migration.accepts_filtered_source;
     for name in missing {
         let Some(listed) = listed.get(name) else { continue };
-        if let Some(refusal) = inventory::judge(services, &connection, accepts_filtered_source, listed).await?.refusal() {
-            // One that was accepted before is never skipped.
-            if !work.migration.skips_refused || work.migration.indices.contains_key(name) {
-                problems.push(refusal);
-            }
+        let item = inventory::judge(services, &connection, accepts_filtered_source, listed).await?;
+        if item.refusal().is_some() {
+            problems.extend(item.unskipped_refusal(work.migration));
         } else if let Err(error) = start(work, name, &old[name], &moving).await {
             problems.push(format!("index [{name}]: {error}"));
         }

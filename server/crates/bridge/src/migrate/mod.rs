@@ -176,7 +176,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         before.map(|before| (before.ledger.closed.clone(), before.ledger.only_blocked.clone())).unwrap_or_default();
     let own = Some(way_back::own_indices(&services.cluster.state(), alias, &selection.indices));
     let finished = before.map(|before| waves::records(&state, before)).unwrap_or_default();
-    let skipped = plan.refused_indices().cloned().collect();
+    let skipped = plan.refused_subjects();
     let waves = before.map(|before| waves::finished(before)).unwrap_or_default();
     let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
     let migration = Migration {
@@ -226,11 +226,10 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
     }
     let selection = Selection::of(&migration);
     let mut plan = plan::make(services, alias, &selection, check).await?;
-    plan.require_accepted(&selection)?;
     plan.require_movable(&migration)?;
     definition_sync::make_room(services, context, alias, &migration).await?;
     definitions::copy(services, context, &mut plan).await;
-    plan.require_accepted(&selection)?;
+    plan.require_movable(&migration)?;
     let CutoverRequest { drain_timeout, pushes, keeps_versions, .. } = request;
     let user = if let Subject::User(user) = &context.subject { Some((**user).clone()) } else { None };
     let policies = definitions::policies(&plan);

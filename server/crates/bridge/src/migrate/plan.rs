@@ -85,6 +85,19 @@ impl Item {
         let reasons = refusals(&self.notes);
         (!reasons.is_empty()).then(|| format!("{} [{}]: {}", self.kind, self.name, reasons.join(", ")))
     }
+
+    /// Returns what the ledger calls it when it is skipped.
+    pub(super) fn subject(&self) -> String {
+        if self.kind == Self::INDEX { self.name.clone() } else { format!("{} [{}]", self.kind, self.name) }
+    }
+
+    /// Returns its refusal, unless the last start has skipped it. An index that was accepted since is not skipped either.
+    pub(super) fn unskipped_refusal(&self, migration: &Migration) -> Option<String> {
+        let (refusal, subject) = (self.refusal()?, self.subject());
+        let is_skipped = migration.skips(&subject) && !migration.indices.contains_key(&subject);
+        let advice = if migration.skips_refused { " (the last start has not skipped it; repeat that to go on without it)" } else { "" };
+        (!is_skipped).then(|| format!("{refusal}{advice}"))
+    }
 }
 
 /// What a migration would do.
@@ -105,8 +118,8 @@ impl Plan {
         self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict != Verdict::Refused).map(|item| &item.name)
     }
 
-    pub(super) fn refused_indices(&self) -> impl Iterator<Item = &String> {
-        self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict == Verdict::Refused).map(|item| &item.name)
+    pub(super) fn refused_subjects(&self) -> BTreeSet<String> {
+        self.items.iter().filter(|item| item.verdict == Verdict::Refused).map(Item::subject).collect()
     }
 
     pub(super) fn require_accepted(&self, selection: &Selection) -> Result<()> {
@@ -114,10 +127,9 @@ impl Plan {
         if reasons.is_empty() || selection.skips_refused { Ok(()) } else { Err(Error::Validation { reasons }) }
     }
 
-    /// Fails if an index is refused that was accepted before, because only another start skips that.
+    /// Fails if anything is refused that the last start has not skipped.
     pub(super) fn require_movable(&self, migration: &Migration) -> Result<()> {
-        let followed = self.items.iter().filter(|item| item.kind == Item::INDEX && migration.indices.contains_key(&item.name));
-        let reasons: Vec<String> = followed.filter_map(Item::refusal).collect();
+        let reasons: Vec<String> = self.items.iter().filter_map(|item| item.unskipped_refusal(migration)).collect();
         if reasons.is_empty() { Ok(()) } else { Err(Error::Validation { reasons }) }
     }
 }
