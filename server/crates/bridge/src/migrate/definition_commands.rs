@@ -1,6 +1,7 @@
 //! The changes of definitions as commands, so that they can be applied in one step with those of the aliases.
 
 use super::plan::Item;
+use super::priorities;
 use tandem_action::admin::templates;
 use tandem_common::Context;
 use tandem_following::definitions::script_of;
@@ -16,7 +17,8 @@ pub(super) fn of(context: &Context, present: &Templates, gone: &[(Kind, String)]
     let deletions: Vec<Command> = gone.iter().filter_map(|(kind, name)| deletion(*kind, name.clone())).collect();
     // A template that is gone may be in the way of its successor, or be needed until that is stored.
     let mut commands = deletions.clone();
-    commands.extend(items.iter().filter_map(|item| storing(context, &mut planned, item)));
+    let aside = priorities::make_way_here(&planned, items.iter().copied());
+    commands.extend(aside.iter().chain(items.iter().copied()).filter_map(|item| storing(context, &mut planned, item)));
     commands.extend(deletions);
     commands
 }

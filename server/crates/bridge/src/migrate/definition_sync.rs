@@ -9,7 +9,7 @@ use super::phases::{Work, is_lasting};
 use super::plan::Item;
 use super::step::Step;
 use super::survey::Survey;
-use super::{definition_commands, waves};
+use super::{definition_commands, priorities, waves};
 use crate::push::target::FENCE;
 use crate::translate::{Product, Verdict};
 use crate::{Connection, Method, encode};
@@ -275,6 +275,12 @@ fn changes(state: &ClusterState, migration: &Migration) -> Vec<Change> {
     first.into_iter().chain(stored).chain(last.into_iter().rev()).collect()
 }
 
+/// Returns the index templates that the changes store. Pure.
+fn index_templates(changes: &[Change]) -> BTreeMap<String, Value> {
+    let templates = changes.iter().filter(|change| change.kind == Kind::IndexTemplate);
+    templates.filter_map(|change| Some((change.name.clone(), change.body.clone()?))).collect()
+}
+
 /// Sends the old cluster the definitions that have changed here. What it refuses is noted, and tried again the next time.
 #[tandem_common::boxed]
 pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
@@ -282,8 +288,9 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     if work.migration.ledger.digests.is_none() {
         note_sent(&state, work.migration);
     }
-    let mut refused = BTreeMap::new();
-    for change in changes(&state, work.migration) {
+    let (changes, mut refused) = (changes(&state, work.migration), BTreeMap::new());
+    priorities::make_way_there(&work.connection, &index_templates(&changes)).await?;
+    for change in changes {
         let method = if change.body.is_some() { Method::PUT } else { Method::DELETE };
         match work.connection.json(method, &change.path, change.body.as_ref()).await {
             Err(error) if !is_lasting(&error) => return Err(error),

@@ -1,7 +1,7 @@
 //! The scripts, pipelines, templates and policies of an old cluster: reading, judging and storing them.
 
 use super::plan::{Item, Plan, PolicyCheck};
-use super::{cluster_settings, in_use};
+use super::{cluster_settings, in_use, priorities};
 use crate::Connection;
 use crate::push::target::FENCE;
 use crate::translate::{self, Note, Product, ServerVersion, Verdict};
@@ -23,7 +23,7 @@ pub(super) const SCRIPT: &str = Kind::Script.name();
 pub(super) const INGEST_PIPELINE: &str = Kind::IngestPipeline.name();
 const SEARCH_PIPELINE: &str = Kind::SearchPipeline.name();
 const COMPONENT_TEMPLATE: &str = Kind::ComponentTemplate.name();
-const INDEX_TEMPLATE: &str = Kind::IndexTemplate.name();
+pub(super) const INDEX_TEMPLATE: &str = Kind::IndexTemplate.name();
 const LEGACY_TEMPLATE: &str = Kind::LegacyTemplate.name();
 pub(super) const POLICY: &str = Kind::Policy.name();
 const ILM_POLICY: &str = "ilm_policy";
@@ -212,6 +212,11 @@ fn validate(services: &CcrServices, kind: &str, name: &str, body: &Value, known:
 /// Stores the definitions that the plan accepts, but for the policies. One that fails after all becomes refused.
 pub(super) async fn copy(services: &CcrServices, context: &Context, plan: &mut Plan) {
     cluster_settings::copy(services, context, plan).await;
+    let aside = priorities::make_way_here(&services.cluster.state().templates, plan.items.iter());
+    for item in &aside {
+        // A failure shows when the template that needs the priority is stored.
+        let _ = put(services, context, item, None).await;
+    }
     for item in &mut plan.items {
         if item.verdict != Verdict::Refused
             && item.kind != POLICY

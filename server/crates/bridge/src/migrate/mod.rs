@@ -30,6 +30,7 @@ mod peculiar;
 mod phases;
 pub mod plan;
 mod policies;
+mod priorities;
 pub mod rollback;
 mod set_aside;
 pub mod status;
