@@ -122,6 +122,8 @@ pub struct Ledger {
     pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
     /// What the plan of the last start has refused: the names of indices, and `kind [name]` for the rest.
     pub skipped: BTreeSet<String>,
+    /// When the cut-over took the last definitions, in epoch milliseconds.
+    pub cutover_millis: Option<i64>,
     /// The selected indices that the cut-over has left to the old cluster.
     pub left_behind: Option<BTreeSet<String>>,
     /// The indices here whose counterparts are being created, by name.
@@ -134,7 +136,7 @@ pub struct Ledger {
     pub only_blocked: BTreeMap<String, WriteMark>,
     /// The selected indices that this cluster had of its own at the start. They do not go back, and all others do.
     pub own: Option<BTreeSet<IndexUuid>>,
-    /// The aliases that the old indices have had since the cut-over.
+    /// The aliases that the old indices have had since the start, and the names of deleted ones. The cut-over begins the list anew.
     pub aliases: BTreeSet<String>,
     /// The settings and definitions that the old cluster has refused, each with the reason.
     pub refused: BTreeMap<String, String>,

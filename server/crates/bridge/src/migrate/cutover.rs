@@ -15,6 +15,7 @@ use serde_json::Map;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::block;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{Error, Result, join_in_batches, poll_until};
 use tandem_following::{api, write_aliases};
@@ -203,6 +204,8 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
     let state = work.services.cluster.state();
     definition_sync::note_sent(&state, work.migration);
     index_settings::note_sent(&state, work.migration);
+    work.migration.ledger.cutover_millis = Some(clock::wall_millis());
+    work.migration.ledger.aliases.clear();
     Ok(Attempt::Done(Phase::Promoting))
 }
 

@@ -3,7 +3,7 @@
 //! A policy would act on a fenced index too. So it is sent only by a rollback, and an index gets it only once the old cluster is open.
 
 use super::definitions::POLICY;
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, failed, is_lasting};
 use super::way_back::present;
 use crate::follower::lists;
 use crate::{Connection, Method, encode};
@@ -34,8 +34,9 @@ fn changes(state: &ClusterState, migration: &Migration) -> BTreeMap<String, Valu
     let sent = migration.ledger.digests.as_ref().and_then(|digests| digests.get(POLICY)).unwrap_or(&none);
     let mut ids: BTreeSet<&String> = indices.iter().filter_map(|index| policy_of(state, index)).collect();
     ids.extend(migration.policies.keys().chain(sent.keys()));
+    let since_millis = migration.ledger.cutover_millis.unwrap_or(migration.started_millis);
     for (id, policy) in &state.lifecycle.policies {
-        let is_new = policy.definition["last_updated_time"].as_i64().is_some_and(|millis| millis >= migration.started_millis);
+        let is_new = policy.definition["last_updated_time"].as_i64().is_some_and(|millis| millis >= since_millis);
         ids.extend((is_new && selects(&migration.definitions, id)).then_some(id));
     }
     let mut changes = BTreeMap::new();
@@ -49,12 +50,18 @@ fn changes(state: &ClusterState, migration: &Migration) -> BTreeMap<String, Valu
     changes
 }
 
+/// Whether the policy with this id in the old cluster is one that has moved here, or was sent from here. Pure.
+fn is_shared(migration: &Migration, id: &str) -> bool {
+    let sent = migration.ledger.digests.as_ref().and_then(|digests| digests.get(POLICY));
+    migration.policies.contains_key(id) || sent.is_some_and(|sent| sent.contains_key(id))
+}
+
 /// Stores and deletes policies in the old cluster. What it refuses is noted.
 #[tandem_common::boxed]
 pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     let mut refused = BTreeMap::new();
     for (id, policy) in changes(&work.services.cluster.state(), work.migration) {
-        match send_one(&work.connection, &id, &policy).await {
+        match send_one(work, &id, &policy).await {
             Ok(()) => {
                 let digests = work.migration.ledger.digests.get_or_insert_default();
                 digests.entry(POLICY.to_owned()).or_default().insert(id, digest(&policy));
@@ -69,9 +76,13 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
 }
 
 #[tandem_common::boxed]
-async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<()> {
+async fn send_one(work: &Work<'_>, id: &str, policy: &Value) -> Result<()> {
+    let connection = &work.connection;
     let mut path = format!("{API}/policies/{}", encode(id));
     match connection.fetch(&path).await {
+        Ok(_) if !is_shared(work.migration, id) => {
+            return Err(failed("it has a policy of that name which has not moved, and is not overwritten".to_owned()));
+        }
         Ok(_) if policy.is_null() => return connection.json(Method::DELETE, &path, None).await.map(drop),
         Ok(found) => path = format!("{path}?if_seq_no={}&if_primary_term={}", found["_seq_no"], found["_primary_term"]),
         Err(error) if error.status() != 404 => return Err(error),
@@ -89,7 +100,11 @@ pub(super) async fn attach(work: &mut Work<'_>) {
         // One that has not moved still manages the old index.
         let moved = work.migration.indices[&index.name].policy.as_ref().filter(|id| work.migration.policies.contains_key(*id));
         let ours = policy_of(&state, &index);
-        if let Some(push) = state.pushes.get(&index.uuid).filter(|_| ours != moved) {
+        // The old cluster may have quite another policy of that name.
+        let is_refused =
+            |id: &String| !is_shared(work.migration, id) && work.migration.ledger.refused.contains_key(&format!("{POLICY} [{id}]"));
+        let is_due = ours != moved && !ours.is_some_and(is_refused);
+        if let Some(push) = state.pushes.get(&index.uuid).filter(|_| is_due) {
             wanted.entry(ours.cloned()).or_default().insert(push.target.clone());
         }
     }
