@@ -6,7 +6,7 @@
 use super::phases::{Attempt, Work, failed};
 use super::step::Step;
 use super::survey::{self, OldIndex, Survey};
-use super::{definition_sync, inventory};
+use super::{definition_sync, inventory, staying_aliases};
 use crate::follower;
 use crate::streams::Streams;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,19 +39,23 @@ pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
 #[tandem_common::boxed]
 pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lacking> {
     let gone = gone_copies(work, old).await?;
+    let before = copies(&work.services.cluster.state(), work);
+    staying_aliases::note(work.migration, &before, old);
     work.migration.indices.retain(|name, _| old.contains_key(name));
     work.migration.ledger.closed.retain(|name| old.contains_key(name) || super::set_aside::is_clone(name));
     if work.services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
         // A copy could not be restored yet, and each follower takes its own aliases.
         let mut problems = start_missing(work, old).await?;
         problems.extend(gone.iter().map(|index| format!("[{}] was deleted in the old cluster; stop and delete its copy", index.name)));
+        problems.extend(staying_aliases::find(work, old).await?);
         let definitions = definition_sync::take_when_due(work, old, Step::default()).await?;
         return Ok(Lacking { problems, definitions, held_aliases: BTreeSet::new() });
     }
     let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| old.contains_key(&index.name));
     planted!(MigrationKeepsDeleted, deleted.clear());
     work.submit(Step::deleting(&made_anew)).await?;
-    let problems = start_missing(work, old).await?;
+    let mut problems = start_missing(work, old).await?;
+    problems.extend(staying_aliases::find(work, old).await?);
     let held_aliases = held_aliases(work, old).await?;
     let is_held = |index: &IndexMetadata| index.aliases.keys().chain([&index.name]).any(|name| held_aliases.contains(name));
     deleted.retain(|index| !is_held(index));

@@ -34,6 +34,7 @@ mod priorities;
 pub mod rollback;
 mod set_aside;
 pub mod status;
+mod staying_aliases;
 mod step;
 mod strayed_aliases;
 mod survey;
@@ -180,6 +181,8 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     let skipped = plan.refused_subjects();
     let waves = before.map(|before| waves::finished(before)).unwrap_or_default();
     let (now, running) = (clock::wall_millis(), before.filter(|before| before.phase == Phase::Following));
+    let unchanged = running.filter(|running| running.patterns == selection.indices && !selection.skips_refused);
+    let aliases = unchanged.map(|running| running.ledger.aliases.clone()).unwrap_or_default();
     let migration = Migration {
         revision: 0,
         phase: Phase::Following,
@@ -197,7 +200,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         user: None,
         detail: None,
         failure: None,
-        ledger: Ledger { copied, skipped, closed, only_blocked, own, waves, finished, ..Ledger::default() },
+        ledger: Ledger { copied, skipped, closed, only_blocked, own, aliases, waves, finished, ..Ledger::default() },
     };
     retry_on_conflict(context, || async {
         let state = services.cluster.state();

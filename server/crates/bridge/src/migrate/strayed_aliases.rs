@@ -40,7 +40,16 @@ fn holders(state: &ClusterState, migration: &Migration) -> Vec<Holder> {
     holders
 }
 
-/// Returns an obstacle for each of them, unless it is the same in the old cluster, as for an index of an earlier wave.
+/// Returns an obstacle for each index outside that has taken the name of an alias since the cut-over. Pure.
+fn taken_outside(state: &ClusterState, migration: &Migration) -> Vec<String> {
+    let since_millis = migration.ledger.cutover_millis.unwrap_or(migration.started_millis);
+    let named = migration.ledger.aliases.iter().filter_map(|alias| state.indices.get(alias));
+    let outside = named.filter(|index| index.creation_date >= since_millis && !migration.selects(&index.name));
+    let advice = "reindex or clone it to a selected name, delete it, and give that index the alias";
+    outside.map(|index| format!("the alias [{}] has become an index that is not part of the migration; {advice}", index.name)).collect()
+}
+
+/// Returns an obstacle for each of the [`holders`], unless it is the same in the old cluster, as for an index of an earlier wave.
 #[tandem_common::boxed]
 pub(super) async fn find(work: &Work<'_>) -> Result<Vec<String>> {
     let (holders, mut obstacles) = (holders(&work.services.cluster.state(), work.migration), Vec::new());
@@ -54,5 +63,6 @@ pub(super) async fn find(work: &Work<'_>) -> Result<Vec<String>> {
             ));
         }
     }
+    obstacles.extend(taken_outside(&work.services.cluster.state(), work.migration));
     Ok(obstacles)
 }

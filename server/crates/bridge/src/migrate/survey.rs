@@ -30,6 +30,13 @@ pub(super) struct OldIndex {
 }
 
 impl OldIndex {
+    /// Reads one index of the answer to `GET /{index}?flat_settings=true`. Pure.
+    pub(super) fn parse(name: &str, index: &Value, has_types: bool) -> Self {
+        let aliases = index["aliases"].as_object().into_iter().flatten();
+        let aliases = aliases.map(|(alias, body)| (alias.clone(), AliasMetadata::from_json(body))).collect();
+        Self { name: name.to_owned(), target: Target::parse(index, has_types), aliases }
+    }
+
     /// Pure.
     pub(super) fn is_closed(&self) -> bool {
         self.target.settings[VERIFIED_BEFORE_CLOSE.key] == "true"
@@ -77,10 +84,8 @@ pub(super) async fn of(services: &CcrServices, connection: &Connection, patterns
     let renamed = if asks_streams { Streams::fetch(connection).await?.renamed(&state, version, patterns) } else { Renamed::default() };
     let read = |(there, index): (&String, &Value)| {
         let name = renamed.name_here(&state, connection.alias(), version, there).filter(|name| selects_index(patterns, name))?;
-        let target = Some(Target::parse(index, version.has_types())).filter(|target| !target.uuid.is_empty())?;
-        let aliases = index["aliases"].as_object().into_iter().flatten();
-        let aliases = aliases.map(|(alias, body)| (alias.clone(), AliasMetadata::from_json(body))).collect();
-        Some((name, OldIndex { name: there.clone(), target, aliases }))
+        let found = OldIndex::parse(there, index, version.has_types());
+        (!found.target.uuid.is_empty()).then_some((name, found))
     };
     Ok(answer.as_object().into_iter().flatten().filter_map(read).collect())
 }
