@@ -47,7 +47,7 @@ pub enum RetiredReason {
     Conflict(String),
     /// The index that it followed was restored from a snapshot.
     Restored,
-    /// A migration has gone on without the index that it followed, which was closed or red. From feature level 11.
+    /// A migration has gone on without the index that it followed, which was closed, red, or no longer selected. From feature level 11.
     LeftBehind,
 }
 
@@ -59,7 +59,7 @@ impl std::fmt::Display for RetiredReason {
             Self::OtherHistory => f.write_str("it shares no history with the leader's index of that name"),
             Self::Conflict(error) => write!(f, "its mapping conflicts with the leader's: {error}"),
             Self::Restored => f.write_str("its leader index was restored from a snapshot"),
-            Self::LeftBehind => f.write_str("its leader index was closed or red, and the migration has gone on without it"),
+            Self::LeftBehind => f.write_str("its leader index was closed, red or left out, and the migration has gone on without it"),
         }
     }
 }

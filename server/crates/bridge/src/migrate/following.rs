@@ -15,6 +15,7 @@ use tandem_common::{Result, feature_level, planted};
 use tandem_following::api::StartRequest;
 use tandem_state::command::{AliasChange, Command};
 use tandem_state::migration::{Migration, Phase};
+use tandem_state::streams::split_backing_name;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata};
 
 /// What keeps the indices here from being as in the old cluster.
@@ -51,9 +52,9 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
         let definitions = definition_sync::take_when_due(work, old, Step::default()).await?;
         return Ok(Lacking { problems, definitions, held_aliases: BTreeSet::new() });
     }
-    let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| old.contains_key(&index.name));
+    let (made_anew, mut deleted): (Vec<_>, Vec<_>) = gone.into_iter().partition(|index| is_in_the_way(index, old));
     planted!(MigrationKeepsDeleted, deleted.clear());
-    work.submit(Step::deleting(&made_anew)).await?;
+    work.submit(Step { aliases: aliases_in_the_way(&before, &made_anew, old), ..Step::deleting(&made_anew) }).await?;
     let mut problems = start_missing(work, old).await?;
     problems.extend(staying_aliases::find(work, old).await?);
     let held_aliases = held_aliases(work, old).await?;
@@ -69,6 +70,26 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
         Vec::new()
     };
     Ok(Lacking { problems, definitions, held_aliases })
+}
+
+/// Whether an index or a data stream of the old cluster has this name. Pure.
+fn is_needed(name: &str, old: &Survey) -> bool {
+    old.contains_key(name) || old.values().any(|there| there.target.stream.as_deref() == Some(name))
+}
+
+/// Whether the copy of a deleted index holds a name that a new copy needs: its own, or that of its data stream. Pure.
+fn is_in_the_way(index: &IndexMetadata, old: &Survey) -> bool {
+    is_needed(&index.name, old) || split_backing_name(&index.name).is_some_and(|(stream, _)| old.contains_key(stream))
+}
+
+/// Returns what takes the aliases whose names new copies need from the copies that are not `dropped`. Pure.
+fn aliases_in_the_way(copies: &[Arc<IndexMetadata>], dropped: &[Arc<IndexMetadata>], old: &Survey) -> Vec<AliasChange> {
+    let mut changes = Vec::new();
+    for index in copies.iter().filter(|index| dropped.iter().all(|other| other.uuid != index.uuid)) {
+        let needed = index.aliases.keys().filter(|alias| is_needed(alias, old));
+        changes.extend(needed.map(|alias| AliasChange::Remove { uuid: index.uuid.clone(), alias: alias.clone() }));
+    }
+    changes
 }
 
 /// Returns the selected followers, but for those that a group looks after.

@@ -104,6 +104,13 @@ pub(super) fn is_ours(state: &ClusterState, alias: &str, name: &str) -> bool {
     is_followed(state, alias, name) || is_rolled_back(state, alias, name)
 }
 
+/// Whether a name is that of an alias or a data stream of such copies alone. They give it up. Pure.
+fn is_held_by_copies(state: &ClusterState, alias: &str, name: &str) -> bool {
+    let mut holders: Vec<&String> = state.alias(name).into_iter().map(|index| &index.name).collect();
+    holders.extend(state.data_streams.get(name).into_iter().flat_map(|stream| &stream.indices));
+    !holders.is_empty() && holders.iter().all(|holder| is_ours(state, alias, holder))
+}
+
 /// Finds every reason why an index would not be the same here.
 ///
 /// # Errors
@@ -132,7 +139,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
     }
     notes.extend(peculiar::notes(&described["settings"]));
     let state = services.cluster.state();
-    let is_ours = is_ours(&state, connection.alias(), name);
+    let is_ours = is_ours(&state, connection.alias(), name) || is_held_by_copies(&state, connection.alias(), name);
     let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });
     notes.extend(named.err().map(|error| Note::refused("its name in this cluster", &error)));
     if let Some(reason) = &listed.misfit {

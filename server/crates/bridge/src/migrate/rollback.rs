@@ -364,17 +364,23 @@ pub(super) async fn drop_copies(
     let (old, mut dropped) = (survey::of(services, &connection, &selection.indices).await?, BTreeMap::new());
     for index in present(&services.cluster.state(), migration) {
         let name = &index.name;
-        if !is_blocked(&index) || !selects_index(&selection.indices, name) {
+        if !is_blocked(&index) {
             continue;
         }
         let reason = match old.get(name) {
+            // The new migration would not know it as a copy, and a later one needs the name.
+            None if !selects_index(&selection.indices, name) => Some(RetiredReason::LeftBehind),
             None => Some(RetiredReason::NotOnLeader),
             // One that is closed there is followed when it is opened, and needs the name then.
-            Some(there) if !there.is_closed() && plan.accepted_indices().all(|accepted| accepted != name) => continue,
+            Some(there) if !there.is_closed() && plan.accepted_indices().all(|accepted| accepted != name) => {
+                Some(RetiredReason::LeftBehind)
+            }
             Some(there) if migration.ledger.old_uuids.get(name) == Some(&there.target.uuid) => None,
             Some(_) => Some(RetiredReason::OtherHistory),
         };
-        if reason.is_some() {
+        if matches!(reason, Some(RetiredReason::LeftBehind)) {
+            plan.warnings.push(format!("[{name}] stays in the old cluster, and its copy is kept as a retired index."));
+        } else if reason.is_some() {
             plan.warnings.push(format!("The old cluster may lack documents of [{name}], so its copy is kept as a retired index."));
         }
         dropped.insert(index.uuid.clone(), reason);
