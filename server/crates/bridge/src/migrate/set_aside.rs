@@ -1,15 +1,15 @@
-//! Frees the name of an old index that was deleted here, when another index or an alias has taken it. An index that was restored in
-//! place counts as another.
+//! Frees the name of an old index that was deleted here, when another index, an alias or a data stream has taken it. An index that
+//! was restored in place counts as another.
 //!
 //! The old cluster cannot rename an index, and has no undo. So the index is cloned, and gives way only when the clone has its documents.
 
 use super::closed;
 use super::phases::{Work, is_lasting};
-use super::survey::{self, OldIndex, Survey};
-use super::way_back::{CLOSING, blocked, require_acknowledged, selected};
+use super::survey::{self, OldIndex, Survey, counterpart};
+use super::way_back::{CLOSING, alias_action, blocked, require_acknowledged, selected};
 use crate::{Connection, Method, encode};
 use serde_json::{Map, Value};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::settings::catalogue::INDEX_HIDDEN;
 use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
@@ -46,19 +46,62 @@ fn is_deleted(state: &ClusterState, migration: &Migration, name: &str, there: &O
     is_known && there.target.stream.is_none() && is_over
 }
 
-/// Sets aside the deleted indices whose names are in use here again, and takes them out of `old`. Returns why some stay.
+/// Removes the aliases of the old indices that have these names, there and in `old`.
 #[tandem_common::boxed]
-pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<Vec<String>> {
-    let (state, mut in_use, mut obstacles) = (work.services.cluster.state(), BTreeSet::<String>::new(), Vec::new());
-    for index in selected(&state, work.migration) {
-        in_use.extend(index.aliases.keys().chain([&index.name]).cloned());
+async fn remove_aliases(work: &Work<'_>, old: &mut Survey, names: &BTreeSet<String>) -> Result<()> {
+    let (mut actions, mut holders) = (Vec::new(), Vec::new());
+    for name in work.migration.indices.keys() {
+        let Some(there) = counterpart(old, work.migration, name) else { continue };
+        for alias in there.aliases.keys().filter(|alias| names.contains(*alias)) {
+            actions.push(alias_action("remove", there, alias, Value::Null));
+            holders.push(name);
+        }
     }
+    if !actions.is_empty() {
+        let body = Value::from_iter([("actions", Value::Array(actions))]);
+        require_acknowledged(&work.connection, "/_aliases", Some(&body)).await?;
+    }
+    for name in holders {
+        if let Some(there) = old.get_mut(name) {
+            there.aliases.retain(|alias, _| !names.contains(alias));
+        }
+    }
+    Ok(())
+}
+
+/// Frees the names that are in use here again, and takes what had them out of `old`. Returns the names that stay taken, each with why.
+#[tandem_common::boxed]
+pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<BTreeMap<String, String>> {
+    let (state, mut obstacles) = (work.services.cluster.state(), BTreeMap::new());
+    let (mut in_use, mut aliases) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
+    for index in selected(&state, work.migration) {
+        in_use.insert(index.name.clone());
+        in_use.extend(state.data_stream_of(&index.name).map(|(stream, _)| stream.clone()));
+        aliases.extend(index.aliases.keys().cloned());
+    }
+    remove_aliases(work, old, &in_use).await?;
+    in_use.extend(aliases);
+    let streams: BTreeSet<String> = old.values().filter_map(|there| there.target.stream.clone()).collect();
     for name in in_use {
-        let Some(there) = old.get(&name).filter(|there| is_deleted(&state, work.migration, &name, there)) else { continue };
+        // The write index of a data stream cannot be cloned.
+        if streams.contains(&name) && !state.data_streams.contains_key(&name) {
+            let reason = format!("[{name}] is no longer a data stream here; delete the data stream [{name}] in the old cluster");
+            obstacles.insert(name, reason);
+            continue;
+        }
+        let Some(there) = old.get(&name) else { continue };
+        if !is_deleted(&state, work.migration, &name, there) {
+            if !state.indices.contains_key(&name) {
+                let reason = format!("[{name}] is an alias or a data stream here, and an index in the old cluster; delete it there");
+                obstacles.insert(name, reason);
+            }
+            continue;
+        }
         match move_to_clone(work, &name, there).await {
             Ok(()) => _ = old.remove(&name),
             Err(error) if is_lasting(&error) => {
-                obstacles.push(format!("the former index [{name}] keeps its name in the old cluster; delete it there: {error}"));
+                let reason = format!("the former index [{name}] keeps its name in the old cluster; delete it there: {error}");
+                obstacles.insert(name, reason);
             }
             Err(error) => return Err(error),
         }

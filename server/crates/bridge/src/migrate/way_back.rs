@@ -19,6 +19,7 @@ use tandem_common::{Error, IndexUuid, Result};
 use tandem_failover::workflow::retry_on_conflict;
 use tandem_state::migration::{Migration, Phase, selects_index};
 use tandem_state::resolve::IndexNames;
+use tandem_state::streams::split_backing_name;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexState};
 
 /// The subject under which the ledger notes that the old cluster does not close indices.
@@ -90,10 +91,12 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
     let indices = selected(&work.services.cluster.state(), work.migration);
     creating::settle(work, old);
     strayed_aliases::note(work.migration, old);
-    let (mut obstacles, mut has_changed, mut failure) = (set_aside::free_names(work, old).await?, false, None);
+    let taken = set_aside::free_names(work, old).await?;
+    let (mut obstacles, mut has_changed, mut failure) = (Vec::from_iter(taken.values().cloned()), false, None);
     let announced = creating::announce(work, old, &indices);
     for index in indices {
-        if announced.contains(&index.name) || closed::waits(work, &index) {
+        let is_taken = taken.contains_key(split_backing_name(&index.name).map_or(index.name.as_str(), |(stream, _)| stream));
+        if is_taken || announced.contains(&index.name) || closed::waits(work, &index) {
             continue;
         }
         match counterparts::keep_pushed(work, old, &index).await {
@@ -111,7 +114,7 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
     failure.map_or(Ok(()), Err)?;
     index_settings::send(work, old).await?;
     let strayed = strayed_aliases::find(work).await?;
-    let has_aliases = announced.is_empty() && strayed.is_empty() && send_aliases(work, old).await?;
+    let has_aliases = announced.is_empty() && taken.is_empty() && strayed.is_empty() && send_aliases(work, old).await?;
     obstacles.extend(strayed);
     Ok(Mirrored { obstacles, has_aliases })
 }
@@ -120,25 +123,46 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
 #[tandem_common::boxed]
 pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bool> {
     let (state, mut actions) = (work.services.cluster.state(), Vec::new());
-    for index in selected(&state, work.migration) {
+    let (waiting, indices): (Vec<_>, Vec<_>) =
+        selected(&state, work.migration).into_iter().partition(|index| closed::waits(work, index) && !work.migration.has(index));
+    // A new index that is closed has no counterpart yet. An alias that only it has stays where it is, or a write could create an index.
+    let mut held: BTreeSet<String> = waiting.iter().flat_map(|index| index.aliases.keys().cloned()).collect();
+    held.retain(|alias| indices.iter().all(|index| !index.aliases.contains_key(alias)));
+    for index in indices {
         let there = counterpart(old, work.migration, &index.name).filter(|_| work.migration.has(&index));
         let gains = index.aliases.keys().any(|alias| there.is_none_or(|there| !there.aliases.contains_key(alias)));
         if gains && (there.is_none() || is_being_filled(work, &index).await?) {
             return Ok(false);
         }
-        actions.extend(there.map(|there| alias_actions(&state, &index.aliases, there)).unwrap_or_default());
+        let Some(there) = there else { continue };
+        let own = alias_actions(&state, &index.aliases, there);
+        if own.iter().any(|action| action["add"].get("filter").is_some()) {
+            send_fields(work, &index).await?;
+        }
+        actions.extend(own);
     }
     let is_present = |name: &String| state.indices.get(name).is_some_and(|index| work.migration.has(index));
-    let deleted: Vec<String> = work.migration.indices.keys().filter(|name| !is_present(name)).cloned().collect();
+    let mut deleted: Vec<String> = work.migration.indices.keys().filter(|name| !is_present(name)).cloned().collect();
     for there in deleted.iter().filter_map(|name| counterpart(old, work.migration, name)) {
         actions.extend(alias_actions(&state, &BTreeMap::new(), there));
     }
+    actions.retain(|action| action["remove"]["alias"].as_str().is_none_or(|alias| !held.contains(alias)));
+    deleted.retain(|name| old.get(name).is_none_or(|there| there.aliases.keys().all(|alias| !held.contains(alias))));
     if !actions.is_empty() {
         let body = Value::from_iter([("actions", Value::Array(actions))]);
         require_acknowledged(&work.connection, "/_aliases", Some(&body)).await?;
     }
     close(work, old, &deleted).await?;
     Ok(true)
+}
+
+/// Sends the fields that no document has taken along, because the filter of an alias is parsed against them. If they are refused, the
+/// alias may do without.
+#[tandem_common::boxed]
+async fn send_fields(work: &Work<'_>, index: &IndexMetadata) -> Result<()> {
+    let Some(found) = work.services.cluster.state().pushes.get(&index.uuid).cloned() else { return Ok(()) };
+    let sent = push::mapping::send_fields(&work.connection, &found, &index.mapping).await;
+    sent.or_else(|error| if is_lasting(&error) { Ok(()) } else { Err(error) })
 }
 
 /// Whether the push of an index is still sending the documents that it began with.
@@ -151,17 +175,19 @@ async fn is_being_filled(work: &Work<'_>, index: &IndexMetadata) -> Result<bool>
     Ok(shards.iter().any(|shard| shard.position.snapshot.is_some() && shard.pending > 0))
 }
 
+/// Returns one action of `POST /_aliases`. Pure.
+pub(super) fn alias_action(verb: &str, there: &OldIndex, alias: &str, mut body: Value) -> Value {
+    (body["index"], body["alias"]) = (Value::from(there.name.as_str()), Value::from(alias));
+    Value::from_iter([(verb, body)])
+}
+
 /// Returns the actions that give an old index these aliases. It keeps one that no copy could have, because an index has its name. Pure.
 fn alias_actions(state: &ClusterState, wanted: &BTreeMap<String, AliasMetadata>, there: &OldIndex) -> Vec<Value> {
-    let action = |verb: &str, alias: &String, mut body: Value| {
-        (body["index"], body["alias"]) = (Value::from(there.name.as_str()), Value::from(alias.as_str()));
-        Value::from_iter([(verb, body)])
-    };
     let removed = there.aliases.keys().filter(|alias| !wanted.contains_key(*alias) && !state.indices.contains_key(*alias));
     let added = wanted.iter().filter(|(alias, ours)| there.aliases.get(*alias).map(AliasMetadata::to_json) != Some(ours.to_json()));
     removed
-        .map(|alias| action("remove", alias, Value::Null))
-        .chain(added.map(|(alias, ours)| action("add", alias, ours.to_json())))
+        .map(|alias| alias_action("remove", there, alias, Value::Null))
+        .chain(added.map(|(alias, ours)| alias_action("add", there, alias, ours.to_json())))
         .collect()
 }
 

@@ -18,7 +18,7 @@ const OPTIONS: [&str; 7] =
 const NOT_COMPARED: [&str; 4] = ["properties", "fields", "type", "method"];
 
 /// Sends what the target needs to take the documents.
-pub(super) async fn send_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
+pub(crate) async fn send_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
     let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
     put_fields(connection, push, &here, &target).await?;
     let is_strict = |mappings: &Value| mappings["dynamic"].as_str().map(|dynamic| dynamic.starts_with("strict"));
