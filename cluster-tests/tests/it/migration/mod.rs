@@ -6,6 +6,7 @@ mod dated;
 mod evidence;
 mod left_behind;
 mod many;
+mod names;
 mod night;
 mod old;
 mod planted;

@@ -1,0 +1,114 @@
+//! Names that change their kind or leave the migration, templates that swap priorities, and policies that have not moved.
+
+use super::old::Old;
+use super::walk::migrate;
+use super::{LIMIT, create, moved, node_beside, sources, status_of, write};
+use serde_json::{Value, json};
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const POLICY: &str = "/_plugins/_ism/policies/p";
+
+fn create_with_alias(node: &TestNode, index: &str, alias: &str) {
+    node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}, "aliases": {alias: {}}})));
+}
+
+fn move_alias(node: &TestNode, alias: &str, from: &str, to: &str) {
+    let actions = json!([{"remove": {"index": from, "alias": alias}}, {"add": {"index": to, "alias": alias}}]);
+    node.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
+}
+
+fn create_stream(node: &TestNode, name: &str) {
+    node.must(200, "PUT", &format!("/_index_template/{name}"), Some(&json!({"index_patterns": [name], "data_stream": {}})));
+    node.must(201, "PUT", &format!("/{name}/_create/1"), Some(&json!({"@timestamp": "2024-01-15"})));
+}
+
+fn put_priorities(node: &TestNode, priorities: &[(&str, u32)]) {
+    for (name, priority) in priorities {
+        node.must(200, "PUT", &format!("/_index_template/{name}"), Some(&json!({"index_patterns": ["l*"], "priority": priority})));
+    }
+}
+
+/// Gives `x` the priority 2, and `y` 1, which had them the other way round.
+fn swap_priorities(node: &TestNode) {
+    put_priorities(node, &[("x", 3), ("y", 1), ("x", 2)]);
+}
+
+fn priorities(node: &TestNode) -> [Value; 2] {
+    let template = |name: &str| node.must(200, "GET", &format!("/_index_template/{name}"), None);
+    ["x", "y"].map(|name| template(name)["index_templates"][0]["index_template"]["priority"].clone())
+}
+
+fn put_policy(node: &TestNode, description: &str) {
+    let states = json!([{"name": "s", "actions": [], "transitions": []}]);
+    node.must(201, "PUT", POLICY, Some(&json!({"policy": {"description": description, "default_state": "s", "states": states}})));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    create_with_alias(&old.node, "a-1", "w");
+    create(&old.node, "b", 1, 0);
+    put_priorities(&old.node, &[("x", 1), ("y", 2)]);
+    migrate(&node, 0, &["start", "a-*", "--skip-refused", "--wait"]);
+    old.node.must(200, "PUT", "/a-bare", Some(&json!({"mappings": {"_source": {"enabled": false}}})));
+    assert!(migrate(&node, 1, &["cutover", "--yes"]).contains("index [a-bare]"));
+    old.node.must(200, "DELETE", "/a-bare", None);
+    move_alias(&old.node, "w", "a-1", "b");
+    assert!(migrate(&node, 1, &["cutover", "--yes"]).contains("[w] now leads to [b]"));
+    swap_priorities(&old.node);
+    for step in ["start * --wait", "cutover --yes", "rollback --yes"] {
+        migrate(&node, 0, &Vec::from_iter(step.split(' ')));
+    }
+    assert_eq!(priorities(&node), [2, 1]);
+
+    old.node.must(200, "DELETE", "/b/_alias/w", None);
+    write(&old.node, "w", 1..3, "an index now");
+    write(&old.node, "a-1", 1..3, "late");
+    for step in ["start w --wait", "cutover --yes", "finish --yes", "start * --wait"] {
+        migrate(&node, 0, &Vec::from_iter(step.split(' ')));
+    }
+    eventually(LIMIT, "both waves are here", || ["w", "a-1"].iter().all(|name| sources(&node, name) == sources(&old.node, name)));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept() {
+    let (old, node) = moved("", |old| {
+        create_with_alias(old, "v1", "was-alias");
+        create_with_alias(old, "v2", "w");
+        create(old, "was-index", 1, 0);
+        create_stream(old, "was-stream");
+        put_priorities(old, &[("x", 1), ("y", 2)]);
+    });
+    put_policy(&old.node, "original");
+    put_policy(&node, "another");
+    old.intercept(|_| Some((503, Value::Null)));
+    node.must(200, "DELETE", "/v1/_alias/was-alias", None);
+    write(&node, "was-alias", 1..3, "an index now");
+    node.must(200, "DELETE", "/was-index", None);
+    create_stream(&node, "was-index");
+    create_with_alias(&node, "shut", "of-shut");
+    node.must(200, "POST", "/shut/_close", None);
+    move_alias(&node, "w", "v2", "v1");
+    swap_priorities(&node);
+    node.must(200, "PUT", "/v2/_mapping", Some(&json!({"properties": {"acl": {"type": "nested"}}})));
+    node.must(200, "PUT", "/v2/_alias/filtered", Some(&json!({"filter": {"nested": {"path": "acl", "query": {"match_all": {}}}}})));
+    old.intercept(|_| None);
+    eventually(LIMIT, "the swap arrives beside a closed index", || status_of(&old.node, "GET", "/v1/_alias/w") == 200);
+    assert_eq!(old.node.must(200, "GET", "/v2/_mapping", None), node.must(200, "GET", "/v2/_mapping", None));
+    assert_eq!(priorities(&old.node), [2, 1]);
+
+    node.must(200, "DELETE", "/_data_stream/was-stream", None);
+    node.must(200, "PUT", "/v1/_alias/was-stream", None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("delete the data stream [was-stream] in the old cluster"));
+    old.node.must(200, "DELETE", "/_data_stream/was-stream", None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("is not overwritten"));
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(old.node.must(200, "GET", POLICY, None)["policy"]["description"], "original");
+    assert_eq!(status_of(&old.node, "GET", "/v1/_alias/was-stream"), 200);
+    for name in ["was-alias", "was-index"] {
+        assert_eq!(sources(&old.node, name), sources(&node, name));
+    }
+}
