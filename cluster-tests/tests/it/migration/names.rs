@@ -18,7 +18,8 @@ fn move_alias(node: &TestNode, alias: &str, from: &str, to: &str) {
 }
 
 fn create_stream(node: &TestNode, name: &str) {
-    node.must(200, "PUT", &format!("/_index_template/{name}"), Some(&json!({"index_patterns": [name], "data_stream": {}})));
+    let template = json!({"index_patterns": [name], "data_stream": {}, "template": {"settings": {"number_of_replicas": 0}}});
+    node.must(200, "PUT", &format!("/_index_template/{name}"), Some(&template));
     node.must(201, "PUT", &format!("/{name}/_create/1"), Some(&json!({"@timestamp": "2024-01-15"})));
 }
 

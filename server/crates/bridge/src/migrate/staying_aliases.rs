@@ -24,7 +24,7 @@ pub(super) fn note(migration: &mut Migration, copies: &[Arc<IndexMetadata>], old
 /// Returns a problem for each index outside that takes the writes to an alias of the migration, or that is all that is left of it.
 #[tandem_common::boxed]
 pub(super) async fn find(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
-    let (mut kept, mut written) = (BTreeSet::new(), BTreeSet::new());
+    let (mut kept, mut written) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
     for (alias, found) in work.migration.indices.keys().filter_map(|name| old.get(name)).flat_map(|there| &there.aliases) {
         kept.insert(alias.clone());
         written.extend((found.is_write_index == Some(true)).then(|| alias.clone()));
@@ -40,7 +40,7 @@ pub(super) async fn find(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String
 /// have yet, is left to the next look.
 #[tandem_common::boxed]
 async fn outside(work: &Work<'_>, old: &Survey, names: &BTreeSet<String>) -> Result<Vec<OldIndex>> {
-    let (migration, mut found) = (&*work.migration, Vec::new());
+    let (migration, mut found) = (&*work.migration, Vec::<OldIndex>::new());
     for list in lists(names) {
         let path = format!("/{list}?flat_settings=true&ignore_unavailable=true&filter_path=*.settings,*.aliases,*.data_stream");
         let answer = work.connection.fetch(&path).await?;

@@ -122,7 +122,7 @@ pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirr
 /// Moves the aliases in one request, and then closes the indices that were deleted here. Returns `false` if that has to wait.
 #[tandem_common::boxed]
 pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bool> {
-    let (state, mut actions) = (work.services.cluster.state(), Vec::new());
+    let (state, mut actions) = (work.services.cluster.state(), Vec::<Value>::new());
     let (waiting, indices): (Vec<_>, Vec<_>) =
         selected(&state, work.migration).into_iter().partition(|index| closed::waits(work, index) && !work.migration.has(index));
     // A new index that is closed has no counterpart yet. An alias that only it has stays where it is, or a write could create an index.
