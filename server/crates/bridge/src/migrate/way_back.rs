@@ -161,7 +161,7 @@ pub(super) async fn send_aliases(work: &mut Work<'_>, old: &Survey) -> Result<bo
 #[tandem_common::boxed]
 async fn send_fields(work: &Work<'_>, index: &IndexMetadata) -> Result<()> {
     let Some(found) = work.services.cluster.state().pushes.get(&index.uuid).cloned() else { return Ok(()) };
-    let sent = push::mapping::send_fields(&work.connection, &found, &index.mapping).await;
+    let sent = push::mapping::send_new_fields(&work.connection, &found, &index.mapping).await;
     sent.or_else(|error| if is_lasting(&error) { Ok(()) } else { Err(error) })
 }
 

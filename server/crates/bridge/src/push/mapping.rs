@@ -18,7 +18,7 @@ const OPTIONS: [&str; 7] =
 const NOT_COMPARED: [&str; 4] = ["properties", "fields", "type", "method"];
 
 /// Sends what the target needs to take the documents.
-pub(crate) async fn send_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
+pub(super) async fn send_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
     let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
     put_fields(connection, push, &here, &target).await?;
     let is_strict = |mappings: &Value| mappings["dynamic"].as_str().map(|dynamic| dynamic.starts_with("strict"));
@@ -109,6 +109,13 @@ fn changed(here: &Value, copied: &Value, there: &Value) -> Map<String, Value> {
         }
     }
     fields
+}
+
+/// Sends only the fields that the target lacks, which is safe at any time.
+#[tandem_common::boxed]
+pub(crate) async fn send_new_fields(connection: &Connection, push: &Push, mapping: &Mapping) -> Result<()> {
+    let (target, here) = (Target::describe(connection, &push.target).await?, mapping.to_json());
+    put_fields(connection, push, &here, &target).await.map(drop)
 }
 
 #[cfg(test)]
