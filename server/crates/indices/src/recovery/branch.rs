@@ -51,12 +51,7 @@ impl IndicesService {
 }
 
 /// Builds the store of a primary of `index` in its empty folder, and opens it.
-pub(crate) async fn fill(
-    indices: &IndicesService,
-    index: &IndexMetadata,
-    shard: u32,
-    open: OpenShard,
-) -> Result<Arc<IndexShard>> {
+pub(crate) async fn fill(indices: &IndicesService, index: &IndexMetadata, shard: u32, open: OpenShard) -> Result<Arc<IndexShard>> {
     let IndexOrigin::Branch { rehearsal, uuid, shards } = &index.origin else { return Err(Error::internal("a branch without a source")) };
     let planned = shards.get(shard as usize).zip(index.shards.get(shard as usize));
     let ((_, seq_no), metadata) = planned.ok_or_else(|| Error::internal("a shard without metadata"))?;

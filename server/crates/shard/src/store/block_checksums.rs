@@ -109,6 +109,8 @@ impl BlockChecksums {
         }
         let mut hasher = BlockHasher::default();
         Verification::begin(file)?.finish(|bytes| hasher.update(bytes))?;
+        // A branch may share the old checksums by a hard link, so they are not overwritten in place.
+        discard(path);
         Ok(hasher.store(path))
     }
 
@@ -230,9 +232,13 @@ mod tests {
         let mut body = vec![1; 4 * BLOCK_BYTES];
         write(&path, &body);
         assert!(is_readable());
+        let branch = folder.path().join("branch.7.del");
+        link(&path, &branch);
+        let shared = fs::read(&cache_path(&branch)).unwrap();
         body[0] = 2;
         write(&path, &body);
         assert!(is_readable());
+        assert_eq!(fs::read(&cache_path(&branch)).unwrap(), shared);
         let stored = fs::read(&cache_path(&path)).unwrap();
         File::open(&cache_path(&path)).unwrap().write_all_at(&[!stored[0]], 0).unwrap();
         assert!(is_readable());
