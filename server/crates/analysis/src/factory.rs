@@ -168,10 +168,8 @@ impl<'s> AnalyzerFactory<'s> {
                 let is_original = self.limits.token_rule == Some(TokenRule::Original);
                 let (own, other) =
                     if is_original { (TokenRule::Original, TokenRule::Revised) } else { (TokenRule::Revised, TokenRule::Original) };
-                synonyms(&settings, before, own).or_else(|_| {
-                    self.has_used_other_rule.set(true);
-                    synonyms(&settings, before, other)
-                })
+                synonyms(&settings, before, own)
+                    .or_else(|_| synonyms(&settings, before, other).inspect(|_| self.has_used_other_rule.set(true)))
             }
             Part::Multiplexer { chains, preserve_original } => {
                 if nesting >= NESTING_MAX {

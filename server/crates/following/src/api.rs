@@ -6,7 +6,7 @@ pub use super::services::StartRequest;
 pub use super::status::status;
 use super::{CcrServices, inquiry, lineage, names, overrides, retired, roles, rules};
 use std::time::Duration;
-use tandem_action::admin::create_index;
+use tandem_action::admin::{create_index, synonym_level};
 use tandem_action::ask::ask;
 use tandem_action::requests::AwaitActive;
 use tandem_analysis::AnalyzerRegistry;
@@ -373,6 +373,7 @@ pub async fn update(cluster: &ClusterService, context: &Context, index: &str, ov
         let mut changed = Settings::clone(&follower.settings);
         changed.apply(&overrides);
         AnalyzerRegistry::new(&changed)?;
+        synonym_level::check(&state, &changed)?;
     }
     let command = ChangeOverrides { follower_index: index.to_owned(), overrides };
     cluster.submit(context, Command::ChangeOverrides(command)).await.map(|_| ())

@@ -11,7 +11,7 @@ use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, CREATION_DATE, INDEX_HIDDEN, INDEX_UUID, INDEX_VERSION_CREATED, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS,
     NUMBER_OF_SHARDS, PROVIDED_NAME, REPLICATION_TYPE, warnings,
 };
-use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings, feature_level};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, Settings};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::Mapping;
 use tandem_mapping::field_types::date_math_names;
@@ -227,9 +227,7 @@ impl NewIndex<'_> {
         }
         let command = self.on_layers(state.confine_aliases(self.name, state.templates.layers(matched, hidden)))?;
         super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
-        if state.feature_level < feature_level::TOKEN_RULE && AnalyzerRegistry::has_revised_synonyms(&command.settings) {
-            state.require_feature_level(feature_level::TOKEN_RULE, "a synonym filter after a filter that stacks tokens")?;
-        }
+        super::synonym_level::check(state, &command.settings)?;
         Ok(command)
     }
 

@@ -4,6 +4,7 @@ use super::restore_plan::{Selected, select, settings_of};
 use super::{completion, submit, with_time};
 use crate::Services;
 use crate::admin::create_index::check_version;
+use crate::admin::synonym_level;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
@@ -89,6 +90,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     for (name, selected) in &targets {
         let record: IndexRecord = repository.require(&selected.listed.record).await?;
         let index = plan.index(name, selected, record)?;
+        synonym_level::check(&state, &index.settings)?;
         // The shards must open. A field that the index kept without indexing it does not make its backup useless.
         let mapping = Arc::clone(&index.mapping);
         blocking::run(move || ShardSchema::check(&mapping, &mapping)).await?;
