@@ -1,9 +1,10 @@
-//! What a snapshot restores after the cut-over goes back.
+//! What a snapshot restores after the cut-over goes back, and no restore opens the cluster that does not lead.
 
 use super::old::Old;
 use super::walk::migrate;
 use super::{LIMIT, MIGRATION, create, node_beside, sources, write};
 use serde_json::json;
+use std::sync::mpsc;
 use tandem_cluster_tests::process::{TestNode, eventually};
 use tempfile::TempDir;
 
@@ -81,4 +82,63 @@ fn restored_indices_go_back_and_what_they_replace_is_kept() {
     let clone = names.find(|name| name.starts_with(".tandem-deleted-written-")).expect("the status lists the clone");
     old.node.must(200, "POST", &format!("/{clone}/_open"), None);
     assert_eq!(sources(&old.node, clone)["undone"], json!({"n": 666}));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
+    let (old, node, _folder) = with_repository();
+    let document = json!({});
+    for name in ["a", "b", "frozen"] {
+        create(&old.node, name, 1, 0);
+        write(&old.node, name, 0..10, "first");
+    }
+    old.node.must(200, "PUT", "/a/_alias/w", Some(&json!({"is_write_index": true})));
+    migrate(&node, 0, &["start", "--wait"]);
+    snapshot(&node, "a");
+    migrate(&node, 0, &["cutover", "--yes"]);
+
+    // The snapshot of the follower has the write alias off.
+    node.must(200, "POST", "/a/_close", None);
+    restore(&node, "a");
+    node.must(201, "POST", "/w/_doc", Some(&document));
+
+    // The old [b] seems restored in place: it has another history.
+    let uuid_of_b = || old.node.client().json("GET", "/b/_settings", None).unwrap().1["b"]["settings"]["index"]["uuid"].clone();
+    let uuid = uuid_of_b();
+    let text = format!(r#""index.uuid":{uuid}"#).leak();
+    old.replace(text, format!(r#""index.history.uuid":"other","index.uuid": {uuid}"#).leak().as_bytes());
+    node.must(200, "PUT", "/frozen/_block/read_only", None);
+    eventually(LIMIT, "the restored index gives way", || uuid_of_b() != uuid);
+
+    let (client, (noted, answers)) = (node.client(), mpsc::channel());
+    old.intercept(move |request| {
+        let body = String::from_utf8_lossy(request.body.as_deref().unwrap_or_default());
+        if request.target.ends_with("/_settings") && body.contains(r#""index.blocks.read_only":"true""#) {
+            let close = client.json("POST", "/a/_close", None).unwrap().0;
+            let _ = noted.send((close, client.json("PUT", "/a/_settings", Some(&json!({"index.blocks.write": null}))).unwrap().0));
+        }
+        None
+    });
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(answers.recv_timeout(LIMIT), Ok((403, 403)), "the rollback was disturbed");
+    old.intercept(|_| None);
+    assert_eq!(sources(&old.node, "b"), sources(&node, "b"));
+    old.node.must(201, "POST", "/w/_doc", Some(&document));
+    old.node.must(403, "POST", "/frozen/_doc", Some(&document));
+    node.must(200, "POST", "/a/_close", None);
+    node.must(403, "POST", "/_snapshot/r/a/_restore", Some(&json!({"indices": "a"})));
+
+    // So a snapshot from after the cut-over would restore it.
+    old.node.must(200, "PUT", "/b/_settings", Some(&json!({"index.default_pipeline": "tandem-fence"})));
+    assert!(migrate(&node, 1, &["start"]).contains("it has the fence of a migration"));
+    old.node.must(200, "PUT", "/b/_settings", Some(&json!({"index.default_pipeline": null})));
+
+    // The copies that the first wave does not select give way to the second.
+    migrate(&node, 0, &["start", "a", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    migrate(&node, 0, &["finish", "--yes"]);
+    write(&old.node, "b", 10..20, "late");
+    migrate(&node, 0, &["start", "*", "--wait"]);
+    eventually(LIMIT, "the stale copy is replaced", || sources(&node, "b") == sources(&old.node, "b"));
 }

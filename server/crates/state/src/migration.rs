@@ -1,7 +1,7 @@
 //! The moves from OpenSearch or Elasticsearch to this cluster.
 
 use crate::streams::split_backing_name;
-use crate::{ClusterState, IndexMetadata};
+use crate::{ClusterState, IndexMetadata, write_aliases};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -114,6 +114,8 @@ pub struct Migration {
 pub struct Ledger {
     /// The UUIDs of the old indices that are known to have the documents of the indices here, by name.
     pub old_uuids: BTreeMap<String, String>,
+    /// The `index.history.uuid` of the old indices that had one at the cut-over, by UUID. A restore in place sets another.
+    pub old_histories: Option<BTreeMap<String, String>>,
     /// The dynamic settings of each index here, as they were at the cut-over or were last sent.
     pub settings: BTreeMap<String, Map<String, Value>>,
     /// The definitions that were copied in either direction, by kind and name. Only these are ever deleted.
@@ -253,6 +255,31 @@ impl ClusterState {
         self.feature_level >= feature_level::MIGRATION_PATTERN
             && migration.is_some_and(|found| !found.phase.leads_here() && found.phase != Phase::RolledBack && found.selects(follower))
     }
+
+    /// Turns the write aliases of moved indices on again that are about to be `restored`. A follower is never a write index, so a snapshot
+    /// from before the cut-over has them off. An alias that has another write index keeps it.
+    pub fn keep_moved_write_aliases(&self, restored: &mut [IndexMetadata]) {
+        let staying = self.indices.values().filter(|index| restored.iter().all(|other| other.name != index.name));
+        let mut taken: BTreeSet<String> = staying.flat_map(|index| write_aliases::of(index)).collect();
+        taken.extend(restored.iter().flat_map(write_aliases::of));
+        // What is so now goes before what was so at the cut-over.
+        let (mut claims, mut earlier_claims) = (Vec::new(), Vec::new());
+        for (number, index) in restored.iter().enumerate() {
+            for migration in self.migrations.values().filter(|migration| migration.has_moved(&index.name)) {
+                let present = self.indices.get(&index.name).map(|closed| write_aliases::of(closed)).unwrap_or_default();
+                claims.extend(present.into_iter().map(|alias| (number, alias)));
+                let noted = migration.indices.get(&index.name).map(|noted| noted.write_aliases.clone()).unwrap_or_default();
+                earlier_claims.extend(noted.into_iter().map(|alias| (number, alias)));
+            }
+        }
+        for (number, alias) in claims.into_iter().chain(earlier_claims) {
+            if let Some(found) = restored[number].aliases.get_mut(&alias).filter(|found| found.is_write_index == Some(false))
+                && taken.insert(alias)
+            {
+                found.is_write_index = Some(true);
+            }
+        }
+    }
 }
 
 impl Migration {
@@ -266,9 +293,19 @@ impl Migration {
         self.skips_refused && (self.ledger.own.is_none() || self.ledger.skipped.contains(subject))
     }
 
+    /// Whether this migration or an earlier wave has given this cluster the writes to the name of an index.
+    fn has_moved(&self, name: &str) -> bool {
+        (self.phase.leads_here() && self.selects(name)) || self.ledger.finished.iter().any(|wave| selects_index(&wave.patterns, name))
+    }
+
     /// Whether `index` is one of its indices, and not another of the same name.
     pub fn has(&self, index: &IndexMetadata) -> bool {
         self.indices.get(&index.name).is_some_and(|noted| noted.uuid.as_ref() == Some(&index.uuid))
+    }
+
+    /// Whether a rollback has left `index` to fall behind its namesake in the old cluster.
+    pub fn has_left(&self, index: &IndexMetadata) -> bool {
+        self.phase == Phase::RolledBack && self.has(index)
     }
 }
 

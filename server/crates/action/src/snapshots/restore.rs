@@ -96,6 +96,9 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         blocking::run(move || ShardSchema::check(&mapping, &mapping)).await?;
         indices.push(index);
     }
+    if !request.strips_write_index {
+        state.keep_moved_write_aliases(&mut indices);
+    }
     if RESTORE_CHECKS_TARGETS.get(&services.settings) {
         indices.iter().try_for_each(|index| check_other_names(services, context, &state, index))?;
     }

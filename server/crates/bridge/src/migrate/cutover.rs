@@ -101,6 +101,7 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
         }
     }
     (work.migration.ledger.old_uuids, work.migration.ledger.left_behind) = (old_uuids, Some(left_behind));
+    work.migration.ledger.old_histories = Some(super::restored_there::histories(&old));
     let marks = last_writes::marks(work, &old).await?;
     last_writes::drain_quiet(work, &marks).await?;
     Ok(Attempt::Done(Phase::StoppingWrites))

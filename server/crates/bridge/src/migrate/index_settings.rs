@@ -52,9 +52,11 @@ pub(super) fn note_sent(state: &ClusterState, migration: &mut Migration) {
     migration.ledger.settings = present(state, migration).iter().map(|index| (index.name.clone(), changeable(index))).collect();
 }
 
-/// Notes that the old index is to have a write block after a rollback if this one has one now. Pure.
+/// Notes that the old index is to have the blocks against writes after a rollback that this one has now. Pure.
 pub(super) fn note_block(index: &IndexMetadata, noted: &mut MigratedIndex) {
-    if was_read_only(noted) {
+    if BLOCKS_READ_ONLY.get(&index.settings) {
+        noted.former_settings.insert(BLOCKS_READ_ONLY.key.to_owned(), Value::from("true"));
+    } else if was_read_only(noted) {
         // The block here stands for that one.
         if BLOCKS_WRITE.get(&index.settings) {
             return;

@@ -1,16 +1,15 @@
 //! Lists the indices of an old cluster, and judges each.
 
 use super::plan::Item;
-use super::{only_blocked, peculiar, unreadable};
+use super::{blocks, only_blocked, peculiar, restored_there, unreadable};
 use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{Result, blocking};
 use tandem_following::CcrServices;
-use tandem_state::migration::{Phase, selects_index};
+use tandem_state::migration::selects_index;
 use tandem_state::streams::split_backing_name;
 use tandem_state::{ClusterState, index_names};
 
@@ -95,8 +94,7 @@ pub(super) async fn list(services: &CcrServices, connection: &Connection, patter
 
 /// Whether the index of this name is what a rollback has left, and nobody has opened it for writes since.
 fn is_rolled_back(state: &ClusterState, alias: &str, name: &str) -> bool {
-    let migration = state.migrations.get(alias).filter(|migration| migration.phase == Phase::RolledBack);
-    migration.zip(state.indices.get(name)).is_some_and(|(migration, index)| migration.has(index) && BLOCKS_WRITE.get(&index.settings))
+    state.migrations.get(alias).zip(state.indices.get(name)).is_some_and(|(migration, index)| blocks::is_stale(state, migration, index))
 }
 
 /// Whether the index of this name is a copy of its namesake in the old cluster, which a migration may replace.
@@ -138,6 +136,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
             .await?;
     }
     notes.extend(peculiar::notes(&described["settings"]));
+    notes.extend(restored_there::refuse_fence(&described["settings"]));
     let state = services.cluster.state();
     let is_ours = is_ours(&state, connection.alias(), name) || is_held_by_copies(&state, connection.alias(), name);
     let named = index_names::validate(name).and_then(|()| if is_ours { Ok(()) } else { index_names::refuse_taken(&state, name) });

@@ -6,6 +6,7 @@
 //! write. The subject of a migration is its patterns: the side that does not lead gets the creations, deletions, aliases and definitions of
 //! the other (`following`, `way_back`), and creates no selected index itself (`fence`).
 
+mod blocks;
 mod closed;
 mod cluster_settings;
 pub mod compare;
@@ -31,6 +32,7 @@ mod phases;
 pub mod plan;
 mod policies;
 mod priorities;
+mod restored_there;
 pub mod rollback;
 mod set_aside;
 pub mod status;

@@ -3,29 +3,27 @@
 //! All that can be refused or can fail comes before the first request that opens the old cluster. Until then a rollback retreats. From
 //! then on it keeps trying, because this cluster cannot know whether the other takes writes.
 
+use super::blocks::{self, is_blocked};
 use super::cutover::{for_each, was_blocked};
 use super::fence::{self, write_block};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, peculiar, policies, set_aside};
+use super::{Plan, Selection, closed, peculiar, policies, restored_there, set_aside};
 use crate::Connection;
 use crate::push::{self, ShardPush};
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tandem_action::admin::{block, put_settings};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCKS_WRITE, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, IndexUuid, Result, Subject, feature_level, planted, poll_until};
 use tandem_following::CcrServices;
 use tandem_following::changes::ask_primaries;
 use tandem_following::drain::{Drain, LOOK_INTERVAL, finish_writes};
+use tandem_state::ClusterState;
 use tandem_state::migration::{Migration, Phase, selects_index};
-use tandem_state::resolve::IndexNames;
 use tandem_state::retired::RetiredReason;
-use tandem_state::{ClusterState, IndexMetadata};
 
 /// The longest that writes are made to wait.
 const HOLD_LIMIT: Duration = Duration::from_secs(5);
@@ -53,10 +51,6 @@ tandem_action::requests! {
         });
         Ok(())
     }
-}
-
-fn is_blocked(index: &IndexMetadata) -> bool {
-    BLOCKS_WRITE.get(&index.settings)
 }
 
 fn present_names(state: &ClusterState, migration: &Migration) -> Vec<String> {
@@ -230,7 +224,7 @@ async fn stop_writes(work: &Work<'_>, names: &[String]) -> Result<Option<String>
         if let Some(detail) = drained.await? {
             return Ok(Some(detail));
         }
-        block::add(services, context, IndexNames { names: open, ..IndexNames::default() }, "write").await?;
+        blocks::put(work, &open).await?;
     }
     let blocked = services.cluster.state();
     let indices = present(&blocked, work.migration);
@@ -270,11 +264,10 @@ async fn unblock(work: &Work<'_>) -> Result<()> {
     let _ = clock::timeout(COURTESY_LIMIT, fenced).await;
     let state = work.services.cluster.state();
     let mut names = present_names(&state, work.migration);
-    names.retain(|name| is_blocked(&state.indices[name]) && !was_blocked(&work.migration.indices[name]));
+    names.retain(|name| BLOCKS_WRITE.get(&state.indices[name].settings) && !was_blocked(&work.migration.indices[name]));
     names.retain(|name| !work.migration.ledger.reopened.contains_key(name));
     if !names.is_empty() {
-        let (indices, body) = (IndexNames { names, ..IndexNames::default() }, Value::from_iter([(BLOCKS_WRITE.key, Value::Null)]));
-        put_settings::execute(work.services, &work.context, indices, body, false).await?;
+        blocks::lift(work, &names).await?;
     }
     Ok(())
 }
@@ -360,13 +353,14 @@ pub(super) async fn drop_copies(
     selection: &Selection,
     plan: &mut Plan,
 ) -> Result<()> {
+    let copies = blocks::stale_copies(&services.cluster.state(), migration);
+    if copies.is_empty() {
+        return Ok(());
+    }
     let connection = Connection::get(services, alias)?;
     let (old, mut dropped) = (survey::of(services, &connection, &selection.indices).await?, BTreeMap::new());
-    for index in present(&services.cluster.state(), migration) {
+    for index in copies {
         let name = &index.name;
-        if !is_blocked(&index) {
-            continue;
-        }
         let reason = match old.get(name) {
             // The new migration would not know it as a copy, and a later one needs the name.
             None if !selects_index(&selection.indices, name) => Some(RetiredReason::LeftBehind),
@@ -375,6 +369,7 @@ pub(super) async fn drop_copies(
             Some(there) if !there.is_closed() && plan.accepted_indices().all(|accepted| accepted != name) => {
                 Some(RetiredReason::LeftBehind)
             }
+            Some(there) if restored_there::was_restored(&migration.ledger, there) => Some(RetiredReason::OtherHistory),
             Some(there) if migration.ledger.old_uuids.get(name) == Some(&there.target.uuid) => None,
             Some(_) => Some(RetiredReason::OtherHistory),
         };

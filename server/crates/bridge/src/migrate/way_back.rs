@@ -2,10 +2,12 @@
 //!
 //! The old cluster has no undo, so it keeps the documents of an index that is deleted here. That loses its aliases, and is closed.
 
+use super::blocks;
 use super::cutover::for_each;
 use super::fence::{self, write_block};
 use super::inventory::is_followed;
 use super::phases::{Attempt, Work, is_lasting};
+use super::restored_there::{shut_out, was_restored};
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
 use super::{closed, counterparts, creating, definition_sync, index_settings, only_blocked, peculiar, set_aside, strayed_aliases, waves};
 use crate::push::{self, target::FENCE};
@@ -13,12 +15,10 @@ use crate::{Connection, Method};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_action::admin::block;
-use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
+use tandem_common::settings::catalogue::BLOCKS_READ_ONLY;
 use tandem_common::{Error, IndexUuid, Result};
 use tandem_failover::workflow::retry_on_conflict;
 use tandem_state::migration::{Migration, Phase, selects_index};
-use tandem_state::resolve::IndexNames;
 use tandem_state::streams::split_backing_name;
 use tandem_state::{AliasMetadata, ClusterState, IndexMetadata, IndexState};
 
@@ -70,6 +70,9 @@ pub(super) async fn keep_open(work: &mut Work<'_>) -> Result<Attempt> {
     if work.migration.failure.is_some() {
         fence_again(work, &old).await?;
     }
+    if !work.migration.pushes {
+        shut_out(work, &old).await?;
+    }
     let mirrored = if work.migration.pushes { Some(mirror(work, &mut old).await) } else { None };
     let mut problems = fence::raise(work, &old).await?;
     let mut is_settled = true;
@@ -87,6 +90,7 @@ pub(super) async fn keep_open(work: &mut Work<'_>) -> Result<Attempt> {
 /// Sends the old cluster all that has changed here, but for the documents. `old` is read again if indices are created.
 #[tandem_common::boxed]
 pub(super) async fn mirror(work: &mut Work<'_>, old: &mut Survey) -> Result<Mirrored> {
+    shut_out(work, old).await?;
     definition_sync::send(work).await?;
     let indices = selected(&work.services.cluster.state(), work.migration);
     creating::settle(work, old);
@@ -249,7 +253,7 @@ pub(super) async fn fence_again(work: &Work<'_>, old: &Survey) -> Result<()> {
     let (state, mut updates, mut blocked) = (work.services.cluster.state(), Vec::new(), Vec::<String>::new());
     for index in present(&state, work.migration) {
         let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), counterpart(old, work.migration, &index.name)) else { continue };
-        if peculiar::stays_blocked(work.migration, &index.name, found) {
+        if peculiar::stays_blocked(work.migration, &index.name, found) || was_restored(&work.migration.ledger, there) {
             continue;
         }
         let is_open = found.settings.iter().any(|(key, value)| value == FENCE && there.target.settings[key.as_str()] != FENCE);
@@ -281,10 +285,10 @@ pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
     let mut names = Vec::new();
     for index in selected(&work.services.cluster.state(), work.migration) {
         work.migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
-        names.extend((index.state == IndexState::Open && !BLOCKS_WRITE.get(&index.settings)).then(|| index.name.clone()));
+        names.extend((!blocks::is_blocked(&index)).then(|| index.name.clone()));
     }
     if !names.is_empty() {
-        block::add(work.services, &work.context, IndexNames { names, ..IndexNames::default() }, "write").await?;
+        blocks::put(work, &names).await?;
     }
     remove_pushes(work).await?;
     work.migration.ledger.old_uuids.clear();

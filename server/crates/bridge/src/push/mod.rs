@@ -300,6 +300,14 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str) -> Re
         .await
 }
 
+/// Pauses a push for good, because its target no longer has what was sent. This needs feature level 11.
+#[tandem_common::boxed]
+pub(crate) async fn end_history(services: &CcrServices, context: &Context, index: &str, reason: &str) -> Result<()> {
+    let (index, push) = push_of(&services.cluster.state(), index)?;
+    let ended = Push { paused: Some(reason.to_owned()), has_lost_history: true, ..Push::clone(&push) };
+    change(services, context, &index.uuid, Some(push.epoch), Some(ended)).await
+}
+
 /// Resumes a push. What others have written to the target until now is accepted.
 ///
 /// # Errors

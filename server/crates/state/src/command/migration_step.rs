@@ -1,13 +1,15 @@
 //! Keeps the names that a migration selects as the old cluster has them, for as long as that leads.
 
 use super::retired::{delete_with_leader, retire};
+use super::snapshots::SnapshotCommand;
 use super::{AliasChange, Command, Facts, UpdateAliases, changed_by};
 use crate::migration::{Migration, Phase};
 use crate::retired::RetiredReason;
-use crate::{ClusterState, IndexOrigin};
+use crate::{ClusterState, IndexMetadata, IndexOrigin, IndexState, write_aliases};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::{Error, IndexUuid, PrimaryTerm, Result, feature_level};
+use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
+use tandem_common::{Error, IndexUuid, PrimaryTerm, Result, Settings, feature_level};
 
 /// Drops copies, and changes aliases and definitions, at once, so that no search sees half of a swap.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -73,13 +75,58 @@ pub(super) fn refuse_fenced(state: &ClusterState, command: &Command) -> Result<(
         );
         return Err(Error::Forbidden { reason });
     }
-    if matches!(command, Command::UpdateAliases(_) | Command::DeleteIndex(_)) {
+    if let Command::Snapshot(snapshot) = command
+        && let SnapshotCommand::StartRestore(restore) = &**snapshot
+    {
+        for index in &restore.indices {
+            if let Some(alias) = find(&|migration| would_take_writes(state, migration, index)) {
+                let reason = format!(
+                    "index [{}] cannot be restored here while [{alias}] takes the writes of a migration to it or to its write alias; \
+                     restore it there, or without aliases under a name that the migration does not select",
+                    index.name
+                );
+                return Err(Error::Forbidden { reason });
+            }
+        }
+    }
+    if disturbs_rollback(state, command) {
         for name in changed_by(state, command).0 {
             let is_going_back = |migration: &Migration| matches!(migration.phase, Phase::DrainingPush | Phase::Restoring);
-            if let Some(alias) = find(&|migration| is_going_back(migration) && migration.indices.contains_key(&name)) {
+            let is_new = matches!(command, Command::RestoreRetired(_));
+            let is_its = |migration: &Migration| migration.indices.contains_key(&name) || (is_new && migration.selects(&name));
+            if let Some(alias) = find(&|migration| is_going_back(migration) && is_its(migration)) {
                 return Err(Error::Forbidden { reason: format!("index [{name}] cannot be changed while it is rolled back to [{alias}]") });
             }
         }
     }
     Ok(())
+}
+
+/// Whether a restored index would take writes that belong to the old cluster. It has the blocks of its snapshot, not of what it replaces.
+fn would_take_writes(state: &ClusterState, migration: &Migration, restored: &IndexMetadata) -> bool {
+    let replaced = state.indices.get(&restored.name);
+    if replaced.is_some_and(|index| migration.has_left(index) && BLOCKS_WRITE.get(&index.settings)) {
+        return true;
+    }
+    if migration.phase.leads_here() {
+        return false;
+    }
+    let is_own = |index: &Arc<IndexMetadata>| migration.ledger.own.as_ref().map_or(!migration.has(index), |own| own.contains(&index.uuid));
+    let is_moving = |alias: &String| state.indices.values().any(|index| index.aliases.contains_key(alias) && migration.has(index));
+    (migration.selects(&restored.name) && !replaced.is_some_and(is_own)) || write_aliases::of(restored).iter().any(is_moving)
+}
+
+/// Whether a command changes what a rollback has checked or sent, or the blocks that it relies on.
+fn disturbs_rollback(state: &ClusterState, command: &Command) -> bool {
+    match command {
+        Command::UpdateAliases(_) | Command::DeleteIndex(_) | Command::RestoreRetired(_) => true,
+        Command::SetIndexState(change) => change.state != IndexState::Open,
+        Command::UpdateIndexSettings(update) => update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).any(|index| {
+            let mut after = Settings::clone(&index.settings);
+            after.apply(&update.changes);
+            (BLOCKS_WRITE.get(&index.settings) && !BLOCKS_WRITE.get(&after))
+                || BLOCKS_READ_ONLY.get(&index.settings) != BLOCKS_READ_ONLY.get(&after)
+        }),
+        _ => false,
+    }
 }
