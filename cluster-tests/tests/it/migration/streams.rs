@@ -2,10 +2,10 @@
 
 use super::old::Old;
 use super::walk::migrate;
-use super::{moved, node_beside, sources, status_of};
-use serde_json::json;
+use super::{LIMIT, moved, node_beside, sources, status_of};
+use serde_json::{Value, json};
 use tandem_cluster_tests::client::Request;
-use tandem_cluster_tests::process::TestNode;
+use tandem_cluster_tests::process::{TestNode, eventually};
 
 fn append(node: &TestNode, status: u16, stream: &str, id: &str) {
     node.must(status, "PUT", &format!("/{stream}/_create/{id}"), Some(&json!({"@timestamp": "2024-01-15"})));
@@ -80,4 +80,31 @@ fn a_stream_that_was_made_anew_goes_back_as_the_refusal_says() {
     old.node.must(200, "DELETE", "/_data_stream/logs-b", None);
     migrate(&node, 0, &["rollback", "--yes"]);
     assert_eq!(Vec::from_iter(sources(&old.node, "logs-b").into_keys()), ["new"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_stream_goes_back_generation_by_generation_and_is_counted() {
+    let (old, node) = moved("", three_streams);
+    old.intercept(|_| Some((503, Value::Null)));
+    for id in ["2", "3", "4"] {
+        node.must(200, "POST", "/logs-b/_rollover", None);
+        append(&node, 201, "logs-b", id);
+    }
+    node.must(200, "DELETE", "/.ds-logs-b-000003", None);
+    old.intercept(|_| None);
+    eventually(LIMIT, "the last generation is pushed", || status_of(&old.node, "GET", "/.ds-logs-b-000004/_doc/4") == 200);
+    node.must(200, "DELETE", "/.ds-logs-b-000002/_doc/2", None);
+
+    old.node.must(200, "DELETE", "/.ds-logs-a-000001", None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("delete it here too"));
+    node.must(200, "DELETE", "/.ds-logs-a-000001", None);
+    old.node.must(200, "DELETE", "/.ds-logs-c-000001/_doc/1?wait_for_active_shards=1", None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("[logs-c] has [1] documents here and [0] in the old cluster"));
+    old.node.must(200, "DELETE", "/_data_stream/logs-c", None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    for (stream, ids) in [("logs-b", &["1", "4"][..]), ("logs-c", &["1"][..])] {
+        assert_eq!(Vec::from_iter(sources(&old.node, stream).into_keys()), ids);
+    }
+    assert_eq!(status_of(&old.node, "GET", "/.ds-logs-b-000003"), 404);
 }

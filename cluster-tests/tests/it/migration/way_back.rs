@@ -111,6 +111,41 @@ fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+fn unmapped_fields_and_new_analyzers_go_back_and_an_empty_namesake_is_not_taken_for_the_index() {
+    let (old, node) = moved("", two_indices);
+    let put = |target: &str, status: u16, body: Value| drop(node.must(status, "PUT", target, Some(&body)));
+    let typed = |kind: &str| json!({"settings": {"number_of_replicas": 0}, "mappings": {"properties": {"n": {"type": kind}}}});
+    old.intercept(|_| Some((503, Value::Null)));
+    // The old `a` is as a rollback that was given up may leave it, and `new` is strict before its first document is pushed.
+    old.node.must(200, "PUT", "/a/_mapping", Some(&json!({"dynamic": "strict"})));
+    create(&node, "new", 1, 0);
+    for name in ["a", "new"] {
+        put(&format!("/{name}/_mapping"), 200, json!({"dynamic": false}));
+        put(&format!("/{name}/_doc/number"), 201, json!({"x": 1}));
+        put(&format!("/{name}/_doc/text"), 201, json!({"x": "abc"}));
+    }
+    put("/new/_mapping", 200, json!({"dynamic": "strict"}));
+    node.must(200, "POST", "/b/_close", None);
+    put("/b/_settings", 200, json!({"analysis": {"analyzer": {"words": {"tokenizer": "whitespace"}}}}));
+    node.must(200, "POST", "/b/_open", None);
+    put("/b/_mapping", 200, json!({"properties": {"t": {"type": "text", "analyzer": "words"}}}));
+    put("/b/_doc/t", 201, json!({"t": "A-b c"}));
+    old.node.must(200, "PUT", "/twin", Some(&typed("keyword")));
+    put("/twin", 200, typed("long"));
+    old.intercept(|_| None);
+
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("an empty index of that name with another mapping"));
+    old.node.must(200, "DELETE", "/twin", None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    for name in ["a", "b", "new", "twin"] {
+        let target = format!("/{name}/_mapping");
+        assert_eq!(old.node.must(200, "GET", &target, None), node.must(200, "GET", &target, None));
+        assert_eq!(sources(&old.node, name), sources(&node, name));
+    }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is_blocked() {
     let path = |id: &str| format!("/_plugins/_ism/policies/{id}");
     let states = json!([{"name": "s", "actions": [], "transitions": []}]);
@@ -141,6 +176,8 @@ fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is
     });
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the old cluster refuses policy [refused]"));
     assert_eq!(writes.recv_timeout(LIMIT), Ok(201));
+    assert_eq!(old.node.must(200, "GET", &path("deleted"), None)["policy"]["description"], "first");
+    assert_eq!(status_of(&old.node, "GET", &path("new")), 404);
     old.intercept(|request| request.target.ends_with("/policies/refused").then_some((400, Value::Null)));
     migrate(&node, 0, &["rollback", "--yes"]);
 

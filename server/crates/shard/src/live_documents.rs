@@ -24,6 +24,16 @@ impl IndexShard {
         blocking::run(move || page(&searcher, from, last, count_max, bytes_max)).await
     }
 
+    /// Counts the documents of the last refresh, without the nested ones.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    #[tandem_common::boxed]
+    pub async fn count_documents(&self) -> Result<u64> {
+        let searcher = self.searcher();
+        blocking::run(move || count(&searcher)).await
+    }
+
     /// Returns a version that no document of the last refresh exceeds.
     ///
     /// # Errors
@@ -38,6 +48,20 @@ impl IndexShard {
 
 fn failed(error: impl std::fmt::Display) -> Error {
     Error::internal(format!("cannot read the index: {error}"))
+}
+
+fn count(searcher: &ShardSearcher) -> Result<u64> {
+    let mut count = 0;
+    for segment in searcher.searcher.segment_readers() {
+        // Nested documents have no version of their own.
+        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
+        count += if versions.get_cardinality().is_full() {
+            u64::from(segment.num_docs())
+        } else {
+            segment.doc_ids_alive().filter(|doc| versions.first(*doc).is_some()).count() as u64
+        };
+    }
+    Ok(count)
 }
 
 fn page(searcher: &ShardSearcher, from: SeqNo, last: SeqNo, count_max: usize, bytes_max: usize) -> Result<DocumentChunk> {

@@ -116,12 +116,14 @@ pub struct Ledger {
     pub old_uuids: BTreeMap<String, String>,
     /// The `index.history.uuid` of the old indices that had one at the cut-over, by UUID. A restore in place sets another.
     pub old_histories: Option<BTreeMap<String, String>>,
-    /// The dynamic settings of each index here, as they were at the cut-over or were last sent.
+    /// The dynamic settings and the analysis of each index here, as they were at the cut-over or were last sent.
     pub settings: BTreeMap<String, Map<String, Value>>,
     /// The definitions that were copied in either direction, by kind and name. Only these are ever deleted.
     pub copied: BTreeSet<(String, String)>,
     /// The digests of the definitions here, by kind and name, as they were at the cut-over or were last sent.
     pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
+    /// The old policies that the rollback under way has replaced, null for a new one, each with its former entry in `digests`.
+    pub replaced_policies: BTreeMap<String, (Value, Option<String>)>,
     /// What the plan of the last start has refused: the names of indices, and `kind [name]` for the rest.
     pub skipped: BTreeSet<String>,
     /// When the cut-over took the last definitions, in epoch milliseconds.

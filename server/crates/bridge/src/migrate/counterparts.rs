@@ -4,10 +4,10 @@ use super::fence::write_block;
 use super::index_settings::{self, is_dynamic};
 use super::phases::{Work, failed, is_lasting};
 use super::survey::{OldIndex, Survey, counterpart};
-use super::{creating, peculiar};
+use super::{analysis, creating, generations, peculiar};
+use crate::backing;
 use crate::push::target::{self, FENCE, Target};
 use crate::push::{self, PushRequest};
-use crate::{Method, backing, encode};
 use serde_json::{Map, Value};
 use tandem_common::Result;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
@@ -33,7 +33,7 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
         }
         (Some(found), Some(there)) if !found.has_lost_history => {
             if found.target_uuid != there.target.uuid {
-                return Err(failed(format!("the old index was deleted and created again; {}", way_out(work, there))));
+                return Err(failed(format!("the old index was deleted and created again; {}", way_out(there))));
             }
             if push::has_not_begun(found) {
                 begin(work, name, there.target.is_blocked() && peculiar::stays_blocked(work.migration, name, found)).await?;
@@ -42,7 +42,10 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
         }
         (_, there) => {
             match there {
-                Some(there) => require_unused(work, there).await?,
+                Some(there) => {
+                    require_unused(work, there).await?;
+                    require_alike(work, there, index).await?;
+                }
                 None => create(work, index).await?,
             }
             // A push goes by the name, which another index may have by now.
@@ -77,26 +80,38 @@ async fn require_unused(work: &Work<'_>, there: &OldIndex) -> Result<()> {
     match target::max_seq_nos(&work.connection, &there.name, &there.target.uuid).await {
         Ok(shards) if !shards.is_empty() && shards.values().all(|max_seq_no| *max_seq_no < 0) => Ok(()),
         Err(error) if !is_lasting(&error) => Err(error),
-        _ => Err(failed(format!("the old cluster has another index of that name, or another history of it; {}", way_out(work, there)))),
+        _ => Err(failed(format!("the old cluster has another index of that name, or another history of it; {}", way_out(there)))),
     }
 }
 
-/// Says how to get an old index out of the way. A backing index comes about only with its stream, or by a rollover from the one before.
-fn way_out(work: &Work<'_>, there: &OldIndex) -> String {
-    let Some(stream) = &there.target.stream else { return "delete it there, and this one is pushed anew".to_owned() };
-    match work.services.cluster.state().data_streams.get(stream) {
-        Some(here) if here.indices.len() as u64 != here.generation => {
-            format!("reindex the data stream [{stream}] here into a new one and delete it, because it no longer has every generation")
-        }
-        _ => format!("delete the data stream [{stream}] there, and this one is pushed anew"),
+/// Refuses an old index that somebody else has created otherwise than `index`. A backing index has come from the same templates.
+#[tandem_common::boxed]
+async fn require_alike(work: &Work<'_>, there: &OldIndex, index: &IndexMetadata) -> Result<()> {
+    if there.target.stream.is_some() {
+        return Ok(());
     }
+    let (ours, theirs) = (index_settings::shared(index), &there.target.settings);
+    let has_same_analysis =
+        theirs.as_object().into_iter().flatten().all(|(key, value)| !analysis::is_setting(key) || ours.get(key) == Some(value));
+    // An attempt that was cut short has left it blocked, and may have given it an earlier mapping.
+    let is_ours = there.target.is_blocked() && work.migration.ledger.creating.get(&index.name) == Some(&index.uuid);
+    let has_same_settings = has_same_analysis && there.target.number_of_shards() == Some(index.shards.len());
+    if has_same_settings && (is_ours || push::mapping::is_part_of(&work.connection, &there.name, &index.mapping).await?) {
+        return Ok(());
+    }
+    Err(failed(format!("the old cluster has an empty index of that name with another mapping or other settings; {}", way_out(there))))
+}
+
+/// Says how to get an old index out of the way. A backing index comes about only with its stream, or by a rollover from the one before.
+fn way_out(there: &OldIndex) -> String {
+    there.target.stream.as_deref().map_or_else(|| "delete it there, and this one is pushed anew".to_owned(), generations::way_out)
 }
 
 /// Creates the old index.
 #[tandem_common::boxed]
 async fn create(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
     if let Some(stream) = work.services.cluster.state().data_stream_of(&index.name).map(|(stream, _)| stream.clone()) {
-        return create_backing_index(work, &stream, &index.name).await;
+        return generations::create(work, &stream, &index.name).await;
     }
     creating::hold_templates_off(work, &index.name).await?;
     let created = create_with_settings(work, index).await;
@@ -121,25 +136,6 @@ async fn create_with_settings(work: &mut Work<'_>, index: &IndexMetadata) -> Res
     Target::create(&work.connection, &index.name, index, write_block()).await?;
     work.migration.ledger.refused.insert(format!("the static settings of [{}]", index.name), refusal.unwrap_or_default());
     Ok(())
-}
-
-/// Creates the counterpart of a backing index as it came about here: with its data stream, or by a rollover.
-#[tandem_common::boxed]
-async fn create_backing_index(work: &Work<'_>, stream: &str, name: &str) -> Result<()> {
-    let (connection, path) = (&work.connection, encode(stream));
-    let version = connection.version().await?;
-    let is_it = |next: &str| next == name || backing::undated(version, next).as_deref() == Some(name);
-    let other = || failed(format!("[{stream}] is at another generation in the old cluster"));
-    match connection.json(Method::POST, &format!("/{path}/_rollover?dry_run=true"), None).await {
-        Ok(next) if next["new_index"].as_str().is_some_and(is_it) => {
-            connection.json(Method::POST, &format!("/{path}/_rollover"), None).await.map(drop)
-        }
-        Err(error) if !is_lasting(&error) => Err(error),
-        Err(_) if split_backing_name(name).is_some_and(|(_, generation)| generation == 1) => {
-            connection.json(Method::PUT, &format!("/_data_stream/{path}"), None).await.map(drop)
-        }
-        _ => Err(other()),
-    }
 }
 
 /// Puts a push that sends every document, in place of one whose target is gone.

@@ -1,5 +1,6 @@
 //! Gives the old indices the settings that the indices here get after the cut-over.
 
+use super::analysis;
 use super::peculiar::was_read_only;
 use super::phases::{Work, is_lasting};
 use super::survey::{self, Survey, counterpart};
@@ -43,7 +44,8 @@ pub(super) fn shared(index: &IndexMetadata) -> Map<String, Value> {
 /// Returns those whose changes are sent. The fence sets the number of replicas, and a refusal when it is lifted would come too late. Pure.
 fn changeable(index: &IndexMetadata) -> Map<String, Value> {
     let mut settings = shared(index);
-    settings.retain(|key, _| is_dynamic(key) && ![NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key.as_str()));
+    settings.retain(|key, _| is_dynamic(key) || analysis::is_setting(key));
+    settings.retain(|key, _| ![NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key.as_str()));
     settings
 }
 
@@ -76,11 +78,13 @@ fn changes(before: &Map<String, Value>, now: &Map<String, Value>) -> Map<String,
 /// Sends the settings that have changed here. Those that the fence replaces wait for its end, and what is refused is noted.
 #[tandem_common::boxed]
 pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
-    let (connection, migration) = (&work.connection, &mut *work.migration);
-    for index in present(&work.services.cluster.state(), migration) {
+    for index in present(&work.services.cluster.state(), work.migration) {
+        let (connection, migration) = (&work.connection, &mut *work.migration);
         let (name, now) = (&index.name, changeable(&index));
         let Some(there) = counterpart(old, migration, name) else { continue };
         let changed = migration.ledger.settings.get(name).map(|before| changes(before, &now)).unwrap_or_default();
+        let (analyzers, changed): (Map<String, Value>, Map<String, Value>) =
+            changed.into_iter().partition(|(key, _)| analysis::is_setting(key));
         for (key, value) in changed {
             let former = &mut migration.indices.entry(name.clone()).or_default().former_settings;
             if former.contains_key(&key) || key == FINAL_PIPELINE {
@@ -95,7 +99,10 @@ pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
                 Err(error) => return Err(error),
             }
         }
-        migration.ledger.settings.insert(name.clone(), now);
+        if !analyzers.is_empty() {
+            analysis::send(work, &index, there, &analyzers).await?;
+        }
+        work.migration.ledger.settings.insert(name.clone(), now);
     }
     Ok(())
 }

@@ -6,6 +6,7 @@
 //! write. The subject of a migration is its patterns: the side that does not lead gets the creations, deletions, aliases and definitions of
 //! the other (`following`, `way_back`), and creates no selected index itself (`fence`).
 
+mod analysis;
 mod blocks;
 mod closed;
 mod cluster_settings;
@@ -20,6 +21,7 @@ mod definitions;
 mod evidence;
 mod fence;
 mod following;
+mod generations;
 mod in_use;
 mod index_settings;
 mod inventory;

@@ -61,7 +61,7 @@ fn is_shared(migration: &Migration, id: &str) -> bool {
 pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     let mut refused = BTreeMap::new();
     for (id, policy) in changes(&work.services.cluster.state(), work.migration) {
-        match send_one(work, &id, &policy).await {
+        match send_undoably(work, &id, &policy).await {
             Ok(()) => {
                 let digests = work.migration.ledger.digests.get_or_insert_default();
                 digests.entry(POLICY.to_owned()).or_default().insert(id, digest(&policy));
@@ -75,14 +75,47 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     Ok(())
 }
 
+/// Notes what the old cluster has, for [`take_back`], and then replaces it. A policy that is only the old cluster's stays.
 #[tandem_common::boxed]
-async fn send_one(work: &Work<'_>, id: &str, policy: &Value) -> Result<()> {
-    let connection = &work.connection;
+async fn send_undoably(work: &mut Work<'_>, id: &str, policy: &Value) -> Result<()> {
+    let theirs = match work.connection.fetch(&format!("{API}/policies/{}", encode(id))).await {
+        Ok(found) => found["policy"].clone(),
+        Err(error) if error.status() == 404 => Value::Null,
+        Err(error) => return Err(error),
+    };
+    if !theirs.is_null() && !is_shared(work.migration, id) {
+        return Err(failed("it has a policy of that name which has not moved, and is not overwritten".to_owned()));
+    }
+    let ledger = &mut work.migration.ledger;
+    let noted = ledger.digests.as_ref().and_then(|digests| digests.get(POLICY)?.get(id)).cloned();
+    ledger.replaced_policies.entry(id.to_owned()).or_insert((theirs, noted));
+    send_one(&work.connection, id, policy).await
+}
+
+/// Gives the old cluster the policies back that a rollback has replaced before it was given up. They would take over new indices there.
+#[tandem_common::boxed]
+pub(super) async fn take_back(work: &mut Work<'_>) -> Result<()> {
+    for (id, (theirs, noted)) in work.migration.ledger.replaced_policies.clone() {
+        let digests = work.migration.ledger.digests.get_or_insert_default().entry(POLICY.to_owned()).or_default();
+        // Until the answer has come, it is not known which of the two the old cluster has.
+        digests.insert(id.clone(), String::new());
+        match send_one(&work.connection, &id, &theirs).await {
+            Err(error) if is_lasting(&error) => continue,
+            sent => sent?,
+        }
+        match noted {
+            Some(noted) => digests.insert(id.clone(), noted),
+            None => digests.remove(&id),
+        };
+        work.migration.ledger.replaced_policies.remove(&id);
+    }
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<()> {
     let mut path = format!("{API}/policies/{}", encode(id));
     match connection.fetch(&path).await {
-        Ok(_) if !is_shared(work.migration, id) => {
-            return Err(failed("it has a policy of that name which has not moved, and is not overwritten".to_owned()));
-        }
         Ok(_) if policy.is_null() => return connection.json(Method::DELETE, &path, None).await.map(drop),
         Ok(found) => path = format!("{path}?if_seq_no={}&if_primary_term={}", found["_seq_no"], found["_primary_term"]),
         Err(error) if error.status() != 404 => return Err(error),

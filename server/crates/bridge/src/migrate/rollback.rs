@@ -10,7 +10,7 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, peculiar, policies, restored_there, set_aside};
+use super::{Plan, Selection, closed, generations, peculiar, policies, restored_there, set_aside};
 use crate::Connection;
 use crate::push::{self, ShardPush};
 use std::collections::BTreeMap;
@@ -112,13 +112,19 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     if !has_aliases {
         return Ok(Attempt::Waiting("the aliases have not moved yet".to_owned()));
     }
-    // Only what has changed since is left.
+    generations::require_equal(work).await?;
+    // Only what has changed since is left, and a `dynamic` that a push may have loosened again.
     let mut changed = known;
     let now = work.services.cluster.state();
-    changed.retain(|name| now.indices.get(name).map(|index| &index.mapping) != before.indices.get(name).map(|index| &index.mapping));
+    changed.retain(|name| {
+        let mapping = now.indices.get(name).map(|index| &index.mapping);
+        mapping != before.indices.get(name).map(|index| &index.mapping)
+            || mapping.is_some_and(|mapping| push::leniency::sets_dynamic(&mapping.to_json()))
+    });
     send_mappings(work, &now, &changed).await?;
     policies::send(work).await?;
     refuse_stalled(work, &old).await?;
+    work.migration.ledger.replaced_policies.clear();
     work.migration.ledger.is_ready_to_open = true;
     Ok(Attempt::Done(Phase::Restoring))
 }
@@ -252,6 +258,7 @@ async fn refuse_stalled(work: &Work<'_>, old: &Survey) -> Result<()> {
 pub(super) async fn reopen(work: &mut Work<'_>) -> Result<Attempt> {
     unblock(work).await?;
     closed::close_here(work).await?;
+    let _ = clock::timeout(COURTESY_LIMIT, policies::take_back(work)).await;
     Ok(Attempt::Done(Phase::Moved))
 }
 

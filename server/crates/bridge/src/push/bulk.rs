@@ -36,6 +36,11 @@ impl Batch {
         Self { changes, last, max_seq_no, rewrites: BTreeSet::new() }
     }
 
+    /// The documents that are not settled.
+    pub(super) fn sources(&self) -> impl Iterator<Item = &str> {
+        self.changes.iter().filter_map(|change| change.source.as_deref())
+    }
+
     /// Sends what is not settled, in requests of at most `bytes_max`. That falls whenever the target or a proxy finds one too large.
     ///
     /// # Errors

@@ -4,6 +4,7 @@
 //! settled (`bulk`). What is sent twice does no harm, because the target refuses a version that is not above its own.
 
 mod bulk;
+pub(super) mod leniency;
 pub(super) mod mapping;
 mod overview;
 pub(super) mod target;
@@ -34,6 +35,8 @@ use target::Target;
 const WRITE_THERE: &str = "cluster:admin/plugins/replication/push";
 /// The reason of a push that is put and has not begun.
 const NOT_BEGUN: &str = "it waits for the promotion of the index";
+/// The reason of a push that a person has paused.
+const BY_USER: &str = "User initiated";
 
 /// Why the tasks of this node are retrying.
 #[derive(Default)]
@@ -94,6 +97,12 @@ tandem_action::requests! {
         let primary = services.primary_here(&uuid, number).await?;
         primary.refresh().await?;
         primary.highest_version()
+    }
+    /// The number of documents of a primary. Only nodes of feature level 11 know it.
+    CountDocuments(uuid: IndexUuid, number: u32) -> u64, "Push/Count" => "Push/Count" {
+        let primary = services.primary_here(&uuid, number).await?;
+        primary.refresh().await?;
+        primary.count_documents().await
     }
 }
 
@@ -286,6 +295,11 @@ pub(super) fn has_not_begun(push: &Push) -> bool {
     push.paused.as_deref() == Some(NOT_BEGUN)
 }
 
+/// Whether a push was paused by [`pause`].
+pub(super) fn is_paused_by_user(push: &Push) -> bool {
+    push.paused.as_deref() == Some(BY_USER)
+}
+
 /// Pauses a push. Its operations stay retained.
 ///
 /// # Errors
@@ -296,8 +310,7 @@ pub async fn pause(services: &CcrServices, context: &Context, index: &str) -> Re
     if push.paused.is_some() {
         return Err(Error::AlreadyExists { reason: format!("the push of [{}] is already paused", index.name) });
     }
-    change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: Some("User initiated".into()), ..Push::clone(&push) }))
-        .await
+    change(services, context, &index.uuid, Some(push.epoch), Some(Push { paused: Some(BY_USER.into()), ..Push::clone(&push) })).await
 }
 
 /// Pauses a push for good, because its target no longer has what was sent. This needs feature level 11.

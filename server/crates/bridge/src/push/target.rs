@@ -84,6 +84,10 @@ impl Target {
         Self::describe(connection, name).await
     }
 
+    pub(crate) fn number_of_shards(&self) -> Option<usize> {
+        self.settings[NUMBER_OF_SHARDS.key].as_str()?.parse().ok()
+    }
+
     pub(crate) fn is_blocked(&self) -> bool {
         self.settings[BLOCKS_WRITE.key] == "true"
     }

@@ -2,7 +2,7 @@
 
 use super::bulk::Batch;
 use super::target::{self, refused};
-use super::{LEASE, change, mapping};
+use super::{LEASE, change, leniency, mapping};
 use crate::Connection;
 use crate::push::PushMemory;
 use crate::retries::PUSH;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::backoff::Backoff;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, Reconciler, Result, SeqNo, log, planted};
+use tandem_common::{Action, Context, Error, ErrorKind, Reconciler, Result, SeqNo, log, planted};
 use tandem_following::CcrServices;
 use tandem_following::changes::shard::{self, Limits};
 use tandem_following::shard_loop::{self, Retries, ShardWork};
@@ -123,12 +123,22 @@ impl Task {
         self.check_target(&connection, &primary).await?;
         // Read after the changes, so that it has every field that they need.
         let fields = primary.mapping();
-        if self.mapping_version != Some(fields.version) {
-            mapping::send_fields(&connection, &self.push, &fields).await?;
+        let has_leftovers = mapping::has_moved(&self.push)
+            && self.unsettled.as_ref().is_some_and(|(batch, _)| leniency::has_leftovers(&fields.to_json(), batch.sources()));
+        let sends_mapping = has_leftovers || self.mapping_version != Some(fields.version);
+        if sends_mapping {
+            mapping::send_fields(&connection, &self.push, &fields, has_leftovers).await?;
             self.mapping_version = Some(fields.version);
         }
         if let Some((batch, next)) = &mut self.unsettled {
-            batch.send(&connection, &self.push, &mut self.bytes_max).await?;
+            match batch.send(&connection, &self.push, &mut self.bytes_max).await {
+                // A rollback that was given up may have tightened the target's mapping since it was last looked at.
+                Err(error) if !sends_mapping && error.is(ErrorKind::PushRefused) => {
+                    self.mapping_version = None;
+                    return Ok(());
+                }
+                sent => sent?,
+            }
             shard::retain(&primary, LEASE, *next).await?;
         }
         self.unsettled = None;

@@ -1,0 +1,150 @@
+//! Keeps a data stream of the old cluster at the generations that it has here, with the same documents in each.
+//!
+//! A stream takes new documents only into its write index, and a delete goes to the namesake of the index that had the document. So the
+//! old stream is rolled over only when its write index has all its documents. A rollback does not rely on that, and counts.
+
+use super::cutover::for_each;
+use super::phases::{Work, failed, is_lasting};
+use super::way_back::present;
+use crate::follower::lists;
+use crate::push::{self, CountDocuments, ShardPush, target};
+use crate::{Connection, Method, encode};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tandem_common::{Error, Result, feature_level};
+use tandem_following::changes::ask_primaries;
+use tandem_following::drain::{Drain, finish_writes};
+use tandem_state::IndexState;
+use tandem_state::streams::{backing_index_name, split_backing_name};
+
+/// How long one attempt waits for the last documents of a generation.
+const DRAIN_SLICE: Duration = Duration::from_secs(2);
+
+/// Says how a stream that cannot go on in the old cluster goes back.
+pub(super) fn way_out(stream: &str) -> String {
+    format!("delete the data stream [{stream}] there, and this one is pushed anew")
+}
+
+/// Creates the counterpart of a backing index as it came about here: with its data stream, or by a rollover. The old stream passes through
+/// the generations that were deleted here before they went back.
+#[tandem_common::boxed]
+pub(super) async fn create(work: &Work<'_>, stream: &str, name: &str) -> Result<()> {
+    let (connection, path) = (&work.connection, encode(stream));
+    let wanted = split_backing_name(name).map_or(1, |(_, generation)| generation);
+    let current = match connection.json(Method::POST, &format!("/{path}/_rollover?dry_run=true"), None).await {
+        Ok(planned) => match planned["new_index"].as_str().and_then(split_backing_name) {
+            Some((_, next)) if next <= wanted => next.saturating_sub(1),
+            Some(_) => {
+                return Err(failed(format!(
+                    "the old cluster no longer has it, as after its retention, and a data stream cannot get an earlier generation back; \
+                     delete it here too, or {}",
+                    way_out(stream)
+                )));
+            }
+            None => return Err(failed(format!("[{stream}] is an alias in the old cluster; remove it there"))),
+        },
+        Err(error) if !is_lasting(&error) => return Err(error),
+        Err(_) => connection.json(Method::PUT, &format!("/_data_stream/{path}"), None).await.map(|_| 1)?,
+    };
+    for generation in current..wanted {
+        let former = backing_index_name(stream, generation);
+        let is_here = work.services.cluster.state().indices.contains_key(&former);
+        if is_here && work.migration.selects(&former) {
+            require_pushed(work, &former).await?;
+        }
+        let rolled = connection.json(Method::POST, &format!("/{path}/_rollover"), None).await?;
+        if let Some(passed) = rolled["old_index"].as_str().filter(|_| !is_here) {
+            delete_unused(work, passed).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Fails until the old cluster has every write of a backing index that has been rolled over here.
+#[tandem_common::boxed]
+async fn require_pushed(work: &Work<'_>, name: &str) -> Result<()> {
+    let (services, context, state) = (work.services, &work.context, work.services.cluster.state());
+    let index = state.index(name)?;
+    if index.state != IndexState::Open || !state.pushes.contains_key(&index.uuid) {
+        return Err(failed(format!("[{name}] has to be open and pushed first")));
+    }
+    finish_writes(services, context, &state, &[index]).await?;
+    let is_behind = |shards: &[ShardPush]| shards.iter().any(|shard| shard.pending > 0);
+    let drained = Drain::within(DRAIN_SLICE).run(
+        || push::status(services, context, name),
+        |seen| seen.as_ref().is_ok_and(|(found, shards)| found.paused.is_none() && is_behind(shards)),
+    );
+    let (found, shards) = drained.await?;
+    match &found.paused {
+        _ if !is_behind(&shards) => Ok(()),
+        Some(reason) => Err(failed(format!("the push of [{name}] is paused: {reason}; mend that, and resume it"))),
+        None => Err(Error::Timeout { reason: format!("the rollover in the old cluster waits for the last writes of [{name}]") }),
+    }
+}
+
+/// Deletes an old backing index unless it has taken a write, or is the counterpart of one that was deleted here.
+#[tandem_common::boxed]
+async fn delete_unused(work: &Work<'_>, name: &str) -> Result<()> {
+    let (connection, there) = (&work.connection, target::Target::describe(&work.connection, name).await?);
+    if work.migration.ledger.old_uuids.values().any(|uuid| *uuid == there.uuid) {
+        return Ok(());
+    }
+    let shards = target::max_seq_nos(connection, name, &there.uuid).await?;
+    if there.number_of_shards() == Some(shards.len()) && shards.values().all(|max_seq_no| *max_seq_no < 0) {
+        connection.json(Method::DELETE, &format!("/{}", encode(name)), None).await?;
+    }
+    Ok(())
+}
+
+/// Fails unless each stream has as many documents there as here. Writes must be stopped, and the pushes drained.
+#[tandem_common::boxed]
+pub(super) async fn require_equal(work: &Work<'_>) -> Result<()> {
+    let (state, mut streams) = (work.services.cluster.state(), BTreeMap::<String, Vec<(String, String)>>::new());
+    // A node below this level cannot be asked for its count.
+    if state.feature_level < feature_level::MIGRATION_PATTERN {
+        return Ok(());
+    }
+    for index in present(&state, work.migration) {
+        // A push that has not begun has no write to send, and its target may refuse a refresh.
+        let Some(found) = state.pushes.get(&index.uuid).filter(|found| !push::has_not_begun(found)) else { continue };
+        if let Some(stream) = &found.target_stream {
+            streams.entry(stream.clone()).or_default().push((index.name.clone(), found.target.clone()));
+        }
+    }
+    let streams = &streams;
+    for_each(Vec::from_iter(streams.keys().cloned()), |stream| async move { compare(work, &stream, &streams[&stream]).await }).await?;
+    Ok(())
+}
+
+/// Each of the `indices` comes as its names here and there.
+#[tandem_common::boxed]
+async fn compare(work: &Work<'_>, stream: &str, indices: &[(String, String)]) -> Result<()> {
+    let (state, mut ours, mut theirs) = (work.services.cluster.state(), 0_u64, 0_u64);
+    for (name, _) in indices {
+        let counts: Vec<u64> = ask_primaries(work.services, &work.context, state.index(name)?, CountDocuments).await?;
+        ours += counts.iter().sum::<u64>();
+    }
+    let targets: BTreeSet<String> = indices.iter().map(|(_, there)| there.clone()).collect();
+    for list in lists(&targets) {
+        let count = count_there(&work.connection, &list).await?;
+        theirs += count.ok_or_else(|| Error::UnavailableShards { reason: format!("not every old shard of [{stream}] has answered") })?;
+    }
+    if ours == theirs {
+        return Ok(());
+    }
+    Err(failed(format!("[{stream}] has [{ours}] documents here and [{theirs}] in the old cluster; {}", way_out(stream))))
+}
+
+/// Counts the documents of a list of encoded names. Returns `None` unless every shard has been refreshed and has answered.
+#[tandem_common::boxed]
+async fn count_there(connection: &Connection, list: &str) -> Result<Option<u64>> {
+    let refreshed = connection.json(Method::POST, &format!("/{list}/_refresh"), None).await?;
+    let search = format!("/{list}/_search?size=0&track_total_hits=true");
+    // A default search pipeline could hide documents. A server that has no pipelines refuses the parameter.
+    let found = match connection.fetch(&format!("{search}&search_pipeline=_none")).await {
+        Err(error) if error.status() == 400 => connection.fetch(&search).await?,
+        found => found?,
+    };
+    let is_whole = refreshed["_shards"]["failed"] == 0 && found["_shards"]["successful"] == found["_shards"]["total"];
+    Ok(found["hits"]["total"]["value"].as_u64().filter(|_| is_whole))
+}
