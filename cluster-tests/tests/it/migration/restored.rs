@@ -110,6 +110,8 @@ fn restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
     old.replace(text, format!(r#""index.history.uuid":"other","index.uuid": {uuid}"#).leak().as_bytes());
     node.must(200, "PUT", "/frozen/_block/read_only", None);
     eventually(LIMIT, "the restored index gives way", || uuid_of_b() != uuid);
+    eventually(LIMIT, "the restore is named", || node.must(200, "GET", MIGRATION, None).to_string().contains("was restored in place"));
+    assert!(migrate(&node, 3, &["status"]).contains("was restored in place"));
 
     let (client, (noted, answers)) = (node.client(), mpsc::channel());
     old.intercept(move |request| {
@@ -126,6 +128,9 @@ fn restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
     assert_eq!(sources(&old.node, "b"), sources(&node, "b"));
     old.node.must(201, "POST", "/w/_doc", Some(&document));
     old.node.must(403, "POST", "/frozen/_doc", Some(&document));
+    node.must(200, "PUT", "/a/_settings", Some(&json!({"index.blocks.write": null})));
+    assert!(migrate(&node, 3, &["status"]).contains("its write block was lifted"));
+    node.must(200, "PUT", "/a/_block/write", None);
     node.must(200, "POST", "/a/_close", None);
     node.must(403, "POST", "/_snapshot/r/a/_restore", Some(&json!({"indices": "a"})));
 
@@ -134,7 +139,7 @@ fn restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
     assert!(migrate(&node, 1, &["start"]).contains("it has the fence of a migration"));
     old.node.must(200, "PUT", "/b/_settings", Some(&json!({"index.default_pipeline": null})));
 
-    // The copies that the first wave does not select give way to the second.
+    // The copies that the first wave does not select are retired, and hold no name against the second.
     migrate(&node, 0, &["start", "a", "--wait"]);
     migrate(&node, 0, &["cutover", "--yes"]);
     migrate(&node, 0, &["finish", "--yes"]);

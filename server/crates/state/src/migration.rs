@@ -116,6 +116,8 @@ pub struct Ledger {
     pub old_uuids: BTreeMap<String, String>,
     /// The `index.history.uuid` of the old indices that had one at the cut-over, by UUID. A restore in place sets another.
     pub old_histories: Option<BTreeMap<String, String>>,
+    /// The names of the old indices that were restored in place since, by UUID, for as long as they or their clones exist.
+    pub restored: BTreeMap<String, String>,
     /// The dynamic settings and the analysis of each index here, as they were at the cut-over or were last sent.
     pub settings: BTreeMap<String, Map<String, Value>>,
     /// The definitions that were copied in either direction, by kind and name. Only these are ever deleted.

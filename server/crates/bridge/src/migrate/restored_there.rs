@@ -5,6 +5,7 @@
 
 use super::fence::write_block;
 use super::phases::{Work, failed};
+use super::set_aside;
 use super::survey::{self, OldIndex, Survey, counterpart};
 use crate::push::{self, target::FENCE};
 use crate::translate::{Note, Verdict};
@@ -35,6 +36,7 @@ pub(super) fn was_restored(ledger: &Ledger, there: &OldIndex) -> bool {
 #[tandem_common::boxed]
 pub(super) async fn shut_out(work: &mut Work<'_>, old: &Survey) -> Result<()> {
     work.migration.ledger.old_histories.get_or_insert_with(|| histories(old));
+    forget_deleted(work, old).await;
     let (mut block, mut updates, mut names) = (write_block(), Vec::new(), Vec::new());
     block.insert(BLOCKS_READ_ONLY.key.to_owned(), Value::Null);
     for name in work.names() {
@@ -45,9 +47,7 @@ pub(super) async fn shut_out(work: &mut Work<'_>, old: &Survey) -> Result<()> {
     }
     survey::put_settings(&work.connection, updates).await?;
     for name in names {
-        let warning = "it was restored there after the cut-over, which took its fence away for a time; what clients wrote to it then is \
-                       only in that index, or in its clone [.tandem-deleted-…]";
-        work.migration.ledger.refused.insert(format!("to keep the fence of [{name}]"), warning.to_owned());
+        work.migration.ledger.restored.insert(old[&name].target.uuid.clone(), name.clone());
         let state = work.services.cluster.state();
         let found = state.indices.get(&name).and_then(|index| state.pushes.get(&index.uuid));
         if found.is_none_or(|found| found.has_lost_history || found.target_uuid != old[&name].target.uuid) {
@@ -59,6 +59,18 @@ pub(super) async fn shut_out(work: &mut Work<'_>, old: &Survey) -> Result<()> {
         push::end_history(work.services, &work.context, &name, "the target was restored from a snapshot").await?;
     }
     Ok(())
+}
+
+/// Forgets the restored indices that a person has deleted, with their clones. Nothing tells whether one took a write without its fence.
+#[tandem_common::boxed]
+async fn forget_deleted(work: &mut Work<'_>, old: &Survey) {
+    if work.migration.ledger.restored.is_empty() {
+        return;
+    }
+    let Ok(clones) = set_aside::clones(work).await else { return };
+    work.migration.ledger.restored.retain(|uuid, _| {
+        old.values().any(|there| there.target.uuid == *uuid) || clones.iter().any(|clone| clone.contains(&uuid.to_lowercase()))
+    });
 }
 
 /// Refuses an index whose flat settings hold a fence. It is not lifted here, because it may be that of another cluster's migration. Pure.

@@ -28,9 +28,15 @@ pub(super) fn is_clone(name: &str) -> bool {
 /// Notes the clones that the old cluster shows. An attempt that was cut short may have made one without a note.
 #[tandem_common::boxed]
 pub(super) async fn note_clones(work: &mut Work<'_>) {
+    let found = clones(work).await.unwrap_or_default();
+    work.migration.ledger.closed.extend(found);
+}
+
+/// Returns the names of the clones.
+#[tandem_common::boxed]
+pub(super) async fn clones(work: &Work<'_>) -> Result<Vec<String>> {
     let patterns = [format!("{PREFIX}*")];
-    let clones = survey::of(work.services, &work.connection, &patterns).await.unwrap_or_default();
-    work.migration.ledger.closed.extend(clones.into_keys());
+    Ok(survey::of(work.services, &work.connection, &patterns).await?.into_keys().collect())
 }
 
 /// Whether an old index is the counterpart of one that was deleted here, or that has lost its history. Pure.

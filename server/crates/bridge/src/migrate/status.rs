@@ -1,5 +1,6 @@
 //! The progress of a migration, gathered from the followers and the pushes of its indices.
 
+use super::blocks::is_blocked;
 use super::cutover::for_each;
 use super::migration_of;
 use crate::{follower, push};
@@ -15,6 +16,9 @@ use tandem_state::{IndexState, ReplicationState};
 
 /// How long the shards have to answer.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
+const RESTORED: &str = "the old index was restored in place and had no fence for a time; what clients wrote to it then is only there, or \
+                        in its clone [.tandem-deleted-…]; reindex that here, and delete it there";
+const UNBLOCKED: &str = "its write block was lifted, so both clusters take its writes; block it again, or delete it";
 
 /// A migration and its progress.
 #[derive(Clone, Debug)]
@@ -34,7 +38,7 @@ pub struct IndexStatus {
     pub index: String,
     /// `waiting`, `copying`, `following`, `pushing`, `paused`, `closed`, `unconnected`, or `deleted` for one that only the old cluster has.
     pub state: &'static str,
-    /// Why it is paused, why its last attempt failed, or that its old writers are not stopped.
+    /// Why it is paused, why its last attempt failed, or that the cluster which does not lead may take its writes.
     pub reason: Option<String>,
     /// The documents that the first copy has taken.
     pub copied_documents: u64,
@@ -62,11 +66,17 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
         (migration.patterns, migration.definitions) = (Vec::new(), Vec::new());
         migration.indices.retain(|name, _| access::sees(&services.access, context, name));
         migration.ledger.closed.retain(|name| access::sees(&services.access, context, name));
+        migration.ledger.restored.retain(|_, name| access::sees(&services.access, context, name));
         migration.ledger.refused.clear();
     }
     let context = &Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
-    let (seen, names) = (&*migration, migration.indices.keys().chain(&migration.ledger.closed).cloned().collect::<BTreeSet<String>>());
-    let indices = for_each(Vec::from_iter(names), |name| async move { Ok(of_index(services, context, seen, name).await) }).await?;
+    let (seen, ledger) = (&*migration, &migration.ledger);
+    let names: BTreeSet<String> = seen.indices.keys().chain(&ledger.closed).chain(ledger.restored.values()).cloned().collect();
+    let mut indices: Vec<IndexStatus> =
+        for_each(Vec::from_iter(names), |name| async move { Ok(of_index(services, context, seen, name).await) }).await?;
+    for index in indices.iter_mut().filter(|index| ledger.restored.values().any(|name| *name == index.index)) {
+        index.reason = Some(index.reason.take().map_or_else(|| RESTORED.to_owned(), |other| format!("{other}; {RESTORED}")));
+    }
     let (copied, total) =
         indices.iter().fold((0, 0), |(copied, total), index| (copied + index.copied_documents, total + index.total_documents));
     let elapsed = Duration::from_millis(u64::try_from(clock::wall_millis() - migration.started_millis).unwrap_or(0));
@@ -119,6 +129,7 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
         }
     } else {
         status.state = "unconnected";
+        status.reason = (migration.has_left(index) && !is_blocked(index)).then(|| UNBLOCKED.to_owned());
     }
     status
 }

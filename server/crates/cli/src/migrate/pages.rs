@@ -88,6 +88,9 @@ pub(super) fn phase(status: &Value) -> &'static str {
         "moved" => "This cluster takes the writes",
         "draining_push" => "Waiting until the old cluster has every write",
         "restoring" => "Opening the old cluster",
+        "rolled_back" if items(&status["indices"]).iter().any(|index| !index["reason"].is_null()) => {
+            "The old cluster takes the writes again; the indices here fall behind"
+        }
         "rolled_back" => "The old cluster takes the writes again; the indices here are blocked, and fall behind",
         "finishing" => "Ending the push",
         "finished" => "This cluster takes the writes, and no longer needs the old one",
