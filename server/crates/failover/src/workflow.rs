@@ -211,7 +211,8 @@ fn decide<Output>(
     };
     match timeout.filter(|timeout| waited >= timeout.limit.saturating_add(timeout.margin)) {
         Some(Timeout { name, limit, .. }) => {
-            Progress::Retreat(Error::Timeout { reason: format!("[{name}] of [{}] has passed: {detail}", format_time(limit)) })
+            let colon = if detail.is_empty() { "" } else { ": " };
+            Progress::Retreat(Error::Timeout { reason: format!("[{name}] of [{}] has passed{colon}{detail}", format_time(limit)) })
         }
         None => Progress::Wait(detail),
     }

@@ -3,12 +3,13 @@
 //! A commit is pinned first, and the sequence number is chosen afterwards, at or above it. The new store has hard links to the files of the
 //! commit and to their block checksums, so no file is read whole. Its translog holds the operations in between.
 
+use super::delta::Tombstone;
 use super::engine::CommitPayload;
 use super::seqno::Lineage;
 use super::store::block_checksums;
 use super::store::directory::FilesLease;
 use super::store::files::META;
-use super::store::open::{OpenedStore, index_folder, log_folder};
+use super::store::open::{OpenedStore, index_folder, log_folder, tombstones_file};
 use super::translog::Translog;
 use super::{IndexShard, OpenShard};
 use std::path::Path;
@@ -17,7 +18,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::fs;
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, checked_file};
 
 /// About how many bytes of operations are copied at once.
 const BATCH_BYTES: usize = 2 << 20;
@@ -27,6 +28,8 @@ pub struct BranchPoint {
     source: Arc<IndexShard>,
     files: FilesLease,
     payload: CommitPayload,
+    /// The deletes in the commit whose versions are still remembered.
+    tombstones: Vec<Tombstone>,
     _kept_from: Arc<SeqNo>,
 }
 
@@ -43,7 +46,8 @@ impl BranchPoint {
         let files = source.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
         let payload = CommitPayload::of_meta(files.commit.meta())?;
-        Ok(BranchPoint { source, files, payload, _kept_from: kept_from })
+        let tombstones = Tombstone::all(&source.inner.sequencer.lock().versions, payload.checkpoint);
+        Ok(BranchPoint { source, files, payload, tombstones, _kept_from: kept_from })
     }
 
     /// The lowest sequence number at which a branch can be made.
@@ -78,7 +82,7 @@ impl BranchPoint {
         if seq_no < point.checkpoint() {
             return Err(Error::IllegalState { reason: format!("{} was pinned above [{seq_no}]", point.source.shard_id()) });
         }
-        if seq_no == point.checkpoint() {
+        if seq_no == point.checkpoint() && point.tombstones.is_empty() {
             return blocking::run_in(Lane::Stores, move || point.adopt(open, history)).await;
         }
         let path = open.path.clone();
@@ -94,10 +98,13 @@ impl BranchPoint {
         Ok(OpenedStore::adopt(&open, self.checkpoint(), &lineage, || Ok(()))?.assemble(open))
     }
 
-    /// Writes a store of the commit and a translog up to `until`, which is replayed when the store opens. Blocking.
+    /// Writes a store of the commit, its tombstones, and a translog up to `until`, which is replayed when the store opens. Blocking.
     fn write_store(&self, path: &Path, until: SeqNo, history: HistoryId, primary_term: PrimaryTerm) -> Result<()> {
         self.source.inner.check()?;
         self.link(path)?;
+        if !self.tombstones.is_empty() {
+            checked_file::write(&tombstones_file(path), &(self.checkpoint(), &self.tombstones))?;
+        }
         let log = Translog::create(&log_folder(path), self.checkpoint().next(), self.lineage(), primary_term)?;
         while log.max_seq_no() < until {
             let from = log.max_seq_no().next();

@@ -130,6 +130,14 @@ impl DocumentChunk {
 }
 
 impl Tombstone {
+    /// Returns the deletes up to `checkpoint` that `versions` still tracks.
+    pub(crate) fn all(versions: &crate::engine::VersionMap, checkpoint: SeqNo) -> Vec<Tombstone> {
+        let deletions = versions.deletions(checkpoint);
+        deletions
+            .map(|(id, last)| Tombstone { id: id.to_owned(), seq_no: last.seq_no, op_term: last.op_term, version: last.version })
+            .collect()
+    }
+
     /// About how many bytes it takes on the wire.
     pub fn bytes(&self) -> usize {
         MESSAGE_BYTES + 3 * 8 + self.id.len()

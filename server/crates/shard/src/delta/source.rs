@@ -125,14 +125,7 @@ impl Inner {
         above.sort_unstable_by_key(|(seq_no, _)| *seq_no);
         let (mut tombstones, operation_id_max): (Vec<Tombstone>, u64) = {
             let sequencer = self.sequencer.lock();
-            let deletions = sequencer.versions.deletions(checkpoint);
-            let tombstone = |(id, version): (&str, crate::engine::Version)| Tombstone {
-                id: id.to_owned(),
-                seq_no: version.seq_no,
-                op_term: version.op_term,
-                version: version.version,
-            };
-            (deletions.map(tombstone).collect(), sequencer.operation_ids.highest())
+            (Tombstone::all(&sequencer.versions, checkpoint), sequencer.operation_ids.highest())
         };
         tombstones.sort_unstable_by_key(|tombstone| tombstone.seq_no);
         let begin = DeltaBegin {

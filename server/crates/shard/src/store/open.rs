@@ -46,7 +46,7 @@ pub(crate) fn leases_file(path: &Path) -> PathBuf {
     path.join("retention_leases.json")
 }
 
-/// Returns the path of the file that holds the deletes of a delta resync, as (checkpoint of the delta, tombstones).
+/// Returns the path of the file that holds the deletes of a delta resync or a branch, as (checkpoint of the index, tombstones).
 pub(crate) fn tombstones_file(path: &Path) -> PathBuf {
     path.join("tombstones.json")
 }

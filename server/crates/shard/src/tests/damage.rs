@@ -164,6 +164,7 @@ async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage()
     let store = LargeStore::new().await;
     let source = store.open().await.unwrap();
     source.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
+    source.one(delete("1")).await.unwrap();
     let point = Arc::new(BranchPoint::pin(Arc::clone(&source)).await.unwrap());
     let pinned = point.checkpoint();
     source.all(vec![index("before", "a"), delete("0"), index("after", "b")]).await;
@@ -178,6 +179,7 @@ async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage()
         assert_eq!((branch.max_seq_no(), branch.inner.log.lineage().history), (seq_no, HistoryId(name.into())));
         assert_eq!(branch.searchable("before").await.is_some(), seq_no > pinned);
         assert!(branch.searchable("after").await.is_none());
+        assert_eq!(branch.one(index("1", "again")).await.unwrap().version, 3, "the version of the delete is remembered");
         assert!(matches!(branch.scrub(&unthrottled()).await, Err(Error::Corrupt { .. })));
     }
 }
