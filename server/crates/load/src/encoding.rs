@@ -89,6 +89,22 @@ impl Attempt {
         self.has_words && ALPHABETS.iter().any(|alphabet| self.letters.iter().all(|letter| alphabet.contains(*letter)))
     }
 
+    /// Whether nearly all cells are words of one language. A long list of names has some of other languages.
+    fn is_mostly_language(&self) -> bool {
+        let is_in = |alphabet: &str, cell: &str| {
+            budget::spend(cell.len() / 16);
+            cell.chars().all(|letter| letter.is_ascii() || !is_letter(letter) || alphabet.contains(lowercase(letter)))
+        };
+        let is_usual = |alphabet: &&str| 20 * self.cells.iter().filter(|cell| !is_in(alphabet, cell)).count() <= self.cells.len();
+        self.has_words && ALPHABETS.iter().any(is_usual)
+    }
+
+    /// No other encoding gives three kana in a row by accident.
+    fn is_japanese(&self) -> bool {
+        let has_kana = |cell: &String| cell.split(|letter| !('ぁ'..='ー').contains(&letter)).any(|run| run.chars().count() > 2);
+        self.name == encoding_rs::SHIFT_JIS.name() && self.cells.iter().any(has_kana)
+    }
+
     /// The `ß` of DOS is the `á` of Windows, so that `Straße` without an umlaut beside it looks like a word in both.
     fn is_german_of_dos(&self) -> bool {
         let follows_vowels = |cell: &String| cell.match_indices('ß').all(|(at, _)| cell[..at].ends_with(['a', 'e', 'i', 'o', 'u']));
@@ -127,6 +143,15 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     };
     if (is_western || is_detected) && !latin.iter().any(Attempt::is_german_of_dos) {
         return Some((if is_western { WESTERN } else { detected.name }, None));
+    }
+    if detected.is_japanese() && !western.has_words {
+        return Some((detected.name, None));
+    }
+    if is_latin && words.len().min(cells.len()) >= TRUSTED_CELLS {
+        let mut fitting = latin.iter().chain([&detected]).filter(|attempt| attempt.is_mostly_language());
+        if let Some(only) = fitting.next().filter(|first| fitting.all(|other| other.cells == first.cells)) {
+            return Some((only.name, None));
+        }
     }
     let mut rivals: Vec<&Attempt> = Vec::new();
     let likely = Some(western).filter(|western| western.has_words).into_iter().chain(latin.iter().filter(|attempt| attempt.is_language()));
