@@ -4,35 +4,16 @@ use super::account::Skip;
 use super::numbers::{self, DecimalMark};
 use super::sample::Kind;
 use super::table::Table;
+use super::words::{self, TotalLabel};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
-const TOTALS: [&str; 20] = [
-    "total",
-    "totals",
-    "subtotal",
-    "sum",
-    "summe",
-    "gesamt",
-    "insgesamt",
-    "gesamtsumme",
-    "zwischensumme",
-    "totale",
-    "totaal",
-    "totalt",
-    "suma",
-    "razem",
-    "celkem",
-    "итого",
-    "всего",
-    "合計",
-    "合计",
-    "합계",
-];
 const NOTES: [&str; 14] =
     ["source", "sources", "note", "notes", "quelle", "hinweis", "stand", "fuente", "fonte", "nota", "bron", "źródło", "источник", "出典"];
 /// How many columns are added up to recognise totals.
 const SUMS_MAX: usize = 4;
+/// A number with this many digits, apart from zeros at its ends, is no sum by accident.
+const TELLING_DIGITS: usize = 4;
 
 /// What the rows so far have shown.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -112,8 +93,11 @@ impl Body {
         if last >= table.columns.len() {
             return Err(format!("the table has {} columns, but the row {}", table.columns.len(), last + 1));
         }
-        self.density = self.density.saturating_add(if std::mem::take(&mut self.is_after_gap) { -1 } else { 1 });
-        self.width = cells.len();
+        // A single cell after a gap may be the title of another table, so the gap lasts.
+        if last > 0 || !self.is_after_gap {
+            self.density = self.density.saturating_add(if std::mem::take(&mut self.is_after_gap) { -1 } else { 1 });
+            self.width = cells.len();
+        }
         self.sums.resize(SUMS_MAX, Sum::default());
         for (sum, cell) in self.sums.iter_mut().zip(summed(table, cells)) {
             for (mark, number) in numbers_of(cell).into_iter().enumerate() {
@@ -126,28 +110,29 @@ impl Body {
 
     /// A firm may be called Total, so the word alone does not decide.
     fn is_total(&self, table: &Table, row: &Candidate<'_>) -> Result<bool, String> {
-        let Some(label) = row.cells.iter().position(|cell| !cell.is_empty()).filter(|label| row.cells[*label].len() < 40) else {
-            return Ok(false);
-        };
-        let mut words = row.cells[label].split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty());
-        let is_named = words.any(|word| TOTALS.iter().any(|total| word.chars().flat_map(char::to_lowercase).eq(total.chars())));
-        if !is_named || row.cells[label + 1..].iter().any(|cell| !matches!(Kind::of(cell), Kind::Empty | Kind::Number)) {
+        let Some(label) = row.cells.iter().position(|cell| !cell.is_empty()) else { return Ok(false) };
+        let Some(wording) = words::total_label(&row.cells[label]) else { return Ok(false) };
+        if row.cells[label + 1..].iter().any(|cell| !matches!(Kind::of(cell), Kind::Empty | Kind::Number)) {
             return Ok(false);
         }
-        let (mut equal, mut unequal, mut larger) = (0, 0, 0);
+        let (mut equal, mut unequal, mut larger, mut is_telling) = (0, 0, 0, false);
         for (sum, cell) in self.sums.iter().zip(summed(table, row.cells)).filter(|(_, cell)| Kind::of(cell) == Kind::Number) {
             let pairs = || numbers_of(cell).into_iter().enumerate().filter_map(|(mark, number)| Some((mark, number?)));
             // The parts may be rounded.
             let is_near = |number: f64, sum: f64| number != 0.0 && (number - sum).abs() <= 0.001 * sum.abs();
             if pairs().any(|(mark, number)| is_near(number, sum.all[mark]) || is_near(number, sum.since_total[mark])) {
                 equal += 1;
+                is_telling |= cell.replace(|letter: char| !letter.is_ascii_digit(), "").trim_matches('0').len() >= TELLING_DIGITS;
             } else {
                 unequal += 1;
                 larger += usize::from(pairs().any(|(mark, number)| number.abs() > 0.9 * sum.all[mark].abs()));
             }
         }
         let is_misplaced = table.kinds.get(label).is_some_and(|kind| kind.is_value());
-        let is_last = row.is_before_gap && row.cells[label].split_whitespace().count() < 3;
+        if wording == TotalLabel::AmongOtherWords {
+            return Ok(equal > 0 && (is_misplaced || (is_telling && unequal == 0 && self.density > 1)));
+        }
+        let is_last = row.is_before_gap;
         match (equal > 0 && (self.density > 1 || is_last)) || (is_misplaced && unequal > 0) {
             false if is_last && larger > 0 => {
                 Err("it looks like totals, but is not the sum of the rows above; --all-rows loads it".to_owned())
@@ -164,13 +149,14 @@ impl Body {
         }
         let is_misplaced = table.kinds.get(first).is_some_and(|kind| kind.is_value()) && Kind::of(text) == Kind::Text;
         let is_labelled = text.split_once([':', '：']).is_some_and(|(label, _)| NOTES.contains(&label.trim().to_lowercase().as_str()));
-        let is_marked = is_labelled || ["# ", "* ", "©"].iter().any(|mark| text.starts_with(mark));
+        let words = text.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count();
+        let is_marked = is_labelled || text == "#" || (words > 0 && ["# ", "* ", "©"].iter().any(|mark| text.starts_with(mark)));
         if first < last {
             // The punctuation of a note may have split it.
-            return is_marked && (is_misplaced || cells.len() != table.columns.len());
+            return is_marked && (is_misplaced || (cells.len() != table.columns.len() && (is_labelled || words > 2)));
         }
-        let words = text.split_whitespace().count();
-        is_marked || (is_misplaced && words > 1) || (self.is_after_gap && self.density > 0 && (is_misplaced || words > 2))
+        let is_sentence = words > 4 || (words > 2 && (text.ends_with('.') || text.contains(':')));
+        is_marked || (is_misplaced && text.contains(' ')) || (self.is_after_gap && self.density > 0 && (is_misplaced || is_sentence))
     }
 
     /// Whether a row is all names, and has them where this table has values, or has another width.

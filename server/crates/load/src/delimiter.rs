@@ -43,7 +43,7 @@ pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question
     let rows_of = |delimiter: u8| {
         let mut rows = head.rows(delimiter, skipped_lines);
         if rows.iter().any(|row| !row.text.starts_with('#')) {
-            rows.retain(|row| !row.text.starts_with('#') || row.cells.len() > 1);
+            rows.retain(|row| !row.text.starts_with('#') || (row.cells.len() > 1 && !(row.is_comment() && row.text.contains(", "))));
         }
         rows
     };
@@ -54,16 +54,23 @@ pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question
         let other = best.unwrap_or(NO_DELIMITER);
         return (other, Some(one_or_several(header, [SPACES, other])));
     }
-    let Some(best) = best else {
-        let question = UNUSUAL.into_iter().find_map(|delimiter| {
-            let rows = rows_of(delimiter);
-            let (count, width) = most_frequent(rows.iter().map(|row| row.cells.len()))?;
-            let is_regular = count > 1 && width > 1 && rows[0].cells.len() == width && 10 * count >= 9 * rows.len();
-            let is_table = width > 2 || rows.iter().any(Row::has_values);
-            ask(&rows[0], delimiter).filter(|_| is_regular && is_table && !Kind::of(rows[0].text).is_value())
-        });
-        return (NO_DELIMITER, question);
+    let first_row_with = |delimiter: u8| {
+        let rows = rows_of(delimiter);
+        let (count, width) = most_frequent(rows.iter().map(|row| row.cells.len()))?;
+        let is_regular = count > 1 && width > 1 && rows[0].cells.len() == width && 10 * count >= 9 * rows.len();
+        let is_table = width > 2 || rows.iter().any(Row::has_values);
+        rows.into_iter().next().filter(|first| is_regular && is_table && !Kind::of(first.text).is_value())
     };
+    let Some(best) = best else {
+        return (NO_DELIMITER, UNUSUAL.into_iter().find_map(|delimiter| ask(&first_row_with(delimiter)?, delimiter)));
+    };
+    // A sign that no prose has may split the rows into more cells than the usual delimiter does.
+    let width = most_frequent(rows_of(best).iter().map(|row| row.cells.len())).map_or(0, |(_, width)| width);
+    for sign in UNUSUAL.into_iter().filter(|sign| ![SPACES, b':'].contains(sign)) {
+        if let Some(first) = first_row_with(sign).filter(|first| first.filled() > width && first.has_values()) {
+            return (best, Some(one_or_several(&first, [sign, best])));
+        }
+    }
     // A single column may have commas in its numbers, or as punctuation.
     let rows = if best == b',' { rows_of(best) } else { Vec::new() };
     let Some((first, below)) = rows.split_first() else { return (best, None) };

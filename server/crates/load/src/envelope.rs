@@ -1,10 +1,10 @@
 //! Finds the records of a JSON file: its objects, those of its array, or those inside an envelope such as `{"results": […]}`.
 
 use super::account::Skip;
-use super::document::Document;
+use super::document::{Document, object};
 use super::json::{after_commas, member, value_length};
 use super::reader::{Content, Step};
-use super::{Question, shown};
+use super::{Question, shown, words};
 use serde::{Deserialize, Serialize};
 
 /// The path of records that are the file's own objects.
@@ -13,30 +13,14 @@ const WHOLE: &str = ".";
 const MEMBERS: &str = "*";
 const DEPTH_MAX: usize = 4;
 const CHOICES_MAX: usize = 8;
-/// What APIs call their records, and what they put beside them.
-const RECORDS: [&str; 10] = ["results", "data", "features", "hits", "records", "rows", "value", "docs", "documents", "result"];
-const BESIDE: [&str; 18] = [
-    "count",
-    "total",
-    "next",
-    "previous",
-    "page",
-    "limit",
-    "offset",
-    "meta",
-    "link",
-    "status",
-    "success",
-    "ok",
-    "kind",
-    "version",
-    "description",
-    "source",
-    "has_more",
-    "pagination",
-];
-/// An array of this length, without a rival, is what its file is about.
-const MANY: usize = 20;
+/// How many objects of a file must be pages of an answer for all to be taken as such.
+const PAGES_MAX: usize = 100;
+/// What APIs call their records.
+const RECORDS: [&str; 11] = ["results", "data", "features", "hits", "records", "rows", "value", "docs", "documents", "result", "items"];
+const BESIDE_FEATURES: [&str; 4] = ["type", "name", "crs", "bbox"];
+const BESIDE_PAGE: [&str; 3] = ["from", "to", "path"];
+/// The field of the documents that are made of an array of strings.
+const VALUE: &str = "value";
 
 /// The place in a file.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -47,13 +31,15 @@ pub(crate) struct Records {
     /// The path of each open object of the envelope, with a dot at its end.
     open: Vec<String>,
     is_in_array: bool,
+    /// Whether the file is an array of strings.
+    has_strings: bool,
 }
 
 /// What an object at the beginning of a file holds.
 #[derive(Default)]
 struct Contents {
-    /// The paths of arrays of objects, and their lengths up to [`MANY`].
-    arrays: Vec<(String, usize)>,
+    /// The paths of arrays of objects.
+    arrays: Vec<String>,
     /// The paths of objects that have nothing but objects, and several.
     maps: Vec<String>,
     /// The paths of the other members.
@@ -61,12 +47,18 @@ struct Contents {
 }
 
 impl Contents {
+    fn of(object: &str) -> Self {
+        let mut contents = Self::default();
+        contents.add(object, "", 0);
+        contents
+    }
+
     fn add(&mut self, object: &str, prefix: &str, depth: usize) {
         let (mut rest, mut objects, mut members) = (&object[1..], 0, 0);
         while let Some((name, value)) = member(after_commas(rest)) {
             let (path, length) = (format!("{prefix}{name}"), value_length(value, true).unwrap_or(value.len()));
-            match value.strip_prefix('[').map(count_objects) {
-                Some(count @ 1..) => self.arrays.push((path, count)),
+            match value.strip_prefix('[').map(|items| items.trim_start().starts_with('{')) {
+                Some(true) => self.arrays.push(path),
                 None if value.starts_with('{') && depth < DEPTH_MAX => self.add(&value[..length], &format!("{path}."), depth + 1),
                 _ => self.others.push(path),
             }
@@ -76,15 +68,43 @@ impl Contents {
             self.maps.insert(0, format!("{prefix}{MEMBERS}"));
         }
     }
+
+    /// Returns the path of the array beside which nothing else is data.
+    fn records(&self) -> Option<&str> {
+        let is_page = self.others.iter().any(|path| path.ends_with("_page"));
+        let is_alone = |records: &&String| {
+            let is_beside = |path: &String| {
+                let fork = path.split('.').zip(records.split('.')).find(|(own, other)| own != other);
+                fork.is_none_or(|(name, other)| {
+                    words::is_of_envelope(name)
+                        || (is_page && BESIDE_PAGE.contains(&name))
+                        || (other == "features" && BESIDE_FEATURES.contains(&name))
+                })
+            };
+            let is_rival = |path: &String| path != *records && (!has_usual_name(records) || has_usual_name(path) || !is_beside(path));
+            self.others.iter().all(is_beside) && !self.arrays.iter().any(is_rival)
+        };
+        self.arrays.iter().take(CHOICES_MAX).find(is_alone).map(String::as_str)
+    }
 }
 
-fn count_objects(mut items: &str) -> usize {
+fn has_usual_name(path: &str) -> bool {
+    path.rsplit('.').next().is_some_and(|name| RECORDS.contains(&name.to_lowercase().as_str()))
+}
+
+/// Whether the objects of a text, apart from one that is cut off, are envelopes with their records at `path`.
+fn are_pages(mut text: &str, path: &str) -> bool {
     let next = || {
-        let item = Some(after_commas(items)).filter(|item| item.starts_with('{'))?;
-        items = &item[value_length(item, true)?..];
-        Some(())
+        let (page, rest) = text.split_at_checked(value_length(text, false)?)?;
+        text = after_commas(rest);
+        Some(page)
     };
-    std::iter::from_fn(next).take(MANY).count()
+    let is_page = |page: &str| {
+        let contents = Contents::of(page);
+        // The last page may be empty.
+        contents.records() == Some(path) || (contents.arrays.is_empty() && contents.others.iter().any(|other| other == path))
+    };
+    std::iter::from_fn(next).take(PAGES_MAX).all(|page| page.starts_with('{') && is_page(page))
 }
 
 impl Records {
@@ -92,31 +112,31 @@ impl Records {
         Self { path: path.trim_start_matches(WHOLE).to_owned(), ..Self::default() }
     }
 
-    /// Looks into a file that is one object. Returns `None` for other files, and for one that is a plain document.
+    /// Looks into a file that is one object, the pages of an answer, or an array of strings. Returns `None` for plain documents.
     pub(crate) fn detect(head: &str, known: &[String]) -> Option<(Records, Option<Question>)> {
-        let head = Some(head.trim_start()).filter(|head| head.starts_with('{'))?;
-        let mut lines = head.lines().map(str::trim_end);
-        let is_damaged_line = !lines.next()?.ends_with(['[', ',', '{', ':']) && lines.next().is_some_and(|line| line.starts_with('{'));
-        if is_damaged_line || !after_commas(&head[value_length(head, true)?..]).is_empty() {
-            return None;
+        let head = Some(head.trim_start()).filter(|head| head.starts_with(['{', '[']))?;
+        let (first, rest) = head.split_at(value_length(head, true)?);
+        let rest = after_commas(rest);
+        if let Some(items) = first.strip_prefix('[') {
+            let has_strings = rest.is_empty() && items.trim_start().starts_with('"');
+            return has_strings.then(|| (Records { has_strings, ..Records::default() }, None));
         }
-        let mut contents = Contents::default();
-        contents.add(head, "", 0);
-        let Contents { arrays, maps, others } = contents;
-        let paths: Vec<&str> =
-            arrays.iter().map(|(path, _)| path.as_str()).take(CHOICES_MAX).chain(maps.iter().map(String::as_str).take(1)).collect();
+        let contents = Contents::of(first);
+        let Contents { arrays, maps, others } = &contents;
+        let paths: Vec<&str> = arrays.iter().take(CHOICES_MAX).chain(maps.first()).map(String::as_str).collect();
         let top = |path: &str| path.split('.').next().unwrap_or_default().to_owned();
         if others.iter().any(|path| ["_id", "_source"].contains(&top(path).as_str())) || known.contains(&top(paths.first()?)) {
             return None;
         }
-        let is_usual = |path: &&str| path.rsplit('.').next().is_some_and(|name| RECORDS.contains(&name.to_lowercase().as_str()));
-        let is_beside = |path: &String| BESIDE.iter().any(|word| top(path).to_lowercase().trim_start_matches('_').starts_with(word));
-        let usual: Vec<&str> = arrays.iter().map(|(path, _)| path.as_str()).filter(is_usual).collect();
-        let certain = match (&arrays[..], &usual[..]) {
-            ([(path, count)], _) if *count == MANY || !usual.is_empty() || others.iter().all(is_beside) => Some(path.as_str()),
-            (_, [path]) if arrays.iter().all(|(other, _)| other == path || is_beside(other) || top(other) == "aggregations") => Some(*path),
-            _ => None,
-        };
+        let certain = contents.records();
+        if !rest.is_empty() {
+            return certain.filter(|path| has_usual_name(path) && are_pages(rest, path)).map(|path| (Records::at(path), None));
+        }
+        let mut lines = head.lines().map(str::trim_end);
+        let is_damaged_line = !lines.next()?.ends_with(['[', ',', '{', ':']) && lines.next().is_some_and(|line| line.starts_with('{'));
+        if is_damaged_line {
+            return None;
+        }
         let question = certain.is_none().then(|| {
             let text = format!("it is one object, which may be a document or hold the documents in {}", shown(paths[0]));
             Question::new(text, paths.iter().chain(&[WHOLE]).map(|path| ("records", *path)))
@@ -137,6 +157,7 @@ impl Records {
         let has_envelope = !self.path.is_empty();
         match (text.as_bytes()[0], self.open.last()) {
             (b']', _) if self.is_in_array => self.is_in_array = false,
+            (first, _) if self.is_in_array && self.has_strings && first != b'{' => return value_record(text, is_last),
             _ if self.is_in_array => return record(text, 0, None, is_last),
             (b'[', None) if !has_envelope => self.is_in_array = true,
             // The pages of an answer may stand in an array.
@@ -163,6 +184,14 @@ impl Records {
         }
         Some((1, None))
     }
+}
+
+/// Makes a document of a value that is no object.
+fn value_record(text: &str, is_last: bool) -> Step<'_> {
+    let length = value_length(text, is_last)?;
+    let source = format!("{{\"{VALUE}\":{}}}", text[..length].trim_end());
+    let document = object(&source).map(|fields| Document { source: source.into(), fields, ..Document::default() });
+    Some((length, Some(document.map(Content::Document))))
 }
 
 /// Reads the value from the byte `start` on.

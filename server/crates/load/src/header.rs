@@ -1,108 +1,20 @@
 //! Finds the row of a table that names its columns, or that it has none.
 
 use super::sample::{Kind, Row, column_kinds, first_block, most_frequent};
-use super::{Question, shown};
+use super::votes::{Verdict, Votes};
+use super::{Question, shown, words};
 
 /// How far below a full row the names may stand, if that row is a title or names groups of columns.
 const LOOKAHEAD_ROWS: usize = 8;
-
-/// A longer first line of a file with one column may be a line like the others.
-const NAME_WORDS_MAX: usize = 4;
-
-/// From this many rows on, the order of a column is no accident.
-const SORTED_ROWS_MIN: usize = 10;
 
 /// Where a table begins.
 pub(crate) struct Start {
     /// Among the rows of the sample.
     pub(crate) position: usize,
     pub(crate) is_header: bool,
-    /// Whether it is the header only because nothing speaks against that.
+    /// Whether that is likely, but not certain.
     pub(crate) is_assumed: bool,
     pub(crate) question: Option<Question>,
-}
-
-/// What the cells of a row suggest, compared with the columns below them.
-#[derive(Default)]
-struct Votes {
-    names: usize,
-    data: usize,
-    /// Cells that would be odd names, but prove nothing.
-    hints: usize,
-}
-
-impl Votes {
-    fn of(rows: &[Row<'_>]) -> Votes {
-        let mut votes = Votes::default();
-        let Some((row, below)) = rows.split_first().map(|(row, below)| (row, first_block(below))) else { return votes };
-        let is_year = |cell: &str| cell.parse().is_ok_and(|year: u16| (1800..2200).contains(&year));
-        let mut years = 0;
-        for (column, usual) in column_kinds(row.cells.len(), below).into_iter().enumerate() {
-            let (cell, kind) = (row.cell(column), row.kind(column));
-            let recurs = || below.iter().any(|other| other.cell(column) == cell && other.cells != row.cells);
-            match (kind, usual) {
-                (Kind::Empty, _) => {}
-                _ if is_year(cell) && 2 * below.iter().filter(|other| is_year(other.cell(column))).count() <= below.len() => years += 1,
-                (Kind::Text, _) if row.cells.len() == 1 && !usual.is_value() && cell.split(' ').count() > NAME_WORDS_MAX => {
-                    votes.hints += 1
-                }
-                (Kind::Text, Kind::Text | Kind::Empty) => {
-                    votes.hints += usize::from(recurs() || is_like_column(cell, column, below) || begins_order(cell, column, below))
-                }
-                (_, Kind::Text) => votes.hints += 1,
-                (_, Kind::Empty) if !below.is_empty() => votes.hints += 1,
-                _ if kind == usual || usual == Kind::Empty => votes.data += 1,
-                (Kind::Text, _) if recurs() || is_numeral(cell) => votes.hints += 1,
-                _ => votes.names += 1,
-            }
-        }
-        if years > 1 && votes.data == 0 {
-            votes.names += years;
-        } else {
-            votes.hints += years;
-        }
-        // Columns may be numbered.
-        if votes.data > 2 && counts_up(row) && !below.first().is_some_and(counts_up) {
-            (votes.hints, votes.data) = (votes.data, 0);
-        }
-        votes
-    }
-
-    fn is_header(&self) -> bool {
-        self.names > 0 && self.data == 0
-    }
-
-    fn is_data(&self) -> bool {
-        self.data > 0 && self.names == 0
-    }
-}
-
-/// Whether a cell is a number with a letter, such as `12a`.
-fn is_numeral(cell: &str) -> bool {
-    cell.starts_with(|first: char| first.is_ascii_digit()) && cell.chars().filter(|letter| letter.is_alphabetic()).count() < 2
-}
-
-/// Whether a cell has digits, at the places where most of its column has them, as `A-17` above `B-52`.
-fn is_like_column(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
-    let digits = |cell: &str| cell.bytes().map(|byte| byte.is_ascii_digit()).collect::<Vec<_>>();
-    let own = digits(cell);
-    own.contains(&true) && 2 * below.iter().filter(|row| digits(row.cell(column)) == own).count() > below.len()
-}
-
-/// Whether a column is nearly sorted and a cell would be its first, as `Aachen` above `Aalen`.
-fn begins_order(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
-    let precedes = |one: &str, other: &str| one.to_lowercase() < other.to_lowercase();
-    let ascents = || below.windows(2).filter(|pair| precedes(pair[0].cell(column), pair[1].cell(column))).count();
-    below.len() >= SORTED_ROWS_MIN
-        && cell.chars().next() == below[0].cell(column).chars().next()
-        && precedes(cell, below[0].cell(column))
-        && 5 * ascents() >= 4 * below.len()
-}
-
-fn counts_up(row: &Row<'_>) -> bool {
-    let numbers = (0..row.cells.len()).filter(|column| row.kind(*column).is_value()).map(|column| row.cell(column).parse::<u32>().ok());
-    let numbers: Option<Vec<u32>> = numbers.collect();
-    numbers.is_some_and(|numbers| numbers.len() > 2 && numbers.windows(2).all(|pair| pair[0].checked_add(1) == Some(pair[1])))
 }
 
 /// `rows` is not empty. `known` has the fields of the index.
@@ -114,38 +26,78 @@ pub(crate) fn find(rows: &[Row<'_>], known: &[String]) -> Start {
         return Start { position, is_header: true, is_assumed: false, question: None };
     }
     let full = below_titles(rows, first);
+    let verdict_at = |position: usize| Votes::of(&rows[position..]).verdict();
+    let has_no_header = matches!(verdict_at(full), Verdict::Data | Verdict::LikelyData);
     let mut position = full;
     // Rows that fill fewer columns belong to the table too, unless names stand between them and it.
     while position > 0 && rows[position - 1].touches(&rows[position]) && !Votes::of(&rows[position..]).is_header() {
-        let above = &rows[position - 1];
+        let (above, votes) = (&rows[position - 1], Votes::of(&rows[position - 1..]));
         let is_remark = above.text.starts_with('#') || above.cell(0).ends_with(':');
-        if is_remark || (above.filled() < 2 && !Votes::of(&rows[position - 1..]).is_data()) {
+        if is_remark || (above.filled() < 2 && !votes.is_data() && !(has_no_header && votes.names == 0)) {
             break;
         }
         position -= 1;
     }
     let (row, votes) = (&rows[position], Votes::of(&rows[position..]));
     let has_numbered_fields = !known.is_empty() && known.iter().all(|name| name.starts_with("column_"));
-    let is_header = !votes.is_data() && (votes.is_header() || !has_numbered_fields);
+    let verdict = match votes.verdict() {
+        _ if has_numbered_fields && !votes.is_header() => Verdict::Data,
+        // One cell does not name several columns.
+        _ if position < full && row.filled() < 2 && !votes.is_data() => Verdict::LikelyData,
+        verdict => verdict,
+    };
+    let is_header = !matches!(verdict, Verdict::Data | Verdict::LikelyData);
     let choices = |lines: [u64; 2]| lines.map(|line| ("header-line", line.to_string()));
     let question = if let Some(upper) = table_among(&rows[..position]) {
         let text = format!("it has several tables, which begin in lines {} and {}", upper.line, row.line);
         Some(Question::new(text, choices([upper.line, row.line])))
+    } else if let Some(lower) = names_after_gap(&rows[position..]).filter(|_| verdict == Verdict::LikelyData) {
+        let text = format!("{} in line {} may name the columns, or be data", shown(lower.text), lower.line);
+        Some(Question::new(text, choices([lower.line, 0])))
     } else if position < full && is_header && !votes.is_header() && !rows[full].has_values() {
         let text = format!("{} in line {} may name the columns, or be a title", shown(row.text), row.line);
         Some(Question::new(text, choices([row.line, rows[full].line])))
     } else {
         let text = format!("{} in line {} may name the columns, or be data", shown(row.text), row.line);
-        (is_header && !votes.is_header() && votes.data + votes.hints > 0).then(|| Question::new(text, choices([row.line, 0])))
+        (verdict == Verdict::Open).then(|| Question::new(text, choices([row.line, 0])))
     };
-    Start { position, is_header, is_assumed: is_header && !votes.is_header() && question.is_none(), question }
+    Start {
+        position,
+        is_header,
+        is_assumed: matches!(verdict, Verdict::LikelyHeader | Verdict::LikelyData) && question.is_none(),
+        question,
+    }
+}
+
+/// Returns the row after the first blank line, if it has several usual names.
+fn names_after_gap<'a, 'b>(rows: &'a [Row<'b>]) -> Option<&'a Row<'b>> {
+    let row = rows.windows(2).find(|pair| !pair[0].touches(&pair[1])).map(|pair| &pair[1])?;
+    (!row.has_values() && row.cells.iter().filter(|cell| words::is_usual_name(cell)).count() > 1).then_some(row)
+}
+
+/// Counts the lines with `#` that stand above a table. The sign may also begin a value, as in `#ff0000`.
+fn count_comments(rows: &[Row<'_>]) -> usize {
+    let count = |is_comment: fn(&Row<'_>) -> bool| rows.iter().take_while(|row| is_comment(row)).count();
+    let mut comments = count(|row| row.text.starts_with('#'));
+    let values = rows[comments..].iter().filter(|row| row.text.starts_with('#') && !row.is_comment()).count();
+    if 2 * values >= rows.len() - comments {
+        comments = count(|row| row.is_comment());
+    }
+    let Some(width) = rows.get(comments).map(|row| row.cells.len()) else { return 0 };
+    let is_row = |at: usize| {
+        let row = &rows[at];
+        row.cells.len() == width
+            && 2 * row.filled() > width
+            && row.touches(&rows[at + 1])
+            && !Votes::of(&rows[at + 1..]).is_header()
+            && ((width > 1 && !row.is_comment()) || Votes::of(&rows[at..]).is_data())
+    };
+    comments - (0..comments).rev().take_while(|at| is_row(*at)).count()
 }
 
 /// A spreadsheet pads a title with delimiters, so a table begins with a row that fills most columns.
 fn first_full_row(rows: &[Row<'_>]) -> usize {
-    let comments = rows.iter().take_while(|row| row.text.starts_with('#')).count();
-    let comments =
-        if 2 * rows[comments..].iter().filter(|row| row.text.starts_with('#')).count() < rows.len() - comments { comments } else { 0 };
+    let comments = count_comments(rows);
     let (above, rest) = rows.split_at(comments);
     if let Some(last) = above.last().filter(|last| last.cells.len() >= rest[0].cells.len().max(2) && !last.text.contains(", "))
         && !Votes::of(rest).is_header()
@@ -153,7 +105,7 @@ fn first_full_row(rows: &[Row<'_>]) -> usize {
     {
         return comments - 1;
     }
-    let (_, width) = most_frequent(rest.iter().map(|row| row.cells.len())).unwrap_or_default();
+    let (_, width) = most_frequent(rest.iter().filter(|row| !row.is_comment()).map(|row| row.cells.len())).unwrap_or_default();
     let used = (0..width).filter(|column| rest.iter().any(|row| !row.cell(*column).is_empty())).count();
     // Pandas and R leave the first column without a name.
     let filled = |row: &Row<'_>| row.filled() + usize::from(row.cell(0).is_empty() && row.filled() + 1 == used);
@@ -190,9 +142,11 @@ fn table_among<'a, 'b>(rows: &'a [Row<'b>]) -> Option<&'a Row<'b>> {
     rows.chunk_by(|row, next| is_row(row) && is_row(next) && row.touches(next)).find(is_table).map(|block| &block[0])
 }
 
-/// Whether a row has text above columns of values, and nothing else.
+/// Whether a row has units above columns of values, and nothing else.
 pub(crate) fn is_units(row: &Row<'_>, data: &[Row<'_>]) -> bool {
     let kinds = column_kinds(row.cells.len(), first_block(data));
-    let is_unit = |column: usize| kinds[column].is_value() && row.kind(column) == Kind::Text && !is_numeral(row.cell(column));
-    row.cells.len() > 1 && (0..row.cells.len()).all(|column| row.cell(column).is_empty() || is_unit(column))
+    let filled = || (0..row.cells.len()).filter(|column| !row.cell(*column).is_empty());
+    row.cells.len() > 1
+        && filled().all(|column| kinds[column].is_value() && row.kind(column) == Kind::Text)
+        && words::are_units(&filled().map(|column| row.cell(column)).collect::<Vec<_>>())
 }

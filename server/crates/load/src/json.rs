@@ -30,6 +30,14 @@ pub(crate) fn member(text: &str) -> Option<(String, &str)> {
     (!value.is_empty()).then_some((name, value))
 }
 
+/// Whether a text begins like an object, if only like one of JavaScript. Templates and GUIDs begin with a brace too.
+pub(crate) fn begins_object(text: &str) -> bool {
+    text.strip_prefix('{').map(str::trim_start).is_some_and(|inside| {
+        let after_name = inside.trim_start_matches(|letter: char| letter.is_alphanumeric() || "_$ ".contains(letter));
+        inside.is_empty() || inside.starts_with(['"', '\'', '}', '/']) || after_name.starts_with(':')
+    })
+}
+
 pub(crate) fn after_commas(text: &str) -> &str {
     text.trim_start_matches(|letter: char| letter.is_whitespace() || letter == ',' || letter == '\u{feff}')
 }

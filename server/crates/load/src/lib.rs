@@ -41,6 +41,8 @@ mod tally;
 #[cfg(test)]
 mod tests;
 mod types;
+mod votes;
+mod words;
 mod workbook;
 
 pub use account::{Replacements, Skip, Skipped};

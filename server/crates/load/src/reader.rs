@@ -9,7 +9,7 @@ use super::envelope::Records;
 use super::export::{self, ExportHeader};
 use super::sample::Head;
 use super::table::Table;
-use super::{Options, Question, bulk, delimiter, logs, shown, workbook};
+use super::{Options, Question, bulk, delimiter, json, logs, shown, workbook};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -232,7 +232,7 @@ fn format_of(head: &str, is_laid_out: bool) -> Format {
     match lines.iter().take(3).filter(|line| line.starts_with('{')).find_map(|line| object(line).ok()) {
         Some(first) if bulk::is_action(&first) => Format::Bulk,
         Some(_) if !lines[0].trim_end().ends_with("},") => Format::Ndjson,
-        _ if head.starts_with('{') => Format::Json,
+        _ if json::begins_object(head) => Format::Json,
         _ if share(|line| logs::access_cells(line).is_some()) >= 50 => Format::AccessLog,
         _ if share(logs::is_log_line) >= 20 && logs::is_log_line(lines[0]) => Format::Lines,
         _ => Format::Csv,

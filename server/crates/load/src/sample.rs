@@ -76,6 +76,11 @@ impl Row<'_> {
         (0..self.cells.len()).any(|column| self.kind(column).is_value())
     }
 
+    /// Whether it begins with a `#` that is no part of a word.
+    pub(crate) fn is_comment(&self) -> bool {
+        self.text.strip_prefix('#').is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '#']))
+    }
+
     /// Whether no blank line stands between this row and the next.
     pub(crate) fn touches(&self, next: &Row<'_>) -> bool {
         self.next_line == next.line

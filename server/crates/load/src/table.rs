@@ -17,6 +17,7 @@ pub(crate) struct Table {
     /// The cells of the header; none if there is no header.
     pub(crate) header: Vec<String>,
     pub(crate) header_line: u64,
+    /// Whether it is only likely that there is a header, or none.
     is_header_assumed: bool,
     /// The names of the fields.
     pub(crate) columns: Vec<String>,
@@ -71,10 +72,13 @@ impl Table {
         Ok((table, question.or(start.question)))
     }
 
-    /// Says so if nothing shows that the header is one.
+    /// Says so if the first row may be something else than it is taken for.
     pub(crate) fn warning(&self, file: &str) -> Option<Question> {
-        let text = format!("{file}: line {} is taken for the names of the columns, but may be data", self.header_line);
-        self.is_header_assumed.then(|| Question::new(text, [("header-line", self.header_line), ("header-line", 0)]))
+        let (text, lines) = match self.header_line {
+            0 => (format!("line {} is taken for data, but may name the columns", self.first_line), [0, self.first_line]),
+            line => (format!("line {line} is taken for the names of the columns, but may be data"), [line, 0]),
+        };
+        self.is_header_assumed.then(|| Question::new(format!("{file}: {text}"), lines.map(|line| ("header-line", line))))
     }
 
     pub(crate) fn describe(&self) -> String {

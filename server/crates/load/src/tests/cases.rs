@@ -47,8 +47,12 @@ fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
         ("a,date\nx,45376\n", "spreadsheet"),
         ("a,b\nx,1\ny,2\n\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 5"),
         ("name,city\nAl,Rome\nBo,Oslo\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 4"),
-        ("Al,OK\nBo,OK\nCy,LATE\n", "--header-line 1 --header-line 0"),
-        ("Aachen\nAalen\nBonn\nCelle\nEssen\nGera\nHof\nJena\nKiel\nMainz\nTrier\n", "--header-line 1 --header-line 0"),
+        ("Peru,2020\nChile,5\nCuba,7\n", "--header-line 1 --header-line 0"),
+        ("name,OK\nBo,OK\nCy,LATE\n", "--header-line 1 --header-line 0"),
+        ("Part 1,of us\nPart 2,of them\n\nname,type\nx,y\n", "--header-line 4 --header-line 0"),
+        ("1#Elm St#Rome, NY\n2#Oak St#Troy, NY\n", "--delimiter # --delimiter ,"),
+        (r#"{"order":7,"customer":"Ann","data":[{"a":1},{"a":2}]}"#, "--records data --records ."),
+        (r#"{"country":"Peru","results":[{"a":1}]}"#, "--records results --records ."),
         ("1,5\n2,25\n", "--delimiter , --delimiter none"),
         ("x  y\n1  2\n30 4\n", "--delimiter spaces"),
         ("town  n  price\nBonn  1  2,5\nKiel  3  4,5\n", "--delimiter spaces --delimiter ,"),
@@ -78,12 +82,18 @@ fn an_encoding_is_right_or_asked() {
         (WINDOWS_1254, "Işık Yılmaz, İstanbul", false),
         (WINDOWS_1251, "Иван Петров из Москвы", true),
         (SHIFT_JIS, "東京都の人口です", true),
+        (SHIFT_JIS, "リスク", true),
         (GBK, "北京", false),
     ] {
         match load(encoding.encode(&format!("a;n\n{text};1\n")).0) {
             Ok(found) => assert_eq!(found["documents"][0]["a"], text),
             Err(question) => assert!(!is_certain && question.contains("--encoding"), "{text}: {question}"),
         }
+    }
+    for (encoding, word, stranger) in [(encoding_rs::MACINTOSH, "Supplément", "Peña"), (WINDOWS_1250, "zložitosť", "Müller")] {
+        let rows: String = ('a'..='z').chain('A'..='Z').map(|initial| format!("{initial}.{word};1\n")).collect();
+        let found = load(encoding.encode(&format!("a;n\n{stranger};1\n{rows}")).0).unwrap();
+        assert_eq!(found["documents"][1]["a"], format!("a.{word}"));
     }
     assert!(load(b"street,n\nStra\xe1e,1\n").unwrap_err().contains("--encoding ibm850"));
     assert!(load(b"town|n\nGda\xf1sk|1\nGda\xf1sk|2\nGda\xf1sk|3\n").unwrap_err().contains("--encoding windows-1250"));
@@ -115,10 +125,60 @@ fn no_row_is_taken_for_a_header_or_a_title() {
                 r#"[{"client":"10.0.0.1","user":"al","time":"2000-10-10T20:55:36Z","method":"GET","path":"/a,b","protocol":"HTTP/1.0","status":200,"user_agent":"x (y, z)"}]"#,
             ),
             (r#"{"count":2,"results":[{"a":1},{"a":2}],"next":null}"#, "", r#"[{"a":1},{"a":2}]"#),
+            (r#"{"current_page":1,"from":1,"to":1,"data":[{"a":1}]}"#, "", r#"[{"a":1}]"#),
             (r#"{"took":1,"hits":{"total":{"value":1},"hits":[{"_id":"x","_score":1,"_source":{"a":1}}]}}"#, "", r#"[{"a":1}]"#),
+            ("{\"results\":[{\"a\":1}],\"nextPage\":2}\n{\"results\":[{\"a\":2}]}\n{\"results\":[]}", "", r#"[{"a":1},{"a":2}]"#),
+            ("{\"data\":[{\"a\":1}]}\n{\"b\":2}", "", r#"[{"data":[{"a":1}]},{"b":2}]"#),
+            ("{\"id\":1,\"data\":[{\"a\":1}]}\n{\"id\":2,\"data\":[]}", "", r#"[{"id":1,"data":[{"a":1}]},{"id":2,"data":[]}]"#),
+            ("[\"a, b\",\n\"c\" ]", "", r#"[{"value":"a, b"},{"value":"c"}]"#),
+            ("{% x %}id,n\n{{ y }},1", "", r#"[{"{% x %}id":"{{ y }}","n":1}]"#),
             (r#"{"order":1,"lines":[{"a":1}]}"#, "--records .", r#"[{"order":1,"lines":[{"a":1}]}]"#),
         ],
     );
+}
+
+#[test]
+fn in_doubt_a_line_is_data() {
+    let (header, none) = (r#"["1: Header"]"#, "[]");
+    let cases = [
+        ("product,qty\nPens,2\nInk,3\nColgate Total,5", header),
+        ("band,n\nA,1\nB,1\nTotal Eclipse,2\nC,5", header),
+        ("land,n\nPeru,1204\nCuba,2311\nTotal America,3515", r#"["1: Header","4: Total"]"#),
+        ("land,n\nPeru,1\nCuba,2\nGrand total:,3", r#"["1: Header","4: Total"]"#),
+        ("score,rank\nabsent,tbc\n12,1\n13,2", header),
+        ("name,age\n,unknown\nBob,12\nCy,13", header),
+        ("no,floor\nB,G\n1,2\n3,4", header),
+        ("time,speed,mass\ns,km/h,(stone)\n1,2,3\n4,5,6", r#"["1: Header","2: Units"]"#),
+        ("#ff0000,red,1\n#00ff00,green,2\nnone,clear,3\nx,y,4\nz,w,5", none),
+        ("# Colours, by us\n#name,n\nred,1\nblue,2", r#"["1: Title","2: Header"]"#),
+        ("# Dump\n#\nid,n\n1,2\n#\n# The end\n#", r#"["1: Title","2: Title","3: Header","5: Note","6: Note","7: Note"]"#),
+        ("id,name,n\nA1,x,1\n#2,y,2\nA3,z,3\n# 4,w", header),
+        ("name,a,b\nAnn,1,2\nBob,3,4\n\nCy van Dam,,", r#"["1: Header","4: Blank"]"#),
+        ("Ann,,,\nBob,1,2,3\nCy,4,5,6", none),
+        ("Ann,Lee,,\nBob,Poe,2,3\nCy,Fox,5,6", none),
+        ("Ann,unknown\nBob,12\nCy,13", none),
+        ("Ann,n.a.\nBob,12\nCy,13", none),
+        ("Al,OK\nBo,OK\nCy,LATE", none),
+        ("Aachen\nAalen\nBonn\nCelle\nEssen\nGera\nHof\nJena\nKiel\nMainz\nTrier", none),
+        ("db_host,here\ndb_user,me\ndb_mode,fast", none),
+        ("Home,Home\nCart,Cart\nHelp,Aide", none),
+        ("A-7,red\nB-152,blue\nC-33,green", none),
+        ("country,id,true\nPeru,pe,verdad\nItaly,it,vero", header),
+    ];
+    assert_all("skipped", &cases.map(|(file, skipped)| (file, "", skipped)));
+    assert_all("refused", &cases.map(|(file, _)| (file, "", none)));
+}
+
+#[test]
+fn a_first_row_that_is_only_likely_a_header_or_data_gets_a_warning() {
+    for (file, expected) in [
+        ("Ann,ill\nBob,12\nCy,13", Some("f: line 1 is taken for the names of the columns, but may be data")),
+        ("Al,OK\nBo,OK\nCy,LATE", Some("f: line 1 is taken for data, but may name the columns")),
+        ("Name,Goals\nBob,12\nCy,13", None),
+        ("Ann,11\nBob,12", None),
+    ] {
+        assert_eq!(plan_for(&json!({}), file, "").warnings.first().map(|warning| warning.text.as_str()), expected, "{file}");
+    }
 }
 
 #[test]

@@ -1,0 +1,177 @@
+//! What the cells of a row suggest, compared with the columns below them: that they are names, or data.
+
+use super::sample::{Kind, Row, column_kinds, first_block};
+use super::words;
+
+/// A cell with more words is a sentence.
+const NAME_WORDS_MAX: usize = 4;
+
+/// From this many rows on, the order of a column is no accident.
+const SORTED_ROWS_MIN: usize = 10;
+
+/// How many cells of a row there are of each sort.
+#[derive(Default)]
+pub(crate) struct Votes {
+    /// Text above values.
+    pub(crate) names: usize,
+    /// Values above their like.
+    data: usize,
+    /// Cells that resemble their column, or would be odd names.
+    hints: usize,
+    /// Words that columns are often called.
+    usual_names: usize,
+    /// Numbers that may be names, such as a year.
+    doubts: usize,
+    /// Text that begins with a capital where its column does not, or the reverse.
+    other_cases: usize,
+    filled: usize,
+}
+
+/// What a first row is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Header,
+    LikelyHeader,
+    Open,
+    LikelyData,
+    Data,
+}
+
+impl Votes {
+    /// Counts the first of `rows`.
+    pub(crate) fn of(rows: &[Row<'_>]) -> Votes {
+        let Some((row, below)) = rows.split_first().map(|(row, below)| (row, first_block(below))) else { return Votes::default() };
+        let is_year = |cell: &str| cell.parse().is_ok_and(|year: u16| (1800..2200).contains(&year));
+        let (mut votes, mut years, mut other_values, mut gaps) = (Votes { filled: row.filled(), ..Votes::default() }, 0, 0, 0);
+        for (column, usual) in column_kinds(row.cells.len(), below).into_iter().enumerate() {
+            let (cell, kind) = (row.cell(column), row.kind(column));
+            let recurs = || below.iter().any(|other| other.cell(column) == cell && !repeats(row, other));
+            votes.usual_names += usize::from(words::is_usual_name(cell) && kind == Kind::Text && !recurs());
+            match (kind, usual) {
+                // Pandas and R leave the first column without a name.
+                (Kind::Empty, _) => gaps += usize::from(usual.is_value() && (column > 0 || !cell.is_empty())),
+                _ if is_year(cell) && !is_most(below, |other| is_year(other.cell(column))) => years += 1,
+                (Kind::Text, _) if row.cells.len() == 1 && !usual.is_value() && is_sentence(cell) => votes.hints += 1,
+                (Kind::Text, Kind::Text | Kind::Empty) => {
+                    let is_capital = |cell: &str| cell.starts_with(char::is_uppercase);
+                    votes.other_cases += usize::from(is_most(below, |other| is_capital(other.cell(column)) != is_capital(cell)));
+                    let is_odd = is_twin(row, column) && below.iter().any(|other| is_twin(other, column));
+                    let is_alike = || recurs() || is_like_column(cell, column, below) || begins_order(cell, column, below);
+                    votes.hints += usize::from(is_odd || (is_sentence(cell) && cell.ends_with('.')) || is_alike());
+                }
+                (_, Kind::Text) => votes.hints += 1,
+                (_, Kind::Empty) if !below.is_empty() => votes.hints += 1,
+                _ if kind == usual || usual == Kind::Empty => votes.data += 1,
+                (Kind::Text, _) if is_numeral(cell) || words::is_placeholder(cell) => votes.hints += 1,
+                // The first name recurs in the headers of further tables.
+                (Kind::Text, _) if recurs() && (column > 0 || votes.filled < 3) => votes.hints += 1,
+                (Kind::Text, _) => votes.names += 1,
+                _ => other_values += 1,
+            }
+        }
+        // Years and days may name columns of numbers.
+        match votes.data {
+            0 if years > 1 => votes.names += years + other_values,
+            0 => (votes.names, votes.doubts) = (votes.names + other_values, years),
+            _ => votes.doubts = years + other_values,
+        }
+        votes.hints += if votes.names == 0 { gaps } else { 0 };
+        // Columns may be numbered.
+        if votes.data > 2 && counts_up(row) && !below.first().is_some_and(counts_up) {
+            (votes.doubts, votes.data) = (votes.data, 0);
+        }
+        votes
+    }
+
+    pub(crate) fn is_header(&self) -> bool {
+        self.names > 0 && self.data == 0
+    }
+
+    pub(crate) fn is_data(&self) -> bool {
+        self.data > 0 && self.names == 0
+    }
+
+    pub(crate) fn verdict(&self) -> Verdict {
+        match self {
+            // One word above numbers may be a remark in a row like the others.
+            Votes { names: 1, data: 0, usual_names: 0, other_cases: 0, filled: 2.., .. } => Verdict::LikelyHeader,
+            Votes { names: 1, data: 0, usual_names: 0, hints: 1.., .. } => Verdict::LikelyHeader,
+            _ if self.is_header() => Verdict::Header,
+            _ if self.is_data() => Verdict::Data,
+            _ if self.data + self.doubts > 0 => Verdict::Open,
+            _ if self.hints == 0 || self.usual_names > self.hints => Verdict::LikelyHeader,
+            _ if self.usual_names < 2 && self.hints > 2 * self.usual_names && 4 * self.hints >= self.filled => Verdict::LikelyData,
+            _ => Verdict::Open,
+        }
+    }
+}
+
+/// Whether something holds for more than half of the rows.
+fn is_most(rows: &[Row<'_>], holds: impl Fn(&Row<'_>) -> bool) -> bool {
+    2 * rows.iter().filter(|row| holds(row)).count() > rows.len()
+}
+
+/// Whether another row is this one again, as a header is on each page.
+fn repeats(row: &Row<'_>, other: &Row<'_>) -> bool {
+    row.cells.iter().zip(&other.cells).all(|(cell, other)| cell == other)
+}
+
+/// Whether a cell is the same as the one before it, which names are not.
+fn is_twin(row: &Row<'_>, column: usize) -> bool {
+    column > 0 && !row.cell(column).is_empty() && row.cell(column) == row.cell(column - 1)
+}
+
+/// Questions are left out, since they name the columns of a survey.
+fn is_sentence(cell: &str) -> bool {
+    cell.split_whitespace().nth(NAME_WORDS_MAX).is_some() && !cell.ends_with('?')
+}
+
+/// Whether a cell is a number with a letter, such as `12a`.
+fn is_numeral(cell: &str) -> bool {
+    cell.starts_with(|first: char| first.is_ascii_digit()) && cell.chars().filter(|letter| letter.is_alphabetic()).count() < 2
+}
+
+/// Whether a cell is made like most of its column: with digits as `A-17` above `B-152`, with a prefix as `db_host` above `db_port`, or as
+/// a sentence above sentences.
+fn is_like_column<'a>(cell: &'a str, column: usize, below: &'a [Row<'_>]) -> bool {
+    let digits = |cell: &str| cell.bytes().map(|byte| byte.is_ascii_digit()).collect::<Vec<_>>();
+    let pattern = |cell: &str| {
+        let class = |letter: char| {
+            if letter.is_alphabetic() {
+                'a'
+            } else if letter.is_ascii_digit() {
+                '0'
+            } else {
+                letter
+            }
+        };
+        let mut pattern: Vec<char> = cell.chars().map(class).collect();
+        pattern.dedup();
+        pattern
+    };
+    let prefix = |cell: &'a str| cell.split_once(['_', '-', '.', '/', ':']).map(|(prefix, _)| prefix).filter(|prefix| prefix.len() > 1);
+    let (own_digits, own_pattern) = (digits(cell), pattern(cell));
+    let others = below.iter().map(|row| row.cell(column));
+    let is_alike = |other: &&'a str| {
+        (own_digits.contains(&true) && (digits(other) == own_digits || (own_pattern.len() > 2 && pattern(other) == own_pattern)))
+            || (prefix(cell).is_some() && prefix(other) == prefix(cell))
+            || (is_sentence(cell) && is_sentence(other))
+    };
+    2 * others.filter(is_alike).count() > below.len() || (below.is_empty() && (is_sentence(cell) || cell.contains('=')))
+}
+
+/// Whether a column is nearly sorted and a cell would be its first, as `Aachen` above `Aalen`.
+fn begins_order(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
+    let precedes = |one: &str, other: &str| one.to_lowercase() < other.to_lowercase();
+    let ascents = || below.windows(2).filter(|pair| precedes(pair[0].cell(column), pair[1].cell(column))).count();
+    below.len() >= SORTED_ROWS_MIN
+        && cell.chars().next() == below[0].cell(column).chars().next()
+        && precedes(cell, below[0].cell(column))
+        && 5 * ascents() >= 4 * below.len()
+}
+
+fn counts_up(row: &Row<'_>) -> bool {
+    let numbers = (0..row.cells.len()).filter(|column| row.kind(*column).is_value()).map(|column| row.cell(column).parse::<u32>().ok());
+    let numbers: Option<Vec<u32>> = numbers.collect();
+    numbers.is_some_and(|numbers| numbers.len() > 2 && numbers.windows(2).all(|pair| pair[0].checked_add(1) == Some(pair[1])))
+}

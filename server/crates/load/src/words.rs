@@ -1,0 +1,87 @@
+//! Words that tell the lines of a file apart. A word that is missing here costs a question or a row too many, and never a row.
+
+use std::sync::LazyLock;
+
+/// What columns are often called.
+const NAMES: &str = "id key code name names title label description desc comment comments remark text type kind category class group \
+    status state country region city town place street address zip postcode phone email url date day month year time number n no nr \
+    count amount price cost total value score rank age sex gender item product qty quantity user customer company supplier author \
+    language version field column source format nummer bezeichnung datum ort land stadt betrag preis anzahl nom prénom pays ville libellé nombre \
+    fecha país ciudad código nome naam nazwa název имя название дата город 名前 名称 姓名 日期";
+/// What people write where they have no value yet, beyond the marks for a missing one.
+const PLACEHOLDERS: &str = "unknown absent missing pending tbc tbd tba undisclosed withheld unavailable unbekannt inconnu desconocido";
+const UNITS: &str = "mm cm km nm µm ft mi kg mg µg lb lbs oz ml ms µs ns sec min hr hrs kw mw gw wh kwh mwh gwh kv mv hz khz mhz ghz hpa \
+    kpa mpa bar mbar psi ppm ppb mol mmol rpm mph db deg degc degf kb mb gb tb kcal kj eur usd gbp chf jpy cny cad aud sek nok dkk pln \
+    czk mio mrd percent seconds minutes hours days years metres meters tonnes tons litres liters degrees thousands millions persons";
+/// Units that may as well be grades or initials.
+const UNIT_LETTERS: &str = "m s g h l t A C F J K N V W";
+const TOTALS: &str = "total totals subtotal sum summe gesamt insgesamt gesamtsumme zwischensumme totale totaal totalt suma razem celkem \
+    итого всего 合計 合计 합계";
+const BESIDE_TOTALS: &str = "grand sub sous overall all general général generale geral";
+/// The words of which APIs make the names of what stands beside their records.
+const OF_ENVELOPES: &str = "count total num number size length next previous prev first last current per page pages paging pagination \
+    limit offset start cursor token has more incomplete results result records items rows found link links url href self meta metadata \
+    info status code success ok error errors warnings message kind object api version jsonapi schema odata context etag request \
+    description source sources license copyright attribution help took timed out shards scroll max score aggregations";
+
+fn is_in(list: &str, word: &str) -> bool {
+    list.split(' ').any(|listed| listed == word)
+}
+
+/// Splits `nextPage_token 2` into its three words, in lower case. A long text is no name, and has none.
+fn words_of(name: &str) -> Vec<String> {
+    let (mut spaced, mut follows_small) = (String::new(), false);
+    for letter in name.chars().take_while(|_| name.len() < 40) {
+        spaced.extend((follows_small && letter.is_uppercase()).then_some(' '));
+        spaced.extend(letter.to_lowercase());
+        follows_small = letter.is_lowercase();
+    }
+    spaced.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_owned).collect()
+}
+
+pub(crate) fn is_usual_name(cell: &str) -> bool {
+    let words = words_of(cell);
+    words.len() < 4 && !cell.contains(|letter: char| letter.is_ascii_digit()) && words.last().is_some_and(|word| is_in(NAMES, word))
+}
+
+pub(crate) fn is_placeholder(cell: &str) -> bool {
+    matches!(&words_of(cell)[..], [word] if is_in(PLACEHOLDERS, word))
+}
+
+/// Whether these cells, of which none is empty, can only be units.
+pub(crate) fn are_units(cells: &[&str]) -> bool {
+    let is_unit = |cell: &&str| {
+        let is_bracketed = cell.starts_with(['(', '[']) && cell.ends_with([')', ']']) && !is_placeholder(cell);
+        let parts = || cell.split(|letter: char| !letter.is_alphabetic()).filter(|part| !part.is_empty());
+        let is_known = |part: &str| is_in(UNITS, &part.to_lowercase()) || is_in(UNIT_LETTERS, part) || part == "in";
+        let is_measured = cell.starts_with(|first: char| first.is_ascii_digit() || "<>~".contains(first));
+        let has_sign = cell.contains(['%', '‰', '°', '€', '$', '£', '¥']) && !cell.contains(|digit| ('1'..='9').contains(&digit));
+        is_bracketed || has_sign || (!is_measured && cell.len() > 1 && parts().next().is_some() && parts().all(is_known))
+    };
+    let are_small_letters = cells.len() > 1 && cells[0] != cells[1] && cells.iter().all(|cell| cell.starts_with(char::is_lowercase));
+    cells.iter().all(|cell| is_unit(cell) || is_in(UNIT_LETTERS, cell)) && (cells.iter().any(is_unit) || are_small_letters)
+}
+
+/// How a cell speaks of a total.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TotalLabel {
+    /// As in `Grand total:`.
+    Plain,
+    /// As in `Total Europe`, and in `Total Eclipse`.
+    AmongOtherWords,
+}
+
+pub(crate) fn total_label(cell: &str) -> Option<TotalLabel> {
+    // Every row is asked, so the list is split only once.
+    static WORDS: LazyLock<Vec<&str>> = LazyLock::new(|| TOTALS.split(' ').collect());
+    let words = || cell.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty());
+    let is_total = |word: &str| WORDS.iter().any(|total| word.chars().flat_map(char::to_lowercase).eq(total.chars()));
+    let is_plain = || words().all(|word| is_total(word) || is_in(BESIDE_TOTALS, &word.to_lowercase()));
+    (cell.len() < 40 && words().any(is_total)).then(|| if is_plain() { TotalLabel::Plain } else { TotalLabel::AmongOtherWords })
+}
+
+/// Whether the name of a JSON member speaks of an answer or a file, rather than of what these are about.
+pub(crate) fn is_of_envelope(name: &str) -> bool {
+    let words = words_of(name);
+    name == "_scroll_id" || (!words.is_empty() && words.iter().all(|word| is_in(OF_ENVELOPES, word)))
+}
