@@ -1,13 +1,11 @@
 //! Decides what the marks in the numbers of a column mean, and in which order its dates are.
 
 use super::dates::Order;
+use super::metadata::INDEX;
 use super::numbers::DecimalMark;
 use super::survey::Survey;
 use super::tally::{Count, Tally};
 use super::{Question, shown};
-
-/// With this many numbers such as `1.234` beside smaller whole ones, and no other fraction, the mark groups thousands.
-const GROUPED_MIN: u64 = 5;
 
 /// The ways of reading that fit the most values.
 fn fitting<T, const N: usize>(ways: [T; N], counts: [Count; N]) -> impl Iterator<Item = T> {
@@ -34,7 +32,7 @@ impl Evidence {
         let dates = tallies().filter(|tally| tally.orders.contains(&tally.values) && tally.doubtful_dates.0 == 0);
         Evidence {
             mark: only(numbers.filter_map(|tally| only(fitting(DecimalMark::ALL, tally.numbers)))),
-            order: only(dates.filter_map(|tally| only(fitting(Order::ALL, tally.orders)))),
+            order: only(dates.filter_map(|tally| only(tally.fitting_orders().into_iter()))),
         }
     }
 
@@ -55,39 +53,39 @@ pub(crate) struct Column<'a> {
 }
 
 impl Column<'_> {
-    fn question<V: ToString>(&self, what: &str, choices: impl IntoIterator<Item = (&'static str, V)>) -> Question {
+    pub(crate) fn question<V: ToString>(&self, what: &str, choices: impl IntoIterator<Item = (&'static str, V)>) -> Question {
         let text = [("type", format!("{}=text", self.name))];
         let choices = choices.into_iter().map(|(option, value)| (option, value.to_string())).chain(text);
         Question::new(format!("{}: {} has {what}", self.survey.name, shown(self.name)), choices)
     }
 
     /// The mark that its ambiguous numbers have.
-    pub(crate) fn written_mark(&self) -> DecimalMark {
+    fn written_mark(&self) -> DecimalMark {
         DecimalMark::ALL[usize::from(self.tally.ambiguous[1] > self.tally.ambiguous[0])]
+    }
+
+    /// Where the comma is the decimal mark, it rarely separates cells. That makes a reading likely, and not certain.
+    fn has_commas(&self) -> bool {
+        self.survey.reader.delimiter() == Some(b',')
     }
 
     /// Returns the likeliest decimal mark, with a question unless it is certain.
     pub(crate) fn mark(&self) -> (DecimalMark, Option<Question>) {
-        let (tally, written) = (self.tally, self.written_mark());
-        // The numbers of a sheet are written with the mark that is given for all fields.
-        let of_sheet = Some(DecimalMark::Point).filter(|_| self.survey.reader.is_workbook() && tally.ambiguous[1].0 == 0);
-        let known = self.given_mark.or(of_sheet).or_else(|| only(fitting(DecimalMark::ALL, tally.numbers)));
+        let (tally, written, is_sheet) = (self.tally, self.written_mark(), self.survey.reader.is_workbook());
+        // The numbers of a sheet are written with the mark that is given for all fields, which says nothing about its texts.
+        let of_sheet = Some(DecimalMark::Point).filter(|_| is_sheet && tally.sheet_text.is_none());
+        let proven = only(fitting(DecimalMark::ALL, tally.numbers)).filter(|_| !is_sheet || tally.ambiguous_number.is_none());
+        let known = self.given_mark.or(of_sheet).or(proven);
         let (None, Some(example)) = (known, &tally.ambiguous_number) else { return (known.unwrap_or(DecimalMark::Point), None) };
-        let neighbours = self.evidence.mark;
-        // Where the comma is the decimal mark, it rarely separates cells.
-        let has_commas = self.survey.reader.delimiter() == Some(b',');
-        let is_mixed = tally.has_small_numbers && tally.ambiguous[written as usize].0 >= GROUPED_MIN;
-        let certain = match (written, neighbours) {
+        let neighbours = self.evidence.mark.filter(|_| !is_sheet);
+        let is_of_dashboards = self.survey.fields.contains_key(INDEX);
+        let is_english = self.survey.reader.delimiter() != Some(b';')
+            && (neighbours.is_some() || is_of_dashboards || tally.currency.is_some_and(|sign| sign != '€'));
+        let certain = match written {
             _ if tally.ambiguous.iter().all(|count| count.0 > 0) => None,
             _ if neighbours == Some(written) => Some(written),
-
-            (DecimalMark::Point, None) if has_commas && tally.currency != Some('€') => Some(written),
-            (DecimalMark::Comma, Some(other)) if has_commas => Some(other),
-            (DecimalMark::Comma, None) if has_commas && (tally.has_small_numbers || tally.currency.is_some_and(|sign| sign != '€')) => {
-                Some(written.other())
-            }
-            // Other columns may come from another program, as coordinates often do, so they do not decide alone.
-            (_, Some(other)) if is_mixed || tally.currency.is_some() => Some(other),
+            DecimalMark::Comma if is_english => Some(DecimalMark::Point),
+            // A decimal comma elsewhere does not make a point group thousands: coordinates and the like come from other programs.
             _ => None,
         };
         let question = certain.is_none().then(|| {
@@ -95,7 +93,20 @@ impl Column<'_> {
             let choices = DecimalMark::ALL.map(|mark| ("decimal", format!("{field}{}", mark.word())));
             self.question(&format!("{example}, whose mark may begin a fraction or group thousands"), choices)
         });
-        (certain.unwrap_or(if has_commas { DecimalMark::Point } else { written }), question)
+        let likeliest = if self.has_commas() || neighbours == Some(DecimalMark::Point) { DecimalMark::Point } else { written };
+        (certain.unwrap_or(likeliest), question)
+    }
+
+    /// The likeliest decimal mark of ambiguous numbers that must be whole. `12.000` is whole with either, and a sheet may have
+    /// true fractions among them.
+    pub(crate) fn mark_of_whole_numbers(&self) -> DecimalMark {
+        let is_point = self.survey.reader.is_workbook() || (self.has_commas() && !self.tally.has_ambiguous_fractions);
+        if is_point { DecimalMark::Point } else { self.written_mark().other() }
+    }
+
+    /// Whether its dates are like `24/03/05`: the day is likely to come first, but the year may.
+    pub(crate) fn may_begin_with_year(&self) -> bool {
+        self.tally.slashed[0] != 0 && self.tally.fitting_orders() == [Order::Day, Order::Year]
     }
 
     pub(crate) fn order(&self) -> Result<Order, Question> {
@@ -103,7 +114,7 @@ impl Column<'_> {
             return Ok(Order::of_format(format).unwrap_or(Order::Year));
         }
         let tally = self.tally;
-        let fit: Vec<Order> = Order::ALL.into_iter().filter(|order| tally.orders[*order as usize] == tally.dates).collect();
+        let fit = tally.fitting_orders();
         let choices = |orders: &[Order]| orders.iter().map(|order| ("date-format", order.format())).collect::<Vec<_>>();
         match (fit.as_slice(), &tally.ambiguous_date) {
             ([order], _) | ([order, ..], None) => Ok(*order),

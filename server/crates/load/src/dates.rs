@@ -45,6 +45,8 @@ pub(crate) struct Spelling {
     pub(crate) may_be_code: bool,
     /// Where dots are usual, the day comes first.
     pub(crate) has_dots: bool,
+    /// The three numbers of a date such as `10/20/30`, of which any may be the year.
+    pub(crate) slashed: Option<[i8; 3]>,
     /// Whether the year may come first without the user saying so.
     may_begin_with_year: bool,
 }
@@ -56,6 +58,10 @@ impl Spelling {
 
     pub(crate) fn fits(&self, order: Order) -> bool {
         self.usual(order).is_some()
+    }
+
+    pub(crate) fn may_be_ratio(&self) -> bool {
+        self.slashed.is_some() && self.time.is_none()
     }
 
     pub(crate) fn is_ambiguous(&self) -> bool {
@@ -114,8 +120,10 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
     let is_short = first.len() < 4 && third.len() < 4;
     let is_unpadded = first.len() == 4 && second.len() + third.len() < 4;
     let may_be_code = is_numeric && time.is_none() && ((is_short && one != "/") || (is_unpadded && one == "."));
-    let may_begin_with_year = !is_numeric || first.len() == 4 || one == "-";
-    Some(Spelling { dates, time, offset, may_be_code, has_dots, may_begin_with_year })
+    let may_begin_with_year = !is_numeric || first.len() == 4 || one == "-" || one == "/";
+    let slashed = if one == "/" { small(first).zip(small(second)).zip(small(third)) } else { None };
+    let slashed = slashed.map(|((first, second), third)| [first, second, third]);
+    Some(Spelling { dates, time, offset, may_be_code, has_dots, slashed, may_begin_with_year })
 }
 
 /// Whether a cell is a time of day.

@@ -7,6 +7,8 @@ use std::collections::BTreeSet;
 use tandem_common::{Error, Result, budget, charset};
 
 const WESTERN: &str = "windows-1252";
+/// The Western encoding of Unix, which has `€`, `œ` and `š` in place of rare signs.
+const LATIN_9: &str = "ISO-8859-15";
 /// The Western encoding of DOS, which `encoding_rs` lacks, and the upper half of its characters.
 const DOS: &str = "ibm850";
 const DOS_CHARACTERS: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤\
@@ -105,6 +107,12 @@ impl Attempt {
         self.name == encoding_rs::SHIFT_JIS.name() && self.cells.iter().any(has_kana)
     }
 
+    /// Whether it makes words of all cells that it reads differently, of which one makes no sense in `western`. Nobody writes `¤`.
+    fn mends(&self, western: &Attempt) -> bool {
+        let differing = || self.cells.iter().zip(&western.cells).filter(|(own, other)| own != other);
+        self.has_words && differing().all(|(own, _)| !is_odd(own)) && differing().any(|(_, other)| other.contains('¤') || is_odd(other))
+    }
+
     /// The `ß` of DOS is the `á` of Windows, so that `Straße` without an umlaut beside it looks like a word in both.
     fn is_german_of_dos(&self) -> bool {
         let follows_vowels = |cell: &String| cell.match_indices('ß').all(|(at, _)| cell[..at].ends_with(['a', 'e', 'i', 'o', 'u']));
@@ -141,13 +149,15 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     } else {
         !western.has_words && !has_rival && words.iter().copied().flatten().filter(|byte| !byte.is_ascii()).count() >= TRUSTED_BYTES
     };
+    let latin_9 = Some(Attempt::new(LATIN_9, &cells)).filter(|attempt| attempt.mends(western));
     if (is_western || is_detected) && !latin.iter().any(Attempt::is_german_of_dos) {
-        return Some((if is_western { WESTERN } else { detected.name }, None));
+        let name = if is_western { WESTERN } else { detected.name };
+        return Some((if name == WESTERN && latin_9.is_some() { LATIN_9 } else { name }, None));
     }
     if detected.is_japanese() && !western.has_words {
         return Some((detected.name, None));
     }
-    if is_latin && words.len().min(cells.len()) >= TRUSTED_CELLS {
+    if is_latin && latin_9.is_none() && words.len().min(cells.len()) >= TRUSTED_CELLS {
         let mut fitting = latin.iter().chain([&detected]).filter(|attempt| attempt.is_mostly_language());
         if let Some(only) = fitting.next().filter(|first| fitting.all(|other| other.cells == first.cells)) {
             return Some((only.name, None));
@@ -155,7 +165,7 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     }
     let mut rivals: Vec<&Attempt> = Vec::new();
     let likely = Some(western).filter(|western| western.has_words).into_iter().chain(latin.iter().filter(|attempt| attempt.is_language()));
-    for attempt in likely.chain([&detected, western]) {
+    for attempt in latin_9.iter().chain(likely).chain([&detected, western]) {
         if rivals.iter().all(|rival| rival.cells != attempt.cells) {
             rivals.push(attempt);
         }
@@ -189,8 +199,8 @@ fn is_odd(cell: &str) -> bool {
         let is_sign = |sign: char| !sign.is_ascii() && !is_letter(sign) && !"£€‘’“”„«»–—…•\u{a0}".contains(sign);
         match character {
             _ if is_sign(character) && rest.starts_with(is_sign) => true,
-            '’' | '‘' | '´' | '–' | '—' | '…' | '·' | '°' | 'µ' | 'º' | 'ª' | '€' | '×' | '\u{a0}' | '\u{ad}' => false,
-            '“' | '”' | '„' | '«' | '»' | '•' | '²' | '§' => before.is_some() && after.is_some(),
+            '’' | '‘' | '´' | '–' | '—' | '…' | '·' | '°' | 'µ' | 'º' | 'ª' | '×' | '\u{a0}' | '\u{ad}' => false,
+            '“' | '”' | '„' | '«' | '»' | '•' | '²' | '§' | '€' => before.is_some() && after.is_some(),
             '®' | '™' | '©' => after.is_some(),
             '¿' | '¡' => before.is_some(),
             '³' => after.is_some() || before.is_some_and(|unit| unit != 'm'),

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 
 const CURRENCIES: [char; 6] = ['$', '€', '£', '¥', '₹', '₩'];
-const MINUS: [char; 2] = ['-', '−'];
+pub(crate) const MINUS: [char; 2] = ['-', '−'];
 const BYTES_MAX: usize = 64;
 
 /// What stands before the fraction of a number. The other mark may group its thousands.
@@ -39,7 +39,7 @@ pub(crate) struct Number<'a> {
     pub(crate) currency: Option<char>,
 }
 
-fn is_digits(text: &str) -> bool {
+pub(crate) fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 

@@ -9,7 +9,7 @@ use super::mapping::{FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
 use super::survey::Survey;
-use super::{Options, Question, misfits, shown, types};
+use super::{Options, Question, doubts, misfits, shown, types};
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -87,6 +87,7 @@ impl Plan {
                 survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
             plan.doubts(destination).extend(doubts);
             plan.warnings.extend(survey.reader.table.warning(&survey.name));
+            plan.warnings.extend(survey.reader.remarks.warning(&survey.name));
         }
         // An answer about the layout changes the columns, so nothing is asked about them before.
         let layout_questions = plan.questions.len();
@@ -176,6 +177,11 @@ impl<'a> Planner<'a> {
         self.plan.warnings.push(Question { text, choices: Vec::new() });
     }
 
+    /// Says which of the answers to a doubt is taken.
+    fn assume(&mut self, doubt: Question, answer: &str) {
+        self.plan.warnings.push(Question { text: format!("{}, and is read with {answer}", doubt.text), ..doubt });
+    }
+
     /// Returns the type of a field; `None` if it has no values, or a parent takes them.
     fn add_field(&mut self, name: &'a str) -> Option<&'a str> {
         let (existing, columns) = (self.destination.mapping, self.columns(name));
@@ -237,18 +243,14 @@ impl<'a> Planner<'a> {
             let doubt = Question::new(format!("{} has numbers that may be a spreadsheet's dates", shown(name)), choices);
             self.plan.doubts(self.destination).push(doubt);
         }
-        let doubt = columns.iter().find_map(|column| match field_type {
-            "long" | "double" => column.mark().1,
-            "date" => column.order().err(),
-            _ => None,
-        });
-        match doubt {
-            Some(doubt) if self.destination.exists => {
-                self.plan.warnings.push(doubt);
-                ("text", "its values can be read in several ways".to_owned())
-            }
-            _ => (field_type, note),
-        }
+        // Only dates whose day and month may be swapped are worth a question, which an index that exists does not get.
+        let is_unasked = field_type == "date" && self.destination.exists;
+        let doubt =
+            columns.iter().find_map(|column| doubts::find(column, field_type).or_else(|| column.order().err().filter(|_| is_unasked)));
+        let Some(mut doubt) = doubt else { return (field_type, note) };
+        doubt.text.push_str(", so the field stays text");
+        self.plan.warnings.push(doubt);
+        ("text", "its values can be read in several ways".to_owned())
     }
 
     fn add_file(&mut self, survey: &Survey, chosen: &IndexMap<&str, &str>) -> Result<()> {
@@ -293,7 +295,8 @@ impl<'a> Planner<'a> {
         conversion.lenient.extend(is_lenient.then(|| name.to_owned()));
         if is_whole || FRACTION_TYPES.contains(&field_type) {
             let is_imposed = !known.is_null() || self.given.contains_key(name);
-            if let Some(code) = column.tally.code.as_ref().filter(|_| !known.is_null()) {
+            let open_range = column.tally.open_range.as_ref().filter(|_| is_whole);
+            if let Some(code) = column.tally.code.as_ref().or(open_range).filter(|_| !known.is_null()) {
                 self.warn(format!(
                     "{}: {code} is stored as a number, since {} is {field_type} in the index",
                     column.survey.name,
@@ -302,12 +305,11 @@ impl<'a> Planner<'a> {
             }
             let (mut mark, doubt) = column.mark();
             match doubt {
-                // A whole number has no fraction.
-                Some(_) if is_whole && is_imposed => mark = column.written_mark().other(),
-                Some(doubt) if self.destination.exists => {
-                    self.plan
-                        .warnings
-                        .push(Question { text: format!("{}, and is read with a decimal {}", doubt.text, mark.word()), ..doubt });
+                Some(doubt) if self.destination.exists || (is_whole && is_imposed) => {
+                    if is_whole {
+                        mark = column.mark_of_whole_numbers();
+                    }
+                    self.assume(doubt, &format!("a decimal {}", mark.word()));
                 }
                 doubt => self.plan.questions.extend(doubt),
             }
@@ -323,7 +325,17 @@ impl<'a> Planner<'a> {
                 if is_given && column.given_format == Some(SERIAL) {
                     return Reading::Serial(column.mark().0);
                 }
-                let order = column.order().map_err(|question| self.plan.questions.push(question)).unwrap_or(Order::Year);
+                let order = match column.order() {
+                    Ok(order) => order,
+                    Err(doubt) if self.destination.exists && column.may_begin_with_year() => {
+                        self.assume(doubt, "the day first");
+                        Order::Day
+                    }
+                    Err(question) => {
+                        self.plan.questions.push(question);
+                        Order::Year
+                    }
+                };
                 let format = column.given_format.filter(|format| is_given || (*format != SERIAL && Order::of_format(format).is_none()));
                 Reading::Date(order, format.map(str::to_owned))
             }

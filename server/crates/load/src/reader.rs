@@ -7,6 +7,7 @@ use super::decoder::{Decoder, MALFORMED};
 use super::document::{Document, object};
 use super::envelope::Records;
 use super::export::{self, ExportHeader};
+use super::remarks::Remarks;
 use super::sample::Head;
 use super::table::Table;
 use super::{Options, Question, bulk, delimiter, json, logs, shown, workbook};
@@ -69,6 +70,7 @@ pub(crate) struct Reader {
     /// The bytes of a workbook so far.
     workbook: Vec<u8>,
     sheet: Option<String>,
+    pub(crate) remarks: Remarks,
     /// The text that is not yet cut into rows.
     text: String,
     lines_read: u64,
@@ -181,7 +183,7 @@ impl Reader {
             return Ok(String::new());
         }
         let sheet = workbook::read(&std::mem::take(&mut self.workbook), options, &self.known)?;
-        (self.sheet, self.question) = (Some(sheet.name), sheet.question);
+        (self.sheet, self.question, self.remarks) = (Some(sheet.name), sheet.question, sheet.remarks);
         Ok(sheet.csv)
     }
 

@@ -101,6 +101,7 @@ impl Survey {
         self.content.add(chunk);
         let mut reader = std::mem::take(&mut self.reader);
         let read = reader.read(chunk, is_last, options, &mut |row| self.add(row));
+        reader.remarks.mark_texts(&mut self.fields, reader.table.first_line);
         self.reader = reader;
         let names = self.indices.iter().map(|name| shown(name)).collect::<Vec<_>>();
         let reason = match (read, &options.records) {

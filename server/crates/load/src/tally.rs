@@ -13,6 +13,9 @@ const MISSING: [&str; 30] = [
     "..", "...", ":", "?", "#n/a", "#div/0!", "#value!", "#ref!", "#name?", "#num!", "#null!",
 ];
 
+/// With this many different numbers in one place, dates such as `25/03/24` show a pattern.
+const VARIED_MIN: u32 = 5;
+
 pub(crate) type Count = std::num::Saturating<u64>;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -30,8 +33,14 @@ pub(crate) struct Tally {
     pub(crate) has_fractions: [bool; 2],
     /// The numbers such as `1.234`, by the mark that they have.
     pub(crate) ambiguous: [Count; 2],
-    /// Whether there is a number of up to three digits without a mark.
-    pub(crate) has_small_numbers: bool,
+    /// Whether one of them is not whole if its mark is the decimal one, unlike `12.000`.
+    pub(crate) has_ambiguous_fractions: bool,
+    /// Whether there is a number such as `3.9`.
+    pub(crate) has_tenths: bool,
+    /// Whether there is a number that no version or code looks like: with a sign, a unit, a comma or more than two decimals.
+    pub(crate) has_measures: bool,
+    /// The numbers such as `(1)`.
+    pub(crate) bracketed: Count,
     /// Whether a number is stored in another spelling.
     pub(crate) has_respellings: bool,
     pub(crate) currency: Option<char>,
@@ -45,6 +54,10 @@ pub(crate) struct Tally {
     /// The dates that may be versions or codes, and those with dots.
     pub(crate) doubtful_dates: Count,
     pub(crate) dotted_dates: Count,
+    /// The dates such as `10/20/30` without a time.
+    pub(crate) ratios: Count,
+    /// For each place of such dates, with a time too, a bit for each number that occurs there, modulo 32.
+    pub(crate) slashed: [u32; 3],
     /// For each [`Order`].
     pub(crate) orders: [Count; 3],
     /// The first value of each kind, with its line.
@@ -57,6 +70,12 @@ pub(crate) struct Tally {
     pub(crate) code: Option<String>,
     /// One such as `12E3`, which is a code unless there are fractions beside it.
     pub(crate) bare_exponent: Option<String>,
+    /// One such as `3.10`.
+    pub(crate) padded: Option<String>,
+    /// One such as `65-`.
+    pub(crate) open_range: Option<String>,
+    /// One that looks like a number, but is text in its workbook.
+    pub(crate) sheet_text: Option<String>,
 }
 
 pub(crate) fn is_missing(cell: &str) -> bool {
@@ -67,7 +86,7 @@ pub(crate) fn read_boolean(cell: &str) -> Option<bool> {
     ["false", "true"].iter().position(|word| word.eq_ignore_ascii_case(cell)).map(|position| position == 1)
 }
 
-fn remember(first: &mut Option<String>, value: &str, line: u64) {
+pub(crate) fn remember(first: &mut Option<String>, value: &str, line: u64) {
     first.get_or_insert_with(|| format!("{} in line {line}", shown(value)));
 }
 
@@ -95,6 +114,7 @@ impl Tally {
         }
         if matches!(&numbers, [Some(one), Some(other)] if one.json != other.json) {
             self.ambiguous[usize::from(cell.contains(','))] += 1;
+            self.has_ambiguous_fractions |= numbers.iter().flatten().any(|number| !number.is_whole);
             remember(&mut self.ambiguous_number, cell, line);
         }
     }
@@ -102,8 +122,17 @@ impl Tally {
     /// Notes what the spelling of a number says about its field.
     fn add_spelling(&mut self, cell: &str, number: &Number<'_>, line: u64) {
         self.has_respellings |= number.json != cell;
-        self.has_small_numbers |= number.json.len() < 4 && !cell.contains(['.', ',']);
-        if let Some((whole, fraction @ ("1" | "10"))) = cell.split_once('.') {
+        let (whole, fraction) = cell.split_once('.').unwrap_or((cell, ""));
+        self.has_measures |= fraction.len() > 2 || !numbers::is_digits(whole) || !numbers::is_digits(fraction);
+        self.has_tenths |= fraction.len() == 1;
+        self.bracketed += u64::from(cell.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).is_some_and(numbers::is_digits));
+        if fraction.len() == 2 && fraction.ends_with('0') {
+            remember(&mut self.padded, cell, line);
+        }
+        if cell.strip_suffix(numbers::MINUS).is_some_and(numbers::is_digits) {
+            remember(&mut self.open_range, cell, line);
+        }
+        if matches!(fraction, "1" | "10") {
             self.sections[fraction.len() - 1] |= whole.parse().ok().and_then(|bit| 1_u32.checked_shl(bit)).unwrap_or(0);
         }
         let is_percentage = cell.ends_with('%');
@@ -115,6 +144,20 @@ impl Tally {
         if cell.contains(['e', 'E']) && cell.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             remember(&mut self.bare_exponent, cell, line);
         }
+    }
+
+    pub(crate) fn has_varied_dates(&self) -> bool {
+        self.slashed.iter().any(|seen| seen.count_ones() >= VARIED_MIN)
+    }
+
+    /// The orders in which all its dates can be read. Many days of a few years are not taken for a few days of many years, unless
+    /// those would be the first or the last of a month.
+    pub(crate) fn fitting_orders(&self) -> Vec<Order> {
+        const ENDS_OF_MONTHS: u32 = (1 << 1) | (1 << 30) | (1 << 31);
+        let [first, _, last] = self.slashed.map(u32::count_ones);
+        let fits = |order: Order| self.orders[order as usize] == self.dates;
+        let ends_with_year = fits(Order::Day) && first >= VARIED_MIN && first > 2 * last && self.slashed[2] & !ENDS_OF_MONTHS != 0;
+        Order::ALL.into_iter().filter(|order| fits(*order) && !(ends_with_year && *order == Order::Year)).collect()
     }
 
     /// An object is a geometry.
@@ -140,6 +183,10 @@ impl Tally {
             self.dates += 1;
             self.doubtful_dates += u64::from(spelling.may_be_code);
             self.dotted_dates += u64::from(spelling.has_dots);
+            self.ratios += u64::from(spelling.may_be_ratio());
+            for (seen, part) in self.slashed.iter_mut().zip(spelling.slashed.into_iter().flatten()) {
+                *seen |= 1_u32 << (part.unsigned_abs() % 32);
+            }
             Order::ALL.into_iter().filter(|order| spelling.fits(*order)).for_each(|order| self.orders[order as usize] += 1);
             if spelling.is_ambiguous() {
                 remember(&mut self.ambiguous_date, text, line);

@@ -2,22 +2,12 @@
 
 use super::column::Column;
 use super::conversion::SERIAL;
+use super::names;
 use super::tally::{Count, Tally};
-
-/// Words in the names of fields whose digits are no amounts.
-const CODES: [&str; 14] =
-    ["ver", "release", "build", "section", "chapter", "code", "zip", "postcode", "plz", "phone", "telephone", "tel", "telefon", "fax"];
-const DATES: [&str; 3] = ["date", "datum", "fecha"];
-/// Endings of the names of days, as in `Buchungstag`.
-const DAYS: [&str; 9] = ["date", "datum", "fecha", "day", "tag", "data", "dato", "valuta", "дата"];
-
-fn has_word(name: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
-    name.rsplit('.').next().unwrap_or(name).to_lowercase().split(|letter: char| !letter.is_alphabetic()).any(is_wanted)
-}
 
 /// Whether a field may have the day numbers of a spreadsheet, and is named like it.
 pub(crate) fn is_serial(name: &str, columns: &[Column<'_>]) -> bool {
-    has_word(name, |word| DATES.contains(&word)) && columns.iter().all(|column| column.tally.serials == column.tally.values)
+    names::is_date(name) && columns.iter().all(|column| column.tally.serials == column.tally.values)
 }
 
 /// Returns the type, and what the user should know about it.
@@ -40,9 +30,7 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
         let note = format!("{} of {values} values are not {what}{such_as}; the type {field_type} would refuse their rows", values - count);
         return ("text", if count >= values / 2 && count > 0 { note } else { String::new() });
     }
-    let is_version = has_word(name, |word| word.ends_with("version"));
-    let is_day = has_word(name, |word| DAYS.iter().any(|day| word.ends_with(day)) && word != "tag" && word != "update");
-    let is_code = is_version || (!is_day && has_word(name, |word| CODES.contains(&word)));
+    let (is_version, is_day, is_code) = (names::is_version(name), names::is_day(name), names::is_code(name));
     let first = example(|tally| &tally.first);
     let code = match field_type {
         "long" | "double" => example(|tally| &tally.code)

@@ -1,8 +1,9 @@
 //! Writes a sheet of a workbook as CSV, so that it is read as any other table. Numbers and dates get spellings that leave no doubt.
 
 use super::numbers::DecimalMark;
+use super::remarks::Remarks;
 use super::{Options, Question, shown};
-use calamine::{Data, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets, Xlsx};
+use calamine::{Data, DataRef, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets, Xlsx};
 use jiff::SignedDuration;
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
@@ -23,6 +24,7 @@ pub(crate) fn is_container(head: &[u8]) -> bool {
 pub(crate) struct Sheet {
     pub(crate) name: String,
     pub(crate) csv: String,
+    pub(crate) remarks: Remarks,
     /// Set if other sheets have data too.
     pub(crate) question: Option<Question>,
 }
@@ -84,13 +86,16 @@ fn choose(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {
     }
     let (mut chosen, mut filled) = (None::<(bool, Sheet)>, Vec::new());
     for name in names {
-        let mut cells = Cells { mark: options.decimal_for(None)?.unwrap_or(DecimalMark::Point), texts: BTreeMap::new(), bytes: 0 };
-        cells.read(&mut workbook, &name).map_err(|error| Error::illegal_argument(format!("the sheet {}: {error}", shown(&name))))?;
+        let mark = options.decimal_for(None)?.unwrap_or(DecimalMark::Point);
+        let mut cells = Cells { mark, texts: BTreeMap::new(), bytes: 0, has_blanks: false, remarks: Remarks::default() };
+        let read = cells.read(&mut workbook, &name).and_then(|()| cells.find_formulas(&mut workbook, &name));
+        read.map_err(|error| Error::illegal_argument(format!("the sheet {}: {error}", shown(&name))))?;
         let is_known = cells.texts.values().take(100).any(|text| known.contains(text));
         if !cells.texts.is_empty() {
             filled.push(name.clone());
             if chosen.as_ref().is_none_or(|(was_known, _)| is_known && !was_known) {
-                chosen = Some((is_known, Sheet { name, csv: cells.into_csv()?, question: None }));
+                let remarks = std::mem::take(&mut cells.remarks);
+                chosen = Some((is_known, Sheet { name, remarks, csv: cells.into_csv()?, question: None }));
             }
         }
     }
@@ -104,6 +109,9 @@ struct Cells {
     mark: DecimalMark,
     texts: BTreeMap<(u32, u32), String>,
     bytes: usize,
+    /// Whether the file lists a cell without a value.
+    has_blanks: bool,
+    remarks: Remarks,
 }
 
 fn too_large() -> Error {
@@ -142,6 +150,32 @@ impl Cells {
         Ok(())
     }
 
+    /// Notes the formulas without a value, which libraries write. The reader of XLSX gives either formats or formulas, so this is a
+    /// second pass. XLSB always has a value.
+    fn find_formulas(&mut self, workbook: &mut Sheets<Metered<'_>>, name: &str) -> Result<()> {
+        match workbook {
+            Sheets::Xlsx(workbook) if self.has_blanks => {
+                let mut reader = workbook.worksheet_cells_reader(name).map_err(damaged)?;
+                while let Some(cell) = reader.next_cell_with_formula_metadata().map_err(damaged)? {
+                    budget::spend(8);
+                    if cell.formula.is_some() && cell.value == DataRef::Empty {
+                        self.remarks.add_formula(cell.pos);
+                    }
+                }
+            }
+            Sheets::Xlsx(_) | Sheets::Xlsb(_) => {}
+            Sheets::Xls(_) | Sheets::Ods(_) => {
+                let range = workbook.worksheet_formula(name).map_err(damaged)?;
+                let (top, left) = range.start().unwrap_or_default();
+                let positions = range.used_cells().map(|(row, column, _)| (top + row as u32, left + column as u32));
+                for position in positions.filter(|position| !self.texts.contains_key(position)) {
+                    self.remarks.add_formula(position);
+                }
+            }
+        }
+        Ok(())
+    }
+
     fn add(&mut self, position: (u32, u32), value: &Data, format: &str) -> Result<()> {
         budget::spend(8);
         let text = match value {
@@ -152,6 +186,10 @@ impl Cells {
             Data::DurationIso(text) => text.parse().map_or_else(|_| text.clone(), duration_text),
             other => other.to_string(),
         };
+        if let Data::String(text) = value {
+            self.remarks.add_text(position, text);
+        }
+        self.has_blanks |= matches!(value, Data::Empty);
         self.bytes += text.len();
         if self.bytes > TEXT_BYTES_MAX || self.texts.len() == CELLS_MAX {
             return Err(too_large());

@@ -41,9 +41,6 @@ fn a_value_changes_only_when_its_meaning_is_certain() {
 fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
     for (file, expected) in [
         ("day,n\n01/02/2024,1\n03/04/2024,2\n", "[01/02/2024] in line 2 --date-format dd/MM/yyyy --date-format MM/dd/yyyy"),
-        ("a;n\nx;1.234\n", "--decimal point --decimal comma"),
-        ("a,n\nx,\"1,250\"\n", "--decimal point"),
-        ("lat;price\n52.520;12,5\n", "--decimal lat=point --decimal lat=comma"),
         ("a,date\nx,45376\n", "spreadsheet"),
         ("a,b\nx,1\ny,2\n\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 5"),
         ("name,city\nAl,Rome\nBo,Oslo\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 4"),
@@ -95,6 +92,7 @@ fn an_encoding_is_right_or_asked() {
         let found = load(encoding.encode(&format!("a;n\n{stranger};1\n{rows}")).0).unwrap();
         assert_eq!(found["documents"][1]["a"], format!("a.{word}"));
     }
+    assert_eq!(load(b"a;p\nx;12,50 \xa4\ny;3,00 \xa4\n").unwrap()["documents"][0]["p"], 12.5);
     assert!(load(b"street,n\nStra\xe1e,1\n").unwrap_err().contains("--encoding ibm850"));
     assert!(load(b"town|n\nGda\xf1sk|1\nGda\xf1sk|2\nGda\xf1sk|3\n").unwrap_err().contains("--encoding windows-1250"));
     assert_eq!(load(b"item,cost\nPens,\xa312.50\n").unwrap()["documents"], json!([{"item": "Pens", "cost": 12.5}]));

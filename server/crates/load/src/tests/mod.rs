@@ -4,6 +4,7 @@ mod cases;
 mod exports;
 mod other_workbooks;
 mod round_trip;
+mod values;
 mod workbooks;
 
 use super::*;
@@ -27,6 +28,10 @@ fn resumed<T: Serialize + serde::de::DeserializeOwned>(state: &T) -> T {
     serde_json::from_str(&serde_json::to_string(state).unwrap()).unwrap()
 }
 
+fn with_answers(Question { text, choices }: &Question) -> String {
+    choices.iter().fold(text.clone(), |text, (option, value)| format!("{text} --{option} {value}"))
+}
+
 /// What becomes of a file that arrives in chunks of `size` bytes after its first, or its first question with the answers. The index
 /// exists unless its `mapping` is null.
 fn loaded_into(mapping: &Value, file: &[u8], size: usize, options: &Options) -> Result<Value, String> {
@@ -36,9 +41,10 @@ fn loaded_into(mapping: &Value, file: &[u8], size: usize, options: &Options) -> 
     chunks().try_for_each(|(chunk, is_last)| survey.read(chunk, is_last, options)).map_err(|error| error.to_string())?;
     let destination = Destination { mapping, exists: !mapping.is_null() };
     let plan = Plan::new(&[resumed(&survey)], options, destination).map_err(|error| error.to_string())?;
-    if let Some(Question { text, choices }) = plan.questions.first() {
-        return Err(choices.iter().fold(text.clone(), |text, (option, value)| format!("{text} --{option} {value}")));
+    if let Some(question) = plan.questions.first() {
+        return Err(with_answers(question));
     }
+    let warnings: Vec<String> = plan.warnings.iter().map(with_answers).collect();
     let (mut conversion, mut bulks, mut refused) = (resumed(&plan.conversions[0]), Vec::new(), Vec::new());
     for (chunk, is_last) in chunks() {
         let batch = conversion.read(chunk, is_last, options).unwrap();
@@ -54,7 +60,9 @@ fn loaded_into(mapping: &Value, file: &[u8], size: usize, options: &Options) -> 
     let types: Vec<&str> = plan.fields.iter().map(|field| field.field_type.as_str()).collect();
     let skipped: Vec<String> =
         file.skipped.iter().flat_map(|all| all.first.iter().map(|(line, _)| format!("{line}: {:?}", all.kind))).collect();
-    Ok(json!({"types": types, "documents": documents, "refused": refused, "skipped": skipped, "bulk": bulks.concat()}))
+    Ok(
+        json!({"types": types, "documents": documents, "refused": refused, "skipped": skipped, "bulk": bulks.concat(), "warnings": warnings}),
+    )
 }
 
 fn loaded(file: &[u8], size: usize, options: &Options) -> Result<Value, String> {

@@ -1,4 +1,5 @@
-//! Seeded tables, written in each dialect and locale, give the same documents or a question; and after the answers, the same documents.
+//! Seeded tables, written in each dialect and locale, give the same documents, a question, or a warning and the cells as they are
+//! written; and after the answers, the same documents.
 
 use super::workbooks::workbook;
 use super::*;
@@ -118,10 +119,12 @@ impl Dialect {
         rows
     }
 
+    /// The count, the amount and the day, as they are written.
+    fn values(&self, record: &Record) -> [String; 3] {
+        [self.number(record.1.into(), 0), self.number(record.2.into(), self.decimals), record.3.strftime(self.dates.0).to_string()]
+    }
+
     fn csv(&self, records: &[Record]) -> Vec<u8> {
-        let values = |record: &Record| {
-            [self.number(record.1.into(), 0), self.number(record.2.into(), self.decimals), record.3.strftime(self.dates.0).to_string()]
-        };
         let cell = |text: &String| {
             let is_quoted = self.habits[0] || text.contains(&self.delimiter[..1]) || text.contains(['"', '\n']);
             if is_quoted { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.clone() }
@@ -130,15 +133,21 @@ impl Dialect {
             row.pop_if(|last| last.is_empty() && self.habits[1]);
             row.iter().map(cell).collect::<Vec<_>>().join(self.delimiter) + self.line_end
         };
-        let text: String = self.rows(records, values).into_iter().map(line).collect();
+        let text: String = self.rows(records, |record| self.values(record)).into_iter().map(line).collect();
         encoded(&text, LANGUAGES[self.language].0)
     }
 
-    fn documents(&self, records: &[Record]) -> Value {
+    /// A field has its cells as text if the `warnings` say so.
+    fn documents(&self, records: &[Record], warnings: &str) -> Value {
         let document = |record: &Record| {
             let (name, amount) = (LANGUAGES[self.language].1[record.0], self.amount(record).to_string().parse::<Value>().unwrap());
             let mut document = json!({"name": name, "count": record.1, "amount": amount, "day": record.3.to_string(), "zip": "01234"});
             document.as_object_mut().unwrap().extend(record.4.then(|| ("remark".to_owned(), "seen".into())));
+            for (field, cell) in HEADER[1..].iter().zip(self.values(record)) {
+                if warnings.contains(&format!("[{field}] has")) {
+                    document[*field] = cell.into();
+                }
+            }
             document
         };
         records.iter().map(document).collect()
@@ -150,7 +159,7 @@ proptest! {
 
     #[test]
     fn a_table_gives_the_same_documents_however_it_is_written_or_asks(records in records(), dialect in dialects()) {
-        let (csv, expected) = (dialect.csv(&records), dialect.documents(&records));
+        let (csv, expected) = (dialect.csv(&records), dialect.documents(&records, ""));
         let mark = if dialect.numbers.0 == "." { "point" } else { "comma" };
         let spaces = if dialect.delimiter == SPACES { "--delimiter spaces" } else { "" };
         let answers = format!("--encoding {} --decimal {mark} --date-format {} {spaces}", LANGUAGES[dialect.language].0, dialect.dates.1);
@@ -158,9 +167,12 @@ proptest! {
             let serial = record.3.since(date(1899, 12, 30)).unwrap().get_days();
             [format!("#{}", record.1), format!("${}", dialect.amount(record)), format!("@{serial}")]
         });
-        let unaided = load(&csv).ok();
+        if let Ok(unaided) = load(&csv) {
+            let expected = dialect.documents(&records, &unaided["warnings"].to_string());
+            prop_assert_eq!(&unaided["documents"], &expected, "{}", String::from_utf8_lossy(&csv));
+        }
         let others = [load_with(&csv, &answers), load(workbook(&[("Sheet", sheet)])), load(json!({"results": expected}).to_string())];
-        for outcome in unaided.map(Ok).into_iter().chain(others) {
+        for outcome in others {
             prop_assert_eq!(outcome.map(|outcome| outcome["documents"].clone()), Ok(expected.clone()), "{}", String::from_utf8_lossy(&csv));
         }
     }

@@ -14,13 +14,15 @@ pub(super) fn archive(files: &[(impl AsRef<str>, impl AsRef<[u8]>)]) -> Vec<u8> 
     zip.finish().unwrap().into_inner()
 }
 
-/// Returns a workbook whose sheets have rows of cells: `#1.5` is a number, `@45376` a date, `$12` has two decimals, and all else is text.
+/// Returns a workbook whose sheets have rows of cells: `#1.5` is a number, `@45376` a date, `$12` has two decimals, `=A1` is a
+/// formula without a value, and all else is text.
 pub(super) fn workbook(sheets: &[(&str, Vec<Vec<String>>)]) -> Vec<u8> {
     const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let mut files = Vec::new();
     let mut add = |name: &str, xml: &str| files.push((name.to_owned(), xml.to_owned()));
     let cell = |text: &String| match ["#", "@", "$"].iter().position(|mark| text.starts_with(mark)) {
         Some(style) => format!(r#"<c s="{style}"><v>{}</v></c>"#, &text[1..]),
+        None if text.starts_with('=') => format!("<c><f>{}</f><v></v></c>", &text[1..]),
         None => format!(r#"<c t="inlineStr"><is><t>{text}</t></is></c>"#),
     };
     let (mut names, mut links) = (String::new(), String::new());
@@ -56,6 +58,18 @@ fn a_sheet_is_a_table_whose_lines_are_its_rows() {
     assert!(load(&several).unwrap_err().ends_with("--sheet About --sheet Sales"));
     assert_eq!(load_with(&several, "--sheet Sales").as_ref().map(stored), Ok(stored(&found)));
     assert!(load(&file[..file.len() / 2]).unwrap_err().contains("damaged"));
+}
+
+#[test]
+fn texts_of_a_sheet_stay_text_and_formulas_without_a_value_are_named() {
+    let file = workbook(&[("Sheet", rows("name|v|n|twice/x|1.10|#1.234|=C2*2/y|12.500|$2|=C3*2"))]);
+    let found = load(&file).unwrap();
+    assert_eq!(found["documents"], json!([{"name": "x", "v": "1.10", "n": 1.234}, {"name": "y", "v": "12.500", "n": 2}]));
+    for expected in ["2 in all, the first in line 2, column 4", "is text in the workbook, so the field stays text --type v=double"] {
+        assert!(found["warnings"].to_string().contains(expected), "{found}");
+    }
+    assert!(load_with(&file, "--type v=double").unwrap_err().contains("--decimal point --decimal comma"));
+    assert_eq!(load_with(&file, "--type v=double --decimal point").unwrap()["documents"][1]["v"], 12.5);
 }
 
 #[test]

@@ -1,0 +1,40 @@
+//! Finds the reasons to keep a new field as text although all its values can be read as numbers, or as dates.
+
+use super::column::Column;
+use super::dates::Order;
+use super::{Question, names};
+
+/// Returns the reason, with the options that give the field its type after all.
+pub(crate) fn find(column: &Column<'_>, field_type: &str) -> Option<Question> {
+    match field_type {
+        "long" | "double" => of_numbers(column, field_type),
+        "date" => of_dates(column),
+        _ => None,
+    }
+}
+
+fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
+    let (tally, is_whole) = (column.tally, field_type == "long");
+    // A program writes all fractions equally long, or each as short as it can be. The numbers of a sheet are written by us.
+    let is_uneven = tally.has_tenths && !tally.has_measures && !column.survey.reader.is_workbook() && !names::is_amount(column.name);
+    let reasons = [
+        (&tally.sheet_text, true, "which is text in the workbook"),
+        (&tally.padded, is_uneven, "whose last zero may count, as in a version or a code"),
+        (&tally.open_range, is_whole, "which may be a range or a negative number"),
+        (&tally.first, is_whole && tally.bracketed == tally.values, "which may be a label or a negative number"),
+    ];
+    let reason = reasons.into_iter().find_map(|(example, applies, why)| Some((example.as_ref().filter(|_| applies)?, why)));
+    let Some((example, why)) = reason else { return column.mark().1 };
+    Some(column.question(&format!("{example}, {why}"), [("type", format!("{}={field_type}", column.name))]))
+}
+
+fn of_dates(column: &Column<'_>) -> Option<Question> {
+    let (tally, name) = (column.tally, column.name);
+    // Many different ratios would not all be days of the calendar.
+    let is_said = column.given_format.is_some() || names::is_day(name) || names::is_event(name);
+    if !is_said && tally.ratios == tally.values && !tally.has_varied_dates() {
+        let choices = tally.fitting_orders().into_iter().map(Order::format).map(|format| ("date-format", format!("{name}={format}")));
+        return Some(column.question(&format!("{}, which may be a date, a ratio or a code", tally.first.as_ref()?), choices));
+    }
+    column.order().err().filter(|_| column.may_begin_with_year())
+}

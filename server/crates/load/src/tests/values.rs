@@ -1,0 +1,70 @@
+//! Columns whose values can be read in several ways.
+
+use super::*;
+
+/// Returns the values of the second column, and the warnings.
+fn second_column(mapping: &Value, file: &str, words: &str) -> (Value, String) {
+    let name = file.split([',', ';', '\n']).nth(1).unwrap();
+    let found = loaded_into(mapping, file.as_bytes(), 1 << 20, &options(words)).unwrap_or_else(|question| panic!("{file:?}: {question}"));
+    (found["documents"].as_array().unwrap().iter().map(|document| document[name].clone()).collect(), found["warnings"].to_string())
+}
+
+#[test]
+fn a_doubtful_column_stays_text_and_the_warning_names_the_option_that_converts_it() {
+    let latitudes = format!("a;lat;price\n{}y;52;5,5", "x;52.520;12,5\n".repeat(5));
+    for (file, option, text, converted) in [
+        (latitudes.as_str(), "--decimal lat=point", "52.520", json!(52.52)),
+        ("a;price;litres\nx;1.759 €;12,5", "--decimal price=point", "1.759 €", json!(1.759)),
+        ("a;n\nx;1.234", "--decimal comma", "1.234", json!(1234)),
+        ("stadt,einwohner\nA,78.745\nB,12.300\nC,950", "--decimal comma", "78.745", json!(78745)),
+        ("item,kg\na,\"1,250\"\nb,\"2,500\"\nc,3", "--decimal comma", "1,250", json!(1.25)),
+        ("a,python\nx,3.10\ny,3.9\nz,3.11", "--type python=double", "3.10", json!(3.1)),
+        ("a,diagnosis\nx,250.00\ny,250.0\nz,401.9", "--type diagnosis=double", "250.00", json!(250)),
+        ("a,age\nx,18-\ny,65-", "--type age=long", "18-", json!(-18)),
+        ("a,remark\nx,(1)\ny,(2)", "--type remark=long", "(1)", json!(-1)),
+        ("a,day\nx,24/03/05\ny,24/03/06\nz,23/12/01", "--date-format yy/MM/dd", "24/03/05", json!("2024-03-05")),
+        ("a,ratio\nx,10/20/30\ny,12/18/70", "--date-format ratio=MM/dd/yyyy", "10/20/30", json!("1930-10-20")),
+    ] {
+        let (values, warnings) = second_column(&Value::Null, file, "");
+        assert!(values[0] == text && warnings.contains(option), "{file:?}: {values} {warnings}");
+        assert_eq!(second_column(&Value::Null, file, option).0[0], converted, "{file:?}");
+    }
+}
+
+#[test]
+fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
+    for (file, expected) in [
+        ("name,price\na,1.234\nb,0.5", json!(1.234)),
+        ("a,depth,share\nx,1.234,0.5", json!(1.234)),
+        ("a,people,share\nx,\"1,234\",0.5", json!(1234)),
+        ("a,pay\nx,\"$1,234\"", json!(1234)),
+        ("_index,n\nlogs,\"1,234\"\nlogs,5", json!(1234)),
+        ("a,price\nx,12.50\ny,3.5", json!(12.5)),
+        ("a,n\nx,18-\ny,2.50", json!(-18)),
+        ("a,n\nx,(12)\ny,30", json!(-12)),
+        ("a,b\nx,13/03/24\nx,14/03/24\nx,18/03/24\nx,21/03/24\nx,25/03/24", json!("2024-03-13")),
+        ("a,born\nx,12/25/98", json!("1998-12-25")),
+        ("a,releaseDate\nx,20.10.17", json!("2017-10-20")),
+        ("a,birthdate\nx,20.10.17", json!("2017-10-20")),
+        ("a,Buchungstag\nx,20.10.17", json!("2017-10-20")),
+        ("a,release_candidate\nx,20.10.17", json!("20.10.17")),
+        ("a,imagetag\nx,20.10.17", json!("20.10.17")),
+        ("a,metadata\nx,20.10.17", json!("20.10.17")),
+    ] {
+        assert_eq!(second_column(&Value::Null, file, "").0[0], expected, "{file:?}");
+    }
+}
+
+#[test]
+fn an_index_that_exists_gets_the_likeliest_reading_with_a_warning() {
+    for (field_type, cell, expected, warning) in [
+        ("long", "1.234", json!(1234), "a decimal comma"),
+        ("long", "12.000", json!(12), "a decimal point"),
+        ("long", "\"12,000\"", json!(12000), "a decimal point"),
+        ("double", "1.234", json!(1.234), "a decimal point"),
+        ("date", "24/03/05", json!("2005-03-24"), "the day first"),
+    ] {
+        let (values, warnings) = second_column(&json!({"properties": {"n": {"type": field_type}}}), &format!("a,n\nx,{cell}"), "");
+        assert!(values[0] == expected && warnings.contains(warning), "{cell}: {values} {warnings}");
+    }
+}
