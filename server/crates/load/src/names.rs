@@ -1,5 +1,7 @@
 //! What the name of a field says about its values. Whole words count: a `candidate` is no date, and an `imagetag` no day.
 
+use super::words;
+
 /// Fields whose digits are no amounts.
 const CODES: [&str; 14] =
     ["ver", "release", "build", "section", "chapter", "code", "zip", "postcode", "plz", "phone", "telephone", "tel", "telefon", "fax"];
@@ -15,13 +17,7 @@ const EVENTS: &str = "birth born dob start end begin due order ship delivery inv
                       week month period";
 
 fn has_word(name: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
-    let (mut words, mut follows_lowercase) = (String::new(), false);
-    for letter in name.rsplit('.').next().unwrap_or(name).chars() {
-        words.extend((follows_lowercase && letter.is_uppercase()).then_some(' '));
-        words.extend(letter.to_lowercase());
-        follows_lowercase = letter.is_lowercase();
-    }
-    words.split(|letter: char| !letter.is_alphabetic()).any(is_wanted)
+    words::split(name.rsplit('.').next().unwrap_or(name)).iter().any(|word| is_wanted(word))
 }
 
 fn is_event_word(word: &str) -> bool {

@@ -48,14 +48,17 @@ impl Votes {
             let recurs = || below.iter().any(|other| other.cell(column) == cell && !repeats(row, other));
             votes.usual_names += usize::from(words::is_usual_name(cell) && kind == Kind::Text && !recurs());
             match (kind, usual) {
-                // Pandas and R leave the first column without a name.
+                // Pandas and R leave the first column without a name, and Pandas numbers the rows from 0.
+                (Kind::Empty, _) if column == 0 && cell.is_empty() && below.first().is_some_and(|next| next.cell(0) == "0") => {
+                    votes.usual_names += votes.filled + 1
+                }
                 (Kind::Empty, _) => gaps += usize::from(usual.is_value() && (column > 0 || !cell.is_empty())),
                 _ if is_year(cell) && !is_most(below, |other| is_year(other.cell(column))) => years += 1,
                 (Kind::Text, _) if row.cells.len() == 1 && !usual.is_value() && is_sentence(cell) => votes.hints += 1,
                 (Kind::Text, Kind::Text | Kind::Empty) => {
                     let is_capital = |cell: &str| cell.starts_with(char::is_uppercase);
                     votes.other_cases += usize::from(is_most(below, |other| is_capital(other.cell(column)) != is_capital(cell)));
-                    let is_odd = is_twin(row, column) && below.iter().any(|other| is_twin(other, column));
+                    let is_odd = is_twin(row, column) && (row.cells.len() == 2 || below.iter().any(|other| is_twin(other, column)));
                     let is_alike = || recurs() || is_like_column(cell, column, below) || begins_order(cell, column, below);
                     votes.hints += usize::from(is_odd || (is_sentence(cell) && cell.ends_with('.')) || is_alike());
                 }

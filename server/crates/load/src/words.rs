@@ -28,15 +28,20 @@ fn is_in(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
 }
 
-/// Splits `nextPage_token 2` into its three words, in lower case. A long text is no name, and has none.
-fn words_of(name: &str) -> Vec<String> {
+/// Splits `nextPage_token 2` into its three words, in lower case.
+pub(crate) fn split(name: &str) -> Vec<String> {
     let (mut spaced, mut follows_small) = (String::new(), false);
-    for letter in name.chars().take_while(|_| name.len() < 40) {
+    for letter in name.chars() {
         spaced.extend((follows_small && letter.is_uppercase()).then_some(' '));
         spaced.extend(letter.to_lowercase());
         follows_small = letter.is_lowercase();
     }
     spaced.split(|letter: char| !letter.is_alphabetic()).filter(|word| !word.is_empty()).map(str::to_owned).collect()
+}
+
+/// A long text is no name, and has no words that count.
+fn words_of(name: &str) -> Vec<String> {
+    if name.len() < 40 { split(name) } else { Vec::new() }
 }
 
 pub(crate) fn is_usual_name(cell: &str) -> bool {

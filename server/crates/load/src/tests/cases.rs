@@ -46,7 +46,7 @@ fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
         ("name,city\nAl,Rome\nBo,Oslo\nc,d,e,f\nx,1,2,4\ny,3,5,7\nz,4,6,9\nw,1,5,8\n", "--header-line 1 --header-line 4"),
         ("Peru,2020\nChile,5\nCuba,7\n", "--header-line 1 --header-line 0"),
         ("name,OK\nBo,OK\nCy,LATE\n", "--header-line 1 --header-line 0"),
-        ("Part 1,of us\nPart 2,of them\n\nname,type\nx,y\n", "--header-line 4 --header-line 0"),
+        ("Part 1,of us\nPart 2,of them\nPart 3,of all\n\nname,type\nx,y\n", "--header-line 5 --header-line 0"),
         ("1#Elm St#Rome, NY\n2#Oak St#Troy, NY\n", "--delimiter # --delimiter ,"),
         (r#"{"order":7,"customer":"Ann","data":[{"a":1},{"a":2}]}"#, "--records data --records ."),
         (r#"{"country":"Peru","results":[{"a":1}]}"#, "--records results --records ."),
@@ -87,7 +87,8 @@ fn an_encoding_is_right_or_asked() {
             Err(question) => assert!(!is_certain && question.contains("--encoding"), "{text}: {question}"),
         }
     }
-    for (encoding, word, stranger) in [(encoding_rs::MACINTOSH, "Supplément", "Peña"), (WINDOWS_1250, "zložitosť", "Müller")] {
+    for (encoding, word, stranger) in [(encoding_rs::MACINTOSH, "Supplément", "Peña"), (WINDOWS_1250, "počítačová zložitosť", "Müller")]
+    {
         let rows: String = ('a'..='z').chain('A'..='Z').map(|initial| format!("{initial}.{word};1\n")).collect();
         let found = load(encoding.encode(&format!("a;n\n{stranger};1\n{rows}")).0).unwrap();
         assert_eq!(found["documents"][1]["a"], format!("a.{word}"));
@@ -161,6 +162,7 @@ fn in_doubt_a_line_is_data() {
         ("db_host,here\ndb_user,me\ndb_mode,fast", none),
         ("Home,Home\nCart,Cart\nHelp,Aide", none),
         ("A-7,red\nB-152,blue\nC-33,green", none),
+        (",0\n0,a\n1,b\n2,c", header),
         ("country,id,true\nPeru,pe,verdad\nItaly,it,vero", header),
     ];
     assert_all("skipped", &cases.map(|(file, skipped)| (file, "", skipped)));
