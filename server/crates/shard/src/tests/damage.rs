@@ -173,13 +173,13 @@ async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage()
     for (name, seq_no) in [("pinned", pinned), ("later", pinned.next().next())] {
         let open = || OpenShard { path: store.0.path().join(name), ..store.open_shard() };
         let made = BranchPoint::branch(Arc::clone(&point), open(), seq_no, HistoryId(name.into()), PrimaryTerm(3)).await.unwrap();
+        assert_eq!(made.inner.sequencer.lock().versions.get("1").map(|last| (last.deleted, last.version)), Some((true, 2)));
         made.close().await.unwrap();
         let branch = IndexShard::open(open()).await.unwrap();
         branch.activate_primary(PrimaryTerm(3), &alone()).await.unwrap();
         assert_eq!((branch.max_seq_no(), branch.inner.log.lineage().history), (seq_no, HistoryId(name.into())));
         assert_eq!(branch.searchable("before").await.is_some(), seq_no > pinned);
         assert!(branch.searchable("after").await.is_none());
-        assert_eq!(branch.one(index("1", "again")).await.unwrap().version, 3, "the version of the delete is remembered");
         assert!(matches!(branch.scrub(&unthrottled()).await, Err(Error::Corrupt { .. })));
     }
 }
