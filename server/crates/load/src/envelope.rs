@@ -86,6 +86,25 @@ impl Contents {
         };
         self.arrays.iter().take(CHOICES_MAX).find(is_alone).map(String::as_str)
     }
+
+    /// The paths of all that is left out if the documents are in `records`. The type of GeoJSON says nothing about them.
+    fn beside<'a>(&'a self, records: &'a str) -> impl Iterator<Item = &'a String> {
+        let is_of_format = move |path: &str| records == "features" && (path == "type" || path == "bbox" || path.starts_with("crs."));
+        self.others.iter().chain(&self.arrays).filter(move |path| *path != records && !is_of_format(path))
+    }
+
+    /// Whether there is nothing but paging and counts beside the records.
+    fn has_only_paging(&self, records: &str) -> bool {
+        let has_pages = self.others.iter().any(|path| path.ends_with("_page"));
+        let is_paging = |name: &str| words::is_of_paging(name) || words::is_of_counts(name) || (has_pages && BESIDE_PAGE.contains(&name));
+        self.beside(records).all(|path| path.strip_prefix("hits.").unwrap_or(path).split('.').any(is_paging))
+    }
+
+    /// An order has a `total` and `items` too, so counts alone do not make a page.
+    fn is_first_page(&self, records: &str) -> bool {
+        self.has_only_paging(records)
+            && (self.beside(records).next().is_none() || self.beside(records).any(|path| words::is_of_paging(path)))
+    }
 }
 
 fn has_usual_name(path: &str) -> bool {
@@ -102,7 +121,8 @@ fn are_pages(mut text: &str, path: &str) -> bool {
     let is_page = |page: &str| {
         let contents = Contents::of(page);
         // The last page may be empty.
-        contents.records() == Some(path) || (contents.arrays.is_empty() && contents.others.iter().any(|other| other == path))
+        let is_empty = contents.arrays.is_empty() && contents.others.iter().any(|other| other == path);
+        (is_empty || contents.records() == Some(path)) && contents.has_only_paging(path)
     };
     std::iter::from_fn(next).take(PAGES_MAX).all(|page| page.starts_with('{') && is_page(page))
 }
@@ -130,7 +150,9 @@ impl Records {
         }
         let certain = contents.records();
         if !rest.is_empty() {
-            return certain.filter(|path| has_usual_name(path) && are_pages(rest, path)).map(|path| (Records::at(path), None));
+            return certain
+                .filter(|path| has_usual_name(path) && contents.is_first_page(path) && are_pages(rest, path))
+                .map(|path| (Records::at(path), None));
         }
         let mut lines = head.lines().map(str::trim_end);
         let is_damaged_line = !lines.next()?.ends_with(['[', ',', '{', ':']) && lines.next().is_some_and(|line| line.starts_with('{'));

@@ -20,9 +20,13 @@ const TOTALS: &str = "total totals subtotal sum summe gesamt insgesamt gesamtsum
 const BESIDE_TOTALS: &str = "grand sub sous overall all general général generale geral";
 /// The words of which APIs make the names of what stands beside their records.
 const OF_ENVELOPES: &str = "count total num number size length next previous prev first last current per page pages paging pagination \
-    limit offset start cursor token has more incomplete results result records items rows found link links url href self meta metadata \
+    limit offset skip start cursor token has more incomplete results result records items rows found link links url href self meta metadata \
     info status code success ok error errors warnings message kind object api version jsonapi schema odata context etag request \
     description source sources license copyright attribution help took timed out shards scroll max score aggregations";
+/// Those of them that only the pages of an answer have, and those that count on such a page.
+const OF_PAGING: &str = "next previous prev page pages paging pagination offset skip cursor more incomplete scroll took timed shards odata";
+const OF_COUNTS: &str = "count total num size limit per first last current has link links result results records items rows \
+    found out max score";
 
 fn is_in(list: &str, word: &str) -> bool {
     list.split(' ').any(|listed| listed == word)
@@ -88,5 +92,15 @@ pub(crate) fn total_label(cell: &str) -> Option<TotalLabel> {
 /// Whether the name of a JSON member speaks of an answer or a file, rather than of what these are about.
 pub(crate) fn is_of_envelope(name: &str) -> bool {
     let words = words_of(name);
-    name == "_scroll_id" || (!words.is_empty() && words.iter().all(|word| is_in(OF_ENVELOPES, word)))
+    name == "_scroll_id" || (!words.is_empty() && words != ["number"] && words.iter().all(|word| is_in(OF_ENVELOPES, word)))
+}
+
+/// Whether the name of a JSON member leads from one page of an answer to another.
+pub(crate) fn is_of_paging(name: &str) -> bool {
+    words_of(name).iter().any(|word| is_in(OF_PAGING, word))
+}
+
+/// Whether the name of a JSON member is one that a page has beside those, such as `total`.
+pub(crate) fn is_of_counts(name: &str) -> bool {
+    words_of(name).iter().all(|word| is_in(OF_COUNTS, word))
 }
