@@ -1,6 +1,8 @@
 //! Tells the rows of a table from what else its file has: titles, totals, notes and further tables.
 
+use super::Question;
 use super::account::Skip;
+use super::csv;
 use super::numbers::{self, DecimalMark};
 use super::sample::Kind;
 use super::table::Table;
@@ -28,6 +30,10 @@ pub(crate) struct Body {
     /// The line in which another table has begun.
     other_table: Option<u64>,
     sums: Vec<Sum>,
+    /// The line of the first total or note since the last row.
+    skipped: Option<u64>,
+    /// The first such line that has rows above and below it, or that only its place shows to be a note.
+    doubtful: Option<u64>,
 }
 
 /// The numbers of a column so far, for each [`DecimalMark`].
@@ -44,11 +50,41 @@ pub(crate) struct Candidate<'a> {
     pub(crate) cells: &'a [Cow<'a, str>],
     /// Whether the file ends after it, or has a blank line.
     pub(crate) is_before_gap: bool,
+    /// The line after it.
+    pub(crate) next: &'a str,
+}
+
+impl Candidate<'_> {
+    /// Whether the next line is plainly a row of the table.
+    fn is_before_data(&self, table: &Table) -> bool {
+        if self.is_before_gap {
+            return false;
+        }
+        let mut cells = Vec::new();
+        csv::split(self.next, table.delimiter(), true, &mut cells);
+        let kinds = || cells.iter().map(|cell| Kind::of(cell)).zip(&table.kinds).filter(|(kind, _)| *kind != Kind::Empty);
+        kinds().count() > 1
+            && kinds().any(|(kind, usual)| kind == *usual && (kind.is_value() || !table.kinds.iter().any(|kind| kind.is_value())))
+    }
 }
 
 fn numbers_of(cell: &str) -> [Option<f64>; 2] {
     let read = |mark| numbers::read(cell, mark)?.json.parse().ok().filter(|number: &f64| number.abs() < 1e18);
     if cell.contains(['.', ',']) { DecimalMark::ALL.map(read) } else { [read(DecimalMark::Point); 2] }
+}
+
+fn count_words(text: &str) -> usize {
+    text.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count()
+}
+
+/// Whether a text begins like `Source:`.
+fn is_labelled(text: &str) -> bool {
+    text.split_once([':', '：']).is_some_and(|(label, _)| NOTES.contains(&label.trim().to_lowercase().as_str()))
+}
+
+/// Whether a text begins as notes do.
+fn is_marked(text: &str) -> bool {
+    is_labelled(text) || text == "#" || (count_words(text) > 0 && ["# ", "* ", "©"].iter().any(|mark| text.starts_with(mark)))
 }
 
 /// The cells of the columns that are added up.
@@ -77,9 +113,13 @@ impl Body {
         if !takes_all {
             if self.other_table.is_none() && self.is_total(table, row)? {
                 self.sums.iter_mut().for_each(|sum| sum.since_total = [0.0; 2]);
+                self.skipped.get_or_insert(row.line);
                 return Ok(Some(Skip::Total));
             }
-            if self.is_note(table, cells, last) {
+            if self.is_note(table, row, last) {
+                let is_doubtful = !self.is_after_gap && self.skipped.is_none() && !cells.iter().any(|cell| is_marked(cell));
+                self.doubtful = self.doubtful.or(is_doubtful.then_some(row.line));
+                self.skipped.get_or_insert(row.line);
                 return Ok(Some(Skip::Note));
             }
             if self.is_after_gap && self.density > 0 && !row.is_before_gap && self.names_columns(table, cells) {
@@ -93,6 +133,7 @@ impl Body {
         if last >= table.columns.len() {
             return Err(format!("the table has {} columns, but the row {}", table.columns.len(), last + 1));
         }
+        self.doubtful = self.doubtful.or(self.skipped.take());
         // A single cell after a gap may be the title of another table, so the gap lasts.
         if last > 0 || !self.is_after_gap {
             self.density = self.density.saturating_add(if std::mem::take(&mut self.is_after_gap) { -1 } else { 1 });
@@ -106,6 +147,12 @@ impl Body {
             }
         }
         Ok(None)
+    }
+
+    /// Says so if a line is skipped that may be a row.
+    pub(crate) fn warning(&self, file: &str) -> Option<Question> {
+        let text = format!("{file}: line {} is skipped as a total or a note, but may be data; --all-rows loads such lines", self.doubtful?);
+        Some(Question { text, choices: Vec::new() })
     }
 
     /// A firm may be called Total, so the word alone does not decide.
@@ -132,6 +179,10 @@ impl Body {
         if wording == TotalLabel::AmongOtherWords {
             return Ok(equal > 0 && (is_misplaced || (is_telling && unequal == 0 && self.density > 1)));
         }
+        // One small sum in the middle of a table may be an accident.
+        if equal == 1 && !is_telling && !is_misplaced && row.cells[label].eq_ignore_ascii_case("total") && row.is_before_data(table) {
+            return Ok(false);
+        }
         let is_last = row.is_before_gap;
         match (equal > 0 && (self.density > 1 || is_last)) || (is_misplaced && unequal > 0) {
             false if is_last && larger > 0 => {
@@ -141,22 +192,24 @@ impl Body {
         }
     }
 
-    fn is_note(&self, table: &Table, cells: &[Cow<'_, str>], last: usize) -> bool {
+    fn is_note(&self, table: &Table, row: &Candidate<'_>, last: usize) -> bool {
+        let cells = row.cells;
         let first = cells.iter().position(|cell| !cell.is_empty()).unwrap_or(last);
         let (text, is_short) = (cells[first].as_ref(), cells.len() < table.columns.len());
         if table.columns.len() < 2 || (first < last && !is_short && !self.is_after_gap && !text.starts_with("# ")) {
             return false;
         }
         let is_misplaced = table.kinds.get(first).is_some_and(|kind| kind.is_value()) && Kind::of(text) == Kind::Text;
-        let is_labelled = text.split_once([':', '：']).is_some_and(|(label, _)| NOTES.contains(&label.trim().to_lowercase().as_str()));
-        let words = text.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count();
-        let is_marked = is_labelled || text == "#" || (words > 0 && ["# ", "* ", "©"].iter().any(|mark| text.starts_with(mark)));
+        let (is_labelled, is_marked, words) = (is_labelled(text), is_marked(text), count_words(text));
         if first < last {
             // The punctuation of a note may have split it.
             return is_marked && (is_misplaced || (cells.len() != table.columns.len() && (is_labelled || words > 2)));
         }
         let is_sentence = words > 4 || (words > 2 && (text.ends_with('.') || text.contains(':')));
-        is_marked || (is_misplaced && text.contains(' ')) || (self.is_after_gap && self.density > 0 && (is_misplaced || is_sentence))
+        let is_likely =
+            is_marked || (is_misplaced && text.contains(' ')) || (self.is_after_gap && self.density > 0 && (is_misplaced || is_sentence));
+        // Between two rows, it takes a label, or a mark in a line without the delimiters of a row.
+        is_likely && (self.is_after_gap || is_labelled || (is_marked && is_short) || !row.is_before_data(table))
     }
 
     /// Whether a row is all names, and has them where this table has values, or has another width.

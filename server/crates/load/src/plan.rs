@@ -87,6 +87,7 @@ impl Plan {
                 survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
             plan.doubts(destination).extend(doubts);
             plan.warnings.extend(survey.reader.table.warning(&survey.name));
+            plan.warnings.extend(survey.reader.body.warning(&survey.name));
             plan.warnings.extend(survey.reader.remarks.warning(&survey.name));
         }
         // An answer about the layout changes the columns, so nothing is asked about them before.

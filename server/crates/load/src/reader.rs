@@ -76,7 +76,7 @@ pub(crate) struct Reader {
     lines_read: u64,
     format: Option<Format>,
     pub(crate) table: Table,
-    body: Body,
+    pub(crate) body: Body,
     records: Records,
     pub(crate) export: Option<ExportHeader>,
     /// Set if the layout is a guess.
@@ -276,12 +276,11 @@ fn table_row<'a: 'b, 'b>(
         Split::Unclosed(length) => return Some((length, Some(Err("a quote is not closed".to_owned())))),
         Split::Row(length) => length,
     };
-    let next = text[length..].bytes().find(|byte| *byte != b' ' && *byte != table.delimiter());
-    if next.is_none() && !is_last {
-        return None;
-    }
+    let rest = &text[length..];
+    let next = &rest[..memchr::memchr2(b'\r', b'\n', rest.as_bytes()).or(is_last.then_some(rest.len()))?];
+    let is_before_gap = next.bytes().all(|byte| byte == b' ' || byte == table.delimiter());
     let cells: &'b [Cow<'a, str>] = cells;
-    let row = Candidate { line, cells, is_before_gap: next.is_none_or(|byte| b"\r\n".contains(&byte)) };
+    let row = Candidate { line, cells, next, is_before_gap };
     let verdict = body.judge(table, &row, options.all_rows);
     Some((length, Some(verdict.map(|skip| skip.map_or(Content::Cells(&table.columns, cells), Content::Skipped)))))
 }

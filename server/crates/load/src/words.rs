@@ -59,16 +59,20 @@ pub(crate) fn is_placeholder(cell: &str) -> bool {
 
 /// Whether these cells, of which none is empty, can only be units.
 pub(crate) fn are_units(cells: &[&str]) -> bool {
+    let is_bracketed = |cell: &&str| cell.starts_with(['(', '[']) && cell.ends_with([')', ']']) && !is_placeholder(cell);
     let is_unit = |cell: &&str| {
-        let is_bracketed = cell.starts_with(['(', '[']) && cell.ends_with([')', ']']) && !is_placeholder(cell);
         let parts = || cell.split(|letter: char| !letter.is_alphabetic()).filter(|part| !part.is_empty());
         let is_known = |part: &str| is_in(UNITS, &part.to_lowercase()) || is_in(UNIT_LETTERS, part) || part == "in";
         let is_measured = cell.starts_with(|first: char| first.is_ascii_digit() || "<>~".contains(first));
         let has_sign = cell.contains(['%', '‰', '°', '€', '$', '£', '¥']) && !cell.contains(|digit| ('1'..='9').contains(&digit));
-        is_bracketed || has_sign || (!is_measured && cell.len() > 1 && parts().next().is_some() && parts().all(is_known))
+        // Brackets may as well hold a remark, such as `(withdrawn)`.
+        let is_explained = is_bracketed(cell) && (cell.contains("000") || parts().any(|part| is_known(part) || part == "per"));
+        is_explained || has_sign || (!is_measured && cell.len() > 1 && parts().next().is_some() && parts().all(is_known))
     };
     let are_small_letters = cells.len() > 1 && cells[0] != cells[1] && cells.iter().all(|cell| cell.starts_with(char::is_lowercase));
-    cells.iter().all(|cell| is_unit(cell) || is_in(UNIT_LETTERS, cell)) && (cells.iter().any(is_unit) || are_small_letters)
+    let are_varied_brackets = cells.iter().all(is_bracketed) && cells.iter().any(|cell| *cell != cells[0]);
+    cells.iter().all(|cell| is_unit(cell) || is_bracketed(cell) || is_in(UNIT_LETTERS, cell))
+        && (cells.iter().any(is_unit) || are_small_letters || are_varied_brackets)
 }
 
 /// How a cell speaks of a total.

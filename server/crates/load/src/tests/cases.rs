@@ -153,6 +153,11 @@ fn in_doubt_a_line_is_data() {
         ("band,n\nA,1\nB,1\nTotal Eclipse,2\nC,5", header),
         ("land,n\nPeru,1204\nCuba,2311\nTotal America,3515", r#"["1: Header","4: Total"]"#),
         ("land,n\nPeru,1\nCuba,2\nGrand total:,3", r#"["1: Header","4: Total"]"#),
+        ("no,street\n1,High St\n2,High St\nRose Cottage,\n4,High St", header),
+        ("sku,name,qty\n1001,Pen,3\n1002,Ink,4\nGIFT CARD,,\n1003,Pad,5", header),
+        ("task,count\nPlan,2\n* urgent fix,\nTest,3", header),
+        ("score,rank\n(withdrawn),\n12,1\n13,2", header),
+        ("name,litres\nShell,20\nEsso,20\nTotal,40\nBP,35", header),
         ("score,rank\nabsent,tbc\n12,1\n13,2", header),
         ("name,age\n,unknown\nBob,12\nCy,13", header),
         ("no,floor\nB,G\n1,2\n3,4", header),
@@ -187,6 +192,19 @@ fn a_first_row_that_is_only_likely_a_header_or_data_gets_a_warning() {
         ("Ann,11\nBob,12", None),
     ] {
         assert_eq!(plan_for(&json!({}), file, "").warnings.first().map(|warning| warning.text.as_str()), expected, "{file}");
+    }
+}
+
+#[test]
+fn a_skipped_line_that_may_be_a_row_gets_a_warning() {
+    for (file, is_doubtful) in [
+        ("name,n\nA,1\nB,2\nSubtotal,3\nC,4", true),
+        ("name,n\nA,1\nB,2\nNote: late,\nC,4", true),
+        ("no,street\n1,Elm\n2,Oak\nRose Cottage,", true),
+        ("name,n\nA,1\nB,2\nTotal,3\nSource: us,", false),
+    ] {
+        let warnings = load(file).unwrap()["warnings"].to_string();
+        assert_eq!(warnings.contains("line 4 is skipped") && warnings.contains("--all-rows"), is_doubtful, "{file:?}: {warnings}");
     }
 }
 
