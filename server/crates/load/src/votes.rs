@@ -24,6 +24,10 @@ pub(crate) struct Votes {
     doubts: usize,
     /// Text that begins with a capital where its column does not, or the reverse.
     other_cases: usize,
+    /// Cells that would fit into their columns although they may be names: text above text, and years above numbers.
+    fitting: usize,
+    /// Years above their like.
+    like_years: usize,
     filled: usize,
 }
 
@@ -56,6 +60,7 @@ impl Votes {
                 _ if is_year(cell) && !is_most(below, |other| is_year(other.cell(column))) => years += 1,
                 (Kind::Text, _) if row.cells.len() == 1 && !usual.is_value() && is_sentence(cell) => votes.hints += 1,
                 (Kind::Text, Kind::Text | Kind::Empty) => {
+                    votes.fitting += 1;
                     let is_capital = |cell: &str| cell.starts_with(char::is_uppercase);
                     votes.other_cases += usize::from(is_most(below, |other| is_capital(other.cell(column)) != is_capital(cell)));
                     let is_odd = is_twin(row, column) && (row.cells.len() == 2 || below.iter().any(|other| is_twin(other, column)));
@@ -64,14 +69,23 @@ impl Votes {
                 }
                 (_, Kind::Text) => votes.hints += 1,
                 (_, Kind::Empty) if !below.is_empty() => votes.hints += 1,
-                _ if kind == usual || usual == Kind::Empty => votes.data += 1,
-                (Kind::Text, _) if is_numeral(cell) || words::is_placeholder(cell) => votes.hints += 1,
+                _ if kind == usual || usual == Kind::Empty => {
+                    votes.data += 1;
+                    votes.like_years += usize::from(is_year(cell));
+                }
+                (Kind::Text, _) if is_numeral(cell) || is_limit(cell) || words::is_placeholder(cell) => votes.hints += 1,
                 // The first name recurs in the headers of further tables.
                 (Kind::Text, _) if recurs() && (column > 0 || votes.filled < 3) => votes.hints += 1,
                 (Kind::Text, _) => votes.names += 1,
                 _ => other_values += 1,
             }
         }
+        // The numbers below `Product,2022,2023` may look like years too.
+        let is_run = |row: &Row<'_>| counts_up(row, 2);
+        if votes.usual_names > 0 && votes.like_years == votes.data && is_run(row) && !below.iter().any(is_run) {
+            years += std::mem::take(&mut votes.data);
+        }
+        votes.fitting += years;
         // Years and days may name columns of numbers.
         match votes.data {
             0 if years > 1 => votes.names += years + other_values,
@@ -80,7 +94,7 @@ impl Votes {
         }
         votes.hints += if votes.names == 0 { gaps } else { 0 };
         // Columns may be numbered.
-        if votes.data > 2 && counts_up(row) && !below.first().is_some_and(counts_up) {
+        if votes.data > 2 && counts_up(row, 3) && !below.first().is_some_and(|next| counts_up(next, 3)) {
             (votes.doubts, votes.data) = (votes.data, 0);
         }
         votes
@@ -99,7 +113,10 @@ impl Votes {
             // One word above numbers may be a remark in a row like the others.
             Votes { names: 1, data: 0, usual_names: 0, other_cases: 0, filled: 2.., .. } => Verdict::LikelyHeader,
             Votes { names: 1, data: 0, usual_names: 0, hints: 1.., .. } => Verdict::LikelyHeader,
+            // So may a few, as in `Ann,none yet,not paid`.
+            Votes { names: 1..=4, data: 0, usual_names: 0, other_cases: 0, fitting: 1.., .. } => Verdict::LikelyHeader,
             _ if self.is_header() => Verdict::Header,
+            _ if self.is_data() && self.like_years == self.data && (self.data > 1 || self.usual_names > 0) => Verdict::LikelyData,
             _ if self.is_data() => Verdict::Data,
             _ if self.data + self.doubts > 0 => Verdict::Open,
             _ if self.hints == 0 || self.usual_names > self.hints => Verdict::LikelyHeader,
@@ -132,6 +149,11 @@ fn is_sentence(cell: &str) -> bool {
 /// Whether a cell is a number with a letter, such as `12a`.
 fn is_numeral(cell: &str) -> bool {
     cell.starts_with(|first: char| first.is_ascii_digit()) && cell.chars().filter(|letter| letter.is_alphabetic()).count() < 2
+}
+
+/// Whether a cell is a measurement beyond the range of its instrument, such as `<0.5`.
+fn is_limit(cell: &str) -> bool {
+    cell.strip_prefix(['<', '>']).is_some_and(|rest| rest.contains(['.', ',']) && Kind::of(rest.trim()) == Kind::Number)
 }
 
 /// Whether a cell is made like most of its column: with digits as `A-17` above `B-152`, with a prefix as `db_host` above `db_port`, or as
@@ -173,8 +195,8 @@ fn begins_order(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
         && 5 * ascents() >= 4 * below.len()
 }
 
-fn counts_up(row: &Row<'_>) -> bool {
+fn counts_up(row: &Row<'_>, count_min: usize) -> bool {
     let numbers = (0..row.cells.len()).filter(|column| row.kind(*column).is_value()).map(|column| row.cell(column).parse::<u32>().ok());
     let numbers: Option<Vec<u32>> = numbers.collect();
-    numbers.is_some_and(|numbers| numbers.len() > 2 && numbers.windows(2).all(|pair| pair[0].checked_add(1) == Some(pair[1])))
+    numbers.is_some_and(|numbers| numbers.len() >= count_min && numbers.windows(2).all(|pair| pair[0].checked_add(1) == Some(pair[1])))
 }

@@ -9,7 +9,8 @@ const NAMES: &str = "id key code name names title label description desc comment
     language version field column source format nummer bezeichnung datum ort land stadt betrag preis anzahl nom prénom pays ville libellé nombre \
     fecha país ciudad código nome naam nazwa název имя название дата город 名前 名称 姓名 日期";
 /// What people write where they have no value yet, beyond the marks for a missing one.
-const PLACEHOLDERS: &str = "unknown absent missing pending tbc tbd tba undisclosed withheld unavailable unbekannt inconnu desconocido";
+const PLACEHOLDERS: &str = "unknown absent missing pending tbc tbd tba undisclosed withheld unavailable unbekannt inconnu desconocido \
+    nd bdl dnf dnq dsq nil";
 const UNITS: &str = "mm cm km nm µm ft mi kg mg µg lb lbs oz ml ms µs ns sec min hr hrs kw mw gw wh kwh mwh gwh kv mv hz khz mhz ghz hpa \
     kpa mpa bar mbar psi ppm ppb mol mmol rpm mph db deg degc degf kb mb gb tb kcal kj eur usd gbp chf jpy cny cad aud sek nok dkk pln \
     czk mio mrd percent seconds minutes hours days years metres meters tonnes tons litres liters degrees thousands millions persons";

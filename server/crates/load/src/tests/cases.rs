@@ -170,6 +170,10 @@ fn in_doubt_a_line_is_data() {
         ("Ann,,,\nBob,1,2,3\nCy,4,5,6", none),
         ("Ann,Lee,,\nBob,Poe,2,3\nCy,Fox,5,6", none),
         ("Ann,unknown\nBob,12\nCy,13", none),
+        ("S1,<0.5,<0.1\nS2,1.5,0.4\nS3,2.5,0.7", none),
+        ("S1,ND,ND\nS2,1.5,0.4\nS3,2.5,0.7", none),
+        ("Smith,DNF,DNF\nJones,12.5,13.1\nLee,12.9,13.4", none),
+        ("Product,2022,2023\nPens,1900,2100\nInk,2050,1980", header),
         ("Ann,n.a.\nBob,12\nCy,13", none),
         ("Al,OK\nBo,OK\nCy,LATE", none),
         ("Aachen\nAalen\nBonn\nCelle\nEssen\nGera\nHof\nJena\nKiel\nMainz\nTrier", none),
@@ -188,6 +192,9 @@ fn a_first_row_that_is_only_likely_a_header_or_data_gets_a_warning() {
     for (file, expected) in [
         ("Ann,ill\nBob,12\nCy,13", Some("f: line 1 is taken for the names of the columns, but may be data")),
         ("Al,OK\nBo,OK\nCy,LATE", Some("f: line 1 is taken for data, but may name the columns")),
+        ("Ann,none yet,not paid\nBob,12,13\nCy,14,15", Some("f: line 1 is taken for the names of the columns, but may be data")),
+        ("Rent,2000,2100\nFood,450,470\nCar,300,310", Some("f: line 1 is taken for the names of the columns, but may be data")),
+        ("Wares,2022,2023\nPens,1900,2100\nInk,2050,1980", Some("f: line 1 is taken for data, but may name the columns")),
         ("Name,Goals\nBob,12\nCy,13", None),
         ("Ann,11\nBob,12", None),
     ] {
