@@ -5,7 +5,7 @@ use super::metadata::INDEX;
 use super::numbers::DecimalMark;
 use super::survey::Survey;
 use super::tally::{Count, Tally};
-use super::{Question, shown};
+use super::{Question, names, shown};
 
 /// The ways of reading that fit the most values.
 fn fitting<T, const N: usize>(ways: [T; N], counts: [Count; N]) -> impl Iterator<Item = T> {
@@ -79,11 +79,16 @@ impl Column<'_> {
         let (None, Some(example)) = (known, &tally.ambiguous_number) else { return (known.unwrap_or(DecimalMark::Point), None) };
         let neighbours = self.evidence.mark.filter(|_| !is_sheet);
         let is_of_dashboards = self.survey.fields.contains_key(INDEX);
-        let is_english = self.survey.reader.delimiter() != Some(b';')
-            && (neighbours.is_some() || is_of_dashboards || tally.currency.is_some_and(|sign| sign != '€'));
+        let has_semicolons = self.survey.reader.delimiter() == Some(b';');
+        let is_english = (self.has_commas() && (neighbours.is_some() || names::is_large_amount(self.name)))
+            || (!has_semicolons && (is_of_dashboards || tally.currency.is_some_and(|sign| sign != '€')));
+        // `850` beside `1.200` looks like thousands, whatever the other columns have. So does a point between semicolons.
+        let has_small_wholes = tally.numbers[0] > tally.ambiguous[0] + tally.ambiguous[1] && !tally.has_ungrouped;
+        let may_be_grouped = has_small_wholes || (has_semicolons && written == DecimalMark::Point);
         let certain = match written {
             _ if tally.ambiguous.iter().all(|count| count.0 > 0) => None,
-            _ if neighbours == Some(written) => Some(written),
+            _ if names::is_coordinate(self.name) => Some(written),
+            _ if neighbours == Some(written) => Some(written).filter(|_| !may_be_grouped),
             DecimalMark::Comma if is_english => Some(DecimalMark::Point),
             // A decimal comma elsewhere does not make a point group thousands: coordinates and the like come from other programs.
             _ => None,

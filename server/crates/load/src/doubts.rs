@@ -17,10 +17,16 @@ fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
     let (tally, is_whole) = (column.tally, field_type == "long");
     // A program writes all fractions equally long, or each as short as it can be. The numbers of a sheet are written by us.
     let is_uneven = tally.has_tenths && !tally.has_measures && !column.survey.reader.is_workbook() && !names::is_amount(column.name);
+    let is_money = tally.currency.is_some() || names::is_amount(column.name);
     let reasons = [
         (&tally.sheet_text, true, "which is text in the workbook"),
         (&tally.padded, is_uneven, "whose last zero may count, as in a version or a code"),
-        (&tally.open_range, is_whole, "which may be a range or a negative number"),
+        (
+            &tally.padded,
+            tally.months == tally.values && !is_money && !column.survey.reader.is_workbook(),
+            "which may be a year and a month",
+        ),
+        (&tally.open_range, is_whole || !is_money, "which may be a range, a grade or a negative number"),
         (&tally.first, is_whole && tally.bracketed == tally.values, "which may be a label or a negative number"),
     ];
     let reason = reasons.into_iter().find_map(|(example, applies, why)| Some((example.as_ref().filter(|_| applies)?, why)));

@@ -3,10 +3,17 @@
 use super::words;
 
 /// Fields whose digits are no amounts.
-const CODES: [&str; 14] =
-    ["ver", "release", "build", "section", "chapter", "code", "zip", "postcode", "plz", "phone", "telephone", "tel", "telefon", "fax"];
-const AMOUNTS: [&str; 14] =
-    ["price", "cost", "amount", "total", "sum", "balance", "fee", "rate", "value", "weight", "preis", "betrag", "prix", "precio"];
+const CODES: [&str; 12] = ["ver", "release", "build", "firmware", "fw", "revision", "section", "chapter", "code", "zip", "postcode", "plz"];
+const PHONES: [&str; 5] = ["phone", "telephone", "tel", "telefon", "fax"];
+/// What may be joined to the word, as in `appversion`.
+const VERSIONED: [&str; 12] = ["", "app", "api", "os", "sw", "fw", "build", "file", "product", "software", "firmware", "programm"];
+const AMOUNTS: &str =
+    "price cost amount total sum balance fee rate value weight debit credit profit tax payment hour preis betrag prix precio";
+/// Amounts that run into thousands, and have no three decimals.
+const LARGE_AMOUNTS: &str = "salary salaries income revenue sales budget population inhabitant employee visitor view";
+const COORDINATES: [&str; 5] = ["lat", "latitude", "lon", "lng", "longitude"];
+const BIRTHS: [&str; 5] = ["birth", "born", "dob", "birthday", "birthdate"];
+const DEADLINES: [&str; 7] = ["expiry", "expires", "expiration", "maturity", "due", "until", "deadline"];
 const DATES: [&str; 3] = ["date", "datum", "fecha"];
 const DAYS: [&str; 6] = ["data", "dato", "valuta", "дата", "stichtag", "liefertag"];
 /// The endings that only words for days have, as in `Buchungstag`.
@@ -20,20 +27,55 @@ fn has_word(name: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
     words::split(name.rsplit('.').next().unwrap_or(name)).iter().any(|word| is_wanted(word))
 }
 
+/// The last word says what a field has: a `release price` is a price, and a `price code` a code.
+fn ends_with_word(name: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
+    words::split(name).last().is_some_and(|word| is_wanted(word))
+}
+
+/// Whether a list has a word or its singular.
+fn is_listed(list: &str, word: &str) -> bool {
+    list.split(' ').any(|listed| listed == word || word.strip_suffix('s') == Some(listed))
+}
+
+fn is_amount_word(word: &str) -> bool {
+    is_listed(AMOUNTS, word) || is_listed(LARGE_AMOUNTS, word)
+}
+
 fn is_event_word(word: &str) -> bool {
     EVENTS.split(' ').any(|event| event == word)
 }
 
 pub(crate) fn is_version(name: &str) -> bool {
-    has_word(name, |word| word.ends_with("version"))
+    has_word(name, |word| word.strip_suffix("version").is_some_and(|start| VERSIONED.contains(&start)))
 }
 
 pub(crate) fn is_code(name: &str) -> bool {
-    is_version(name) || (!is_day(name) && has_word(name, |word| CODES.contains(&word)))
+    let has_code_word = || has_word(name, |word| CODES.contains(&word) || PHONES.contains(&word));
+    is_version(name) || (!is_day(name) && !ends_with_word(name, is_amount_word) && has_code_word())
+}
+
+pub(crate) fn is_phone(name: &str) -> bool {
+    ends_with_word(name, |word| PHONES.contains(&word))
+}
+
+pub(crate) fn is_large_amount(name: &str) -> bool {
+    ends_with_word(name, |word| is_listed(LARGE_AMOUNTS, word))
+}
+
+pub(crate) fn is_coordinate(name: &str) -> bool {
+    ends_with_word(name, |word| COORDINATES.contains(&word))
+}
+
+pub(crate) fn is_birth(name: &str) -> bool {
+    has_word(name, |word| BIRTHS.contains(&word))
+}
+
+pub(crate) fn is_deadline(name: &str) -> bool {
+    has_word(name, |word| DEADLINES.contains(&word))
 }
 
 pub(crate) fn is_amount(name: &str) -> bool {
-    has_word(name, |word| AMOUNTS.contains(&word))
+    has_word(name, is_amount_word)
 }
 
 /// Whether it has the very word.

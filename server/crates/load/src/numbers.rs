@@ -103,7 +103,7 @@ fn is_full_width(letter: char) -> bool {
     ('！'..='９').contains(&letter)
 }
 
-fn without_currency(text: &str) -> &str {
+pub(crate) fn without_currency(text: &str) -> &str {
     text.strip_prefix(CURRENCIES).or_else(|| text.strip_suffix(CURRENCIES)).map_or(text, str::trim)
 }
 

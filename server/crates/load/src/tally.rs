@@ -39,6 +39,12 @@ pub(crate) struct Tally {
     pub(crate) has_tenths: bool,
     /// Whether there is a number that no version or code looks like: with a sign, a unit, a comma or more than two decimals.
     pub(crate) has_measures: bool,
+    /// Whether there is a whole number such as `1500`, whose thousands are not grouped.
+    pub(crate) has_ungrouped: bool,
+    /// The numbers such as `25.50` and `$25`.
+    pub(crate) prices: Count,
+    /// The numbers such as `2023.10`, which may be a year and a month.
+    pub(crate) months: Count,
     /// The numbers such as `(1)`.
     pub(crate) bracketed: Count,
     /// Whether a number is stored in another spelling.
@@ -79,7 +85,9 @@ pub(crate) struct Tally {
 }
 
 pub(crate) fn is_missing(cell: &str) -> bool {
-    cell.len() < 8 && !cell.starts_with(|first: char| first.is_ascii_digit()) && MISSING.iter().any(|word| word.eq_ignore_ascii_case(cell))
+    // The accounting format of spreadsheets writes `$-`.
+    let is_listed = || MISSING.iter().any(|word| word.eq_ignore_ascii_case(cell)) || numbers::without_currency(cell) == "-";
+    cell.len() < 8 && !cell.starts_with(|first: char| first.is_ascii_digit()) && is_listed()
 }
 
 pub(crate) fn read_boolean(cell: &str) -> Option<bool> {
@@ -124,6 +132,11 @@ impl Tally {
         self.has_respellings |= number.json != cell;
         let (whole, fraction) = cell.split_once('.').unwrap_or((cell, ""));
         self.has_measures |= fraction.len() > 2 || !numbers::is_digits(whole) || !numbers::is_digits(fraction);
+        self.has_ungrouped |= cell.len() > 3 && numbers::is_digits(cell);
+        let has_cents = cell.split_once(['.', ',']).is_some_and(|(units, cents)| units.len() < 5 && cents.len() == 2);
+        self.prices += u64::from(has_cents || number.currency.is_some());
+        let is_within = |digits: &str, range: std::ops::Range<u16>| digits.parse().is_ok_and(|number| range.contains(&number));
+        self.months += u64::from(is_within(whole, 1900..2100) && is_within(fraction, 1..13));
         self.has_tenths |= fraction.len() == 1;
         self.bracketed += u64::from(cell.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).is_some_and(numbers::is_digits));
         if fraction.len() == 2 && fraction.ends_with('0') {

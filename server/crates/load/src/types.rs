@@ -31,6 +31,8 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
         return ("text", if count >= values / 2 && count > 0 { note } else { String::new() });
     }
     let (is_version, is_day, is_code) = (names::is_version(name), names::is_day(name), names::is_code(name));
+    // What a phone has cost is no phone number.
+    let is_code = is_code && !(names::is_phone(name) && total(|tally| tally.prices) == values);
     let first = example(|tally| &tally.first);
     let code = match field_type {
         "long" | "double" => example(|tally| &tally.code)

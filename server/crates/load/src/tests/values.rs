@@ -4,20 +4,25 @@ use super::*;
 
 /// Returns the values of the second column, and the warnings.
 fn second_column(mapping: &Value, file: &str, words: &str) -> (Value, String) {
-    let name = file.split([',', ';', '\n']).nth(1).unwrap();
+    let name = file.split([',', ';', '\t', '\n']).nth(1).unwrap();
     let found = loaded_into(mapping, file.as_bytes(), 1 << 20, &options(words)).unwrap_or_else(|question| panic!("{file:?}: {question}"));
     (found["documents"].as_array().unwrap().iter().map(|document| document[name].clone()).collect(), found["warnings"].to_string())
 }
 
 #[test]
 fn a_doubtful_column_stays_text_and_the_warning_names_the_option_that_converts_it() {
-    let latitudes = format!("a;lat;price\n{}y;52;5,5", "x;52.520;12,5\n".repeat(5));
+    let depths = format!("a;depth;price\n{}y;52;5,5", "x;52.520;12,5\n".repeat(5));
     for (file, option, text, converted) in [
-        (latitudes.as_str(), "--decimal lat=point", "52.520", json!(52.52)),
+        (depths.as_str(), "--decimal depth=point", "52.520", json!(52.52)),
         ("a;price;litres\nx;1.759 €;12,5", "--decimal price=point", "1.759 €", json!(1.759)),
         ("a;n\nx;1.234", "--decimal comma", "1.234", json!(1234)),
         ("stadt,einwohner\nA,78.745\nB,12.300\nC,950", "--decimal comma", "78.745", json!(78745)),
         ("item,kg\na,\"1,250\"\nb,\"2,500\"\nc,3", "--decimal comma", "1,250", json!(1.25)),
+        ("Pos;Menge\n1.1;1.200\n1.2;850\n2.1;12.000", "--decimal Menge=comma", "1.200", json!(1200)),
+        ("share,people\n0.5,1.200\n0.25,850", "--decimal people=comma", "1.200", json!(1200)),
+        ("item\tkg\tshare\na\t1,250\t0.5\nb\t2,500\t0.25", "--decimal kg=comma", "1,250", json!(1.25)),
+        ("a,period\nx,2023.10\ny,2023.11", "--type period=double", "2023.10", json!(2023.1)),
+        ("a,grade\nx,1-\ny,2.5", "--type grade=double", "1-", json!(-1)),
         ("a,python\nx,3.10\ny,3.9\nz,3.11", "--type python=double", "3.10", json!(3.1)),
         ("a,diagnosis\nx,250.00\ny,250.0\nz,401.9", "--type diagnosis=double", "250.00", json!(250)),
         ("a,age\nx,18-\ny,65-", "--type age=long", "18-", json!(-18)),
@@ -40,7 +45,17 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
         ("a,pay\nx,\"$1,234\"", json!(1234)),
         ("_index,n\nlogs,\"1,234\"\nlogs,5", json!(1234)),
         ("a,price\nx,12.50\ny,3.5", json!(12.5)),
-        ("a,n\nx,18-\ny,2.50", json!(-18)),
+        ("a,amount\nx,18-\ny,2.50", json!(-18)),
+        ("a,conversion_value\nx,12.50", json!(12.5)),
+        ("a,appversion\nx,12.50", json!("12.50")),
+        ("a,firmware\nx,1.10\ny,1.12", json!("1.10")),
+        ("a,Release price\nx,12.50", json!(12.5)),
+        ("a,Phone\nx,25.50", json!(25.5)),
+        ("a,Phone\nx,555.1230", json!("555.1230")),
+        ("a,Salary\nx,\"52,000\"", json!(52000)),
+        ("a,lat,lon\nx,52.520,13.405", json!(52.52)),
+        ("a,Debit\nx,700.00\ny,0.0", json!(700)),
+        ("a,b\nx,$3.50\ny, $-  ", json!(3.5)),
         ("a,n\nx,(12)\ny,30", json!(-12)),
         ("a,b\nx,13/03/24\nx,14/03/24\nx,18/03/24\nx,21/03/24\nx,25/03/24", json!("2024-03-13")),
         ("a,born\nx,12/25/98", json!("1998-12-25")),
