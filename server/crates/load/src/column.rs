@@ -114,6 +114,19 @@ impl Column<'_> {
         self.tally.slashed[0] != 0 && self.tally.fitting_orders() == [Order::Day, Order::Year]
     }
 
+    /// Returns a doubt if its dates have dots, but seem to begin with the year.
+    pub(crate) fn reversed_dots(&self) -> Option<Question> {
+        let first = self.tally.first.as_ref().filter(|_| self.given_format.is_none() && self.tally.has_reversed_dots())?;
+        let choices = ["yy.MM.dd", "dd.MM.yy"].map(|format| ("date-format", format!("{}={format}", self.name)));
+        Some(self.question(&format!("{first}, which may begin with the year or the day"), choices))
+    }
+
+    /// Returns a date whose year of two digits may well be of another century than it is taken for.
+    pub(crate) fn doubtful_century(&self, order: Order) -> Option<&str> {
+        let years = if names::is_birth(self.name) { &self.tally.recent_year } else { &self.tally.distant_year };
+        years[order as usize].as_deref()
+    }
+
     pub(crate) fn order(&self) -> Result<Order, Question> {
         if let Some(format) = self.given_format {
             return Ok(Order::of_format(format).unwrap_or(Order::Year));

@@ -47,6 +47,8 @@ pub(crate) struct Spelling {
     pub(crate) has_dots: bool,
     /// The three numbers of a date such as `10/20/30`, of which any may be the year.
     pub(crate) slashed: Option<[i8; 3]>,
+    /// Whether the year has two digits.
+    is_short: bool,
     /// Whether the year may come first without the user saying so.
     may_begin_with_year: bool,
 }
@@ -58,6 +60,11 @@ impl Spelling {
 
     pub(crate) fn fits(&self, order: Order) -> bool {
         self.usual(order).is_some()
+    }
+
+    /// The date in an order, if its century is a guess.
+    pub(crate) fn with_short_year(&self, order: Order) -> Option<Date> {
+        self.dates[order as usize].filter(|_| self.is_short)
     }
 
     pub(crate) fn may_be_ratio(&self) -> bool {
@@ -117,13 +124,13 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
         }
     };
     let (is_numeric, has_dots) = (small(second).is_some() && first.parse::<u16>().is_ok(), one.starts_with('.'));
-    let is_short = first.len() < 4 && third.len() < 4;
+    let is_short = (first.len() < 4 || first.starts_with(char::is_alphabetic)) && third.len() < 4;
     let is_unpadded = first.len() == 4 && second.len() + third.len() < 4;
     let may_be_code = is_numeric && time.is_none() && ((is_short && one != "/") || (is_unpadded && one == "."));
     let may_begin_with_year = !is_numeric || first.len() == 4 || one == "-" || one == "/";
     let slashed = if one == "/" { small(first).zip(small(second)).zip(small(third)) } else { None };
     let slashed = slashed.map(|((first, second), third)| [first, second, third]);
-    Some(Spelling { dates, time, offset, may_be_code, has_dots, slashed, may_begin_with_year })
+    Some(Spelling { dates, time, offset, may_be_code, has_dots, slashed, is_short, may_begin_with_year })
 }
 
 /// Whether a cell is a time of day.

@@ -42,5 +42,13 @@ fn of_dates(column: &Column<'_>) -> Option<Question> {
         let choices = tally.fitting_orders().into_iter().map(Order::format).map(|format| ("date-format", format!("{name}={format}")));
         return Some(column.question(&format!("{}, which may be a date, a ratio or a code", tally.first.as_ref()?), choices));
     }
-    column.order().err().filter(|_| column.may_begin_with_year())
+    let order = match column.order() {
+        Ok(order) => order,
+        Err(doubt) => return column.may_begin_with_year().then_some(doubt),
+    };
+    // What expires in `31` is unlikely to have done so in 1931.
+    match column.doubtful_century(order).filter(|_| column.given_format.is_none() && names::is_deadline(name)) {
+        Some(date) => Some(column.question(&format!("{date}, whose year would be before 1970"), [("type", format!("{name}=date"))])),
+        None => column.reversed_dots(),
+    }
 }

@@ -337,6 +337,12 @@ impl<'a> Planner<'a> {
                         Order::Year
                     }
                 };
+                if let Some(doubt) = column.reversed_dots() {
+                    self.assume(doubt, if order == Order::Month { "the month first" } else { "the day first" });
+                }
+                if let Some(date) = column.doubtful_century(order) {
+                    self.assume(column.question::<&str>(&format!("{date}, which names no century"), []), "a year from 1930 to 2029");
+                }
                 let format = column.given_format.filter(|format| is_given || (*format != SERIAL && Order::of_format(format).is_none()));
                 Reading::Date(order, format.map(str::to_owned))
             }

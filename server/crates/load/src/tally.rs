@@ -1,6 +1,6 @@
 //! Counts in which ways the values of a field can be read.
 
-use super::dates::{self, Order};
+use super::dates::{self, Order, Spelling};
 use super::numbers::{self, DecimalMark, Number};
 use super::shown;
 use serde::{Deserialize, Serialize};
@@ -66,6 +66,12 @@ pub(crate) struct Tally {
     pub(crate) slashed: [u32; 3],
     /// For each [`Order`].
     pub(crate) orders: [Count; 3],
+    /// The dates such as `24.03.05` that may begin with the year, and a bit for each number in their first and their last place.
+    reversible_dates: Count,
+    reversible: [u32; 2],
+    /// For each [`Order`], the first date whose year has two digits from 30 to 69, and from 20 to 29.
+    pub(crate) distant_year: [Option<String>; 3],
+    pub(crate) recent_year: [Option<String>; 3],
     /// The first value of each kind, with its line.
     pub(crate) first: Option<String>,
     pub(crate) ambiguous_number: Option<String>,
@@ -173,6 +179,27 @@ impl Tally {
         Order::ALL.into_iter().filter(|order| fits(*order) && !(ends_with_year && *order == Order::Year)).collect()
     }
 
+    /// Whether its dates are like `24.03.05` and `24.03.06`, which with the day first would have more years than days.
+    pub(crate) fn has_reversed_dots(&self) -> bool {
+        self.reversible_dates == self.dates && self.reversible[1].count_ones() > self.reversible[0].count_ones()
+    }
+
+    fn add_short_year(&mut self, spelling: &Spelling, text: &str, line: u64) {
+        for order in Order::ALL {
+            match spelling.with_short_year(order).map(|date| date.year()) {
+                Some(..1970) => remember(&mut self.distant_year[order as usize], text, line),
+                Some(2020..) => remember(&mut self.recent_year[order as usize], text, line),
+                _ => {}
+            }
+        }
+        let reversed = spelling.with_short_year(Order::Year).filter(|_| spelling.has_dots && !spelling.fits(Order::Year));
+        if let Some(date) = reversed {
+            self.reversible_dates += 1;
+            self.reversible[0] |= 1_u32 << (date.year() % 100 % 32);
+            self.reversible[1] |= 1_u32 << date.day();
+        }
+    }
+
     /// An object is a geometry.
     pub(crate) fn add_json(&mut self, value: &Value, line: u64) {
         match value {
@@ -194,6 +221,7 @@ impl Tally {
         remember(&mut self.first, text, line);
         if let Some(spelling) = dates::read(text).filter(|spelling| Order::ALL.into_iter().any(|order| spelling.fits(order))) {
             self.dates += 1;
+            self.add_short_year(&spelling, text, line);
             self.doubtful_dates += u64::from(spelling.may_be_code);
             self.dotted_dates += u64::from(spelling.has_dots);
             self.ratios += u64::from(spelling.may_be_ratio());

@@ -28,6 +28,8 @@ fn a_doubtful_column_stays_text_and_the_warning_names_the_option_that_converts_i
         ("a,age\nx,18-\ny,65-", "--type age=long", "18-", json!(-18)),
         ("a,remark\nx,(1)\ny,(2)", "--type remark=long", "(1)", json!(-1)),
         ("a,day\nx,24/03/05\ny,24/03/06\nz,23/12/01", "--date-format yy/MM/dd", "24/03/05", json!("2024-03-05")),
+        ("a,day\nx,24.03.05\ny,24.03.06", "--date-format day=yy.MM.dd", "24.03.05", json!("2024-03-05")),
+        ("a,expiry\nx,21/06/31\ny,17/01/32", "--type expiry=date", "21/06/31", json!("1931-06-21")),
         ("a,ratio\nx,10/20/30\ny,12/18/70", "--date-format ratio=MM/dd/yyyy", "10/20/30", json!("1930-10-20")),
     ] {
         let (values, warnings) = second_column(&Value::Null, file, "");
@@ -81,5 +83,19 @@ fn an_index_that_exists_gets_the_likeliest_reading_with_a_warning() {
     ] {
         let (values, warnings) = second_column(&json!({"properties": {"n": {"type": field_type}}}), &format!("a,n\nx,{cell}"), "");
         assert!(values[0] == expected && warnings.contains(warning), "{cell}: {values} {warnings}");
+    }
+}
+
+#[test]
+fn a_century_that_may_be_wrong_gets_a_warning() {
+    for (file, is_doubtful) in [
+        ("a,day\nx,15-Jun-35", true),
+        ("a,DOB\nx,14-Mar-28", true),
+        ("a,DOB\nx,14-Mar-45", false),
+        ("a,day\nx,15-Jun-24", false),
+        ("a,day\nx,15-Jun-1935", false),
+    ] {
+        let (_, warnings) = second_column(&Value::Null, file, "");
+        assert_eq!(warnings.contains("names no century"), is_doubtful, "{file:?}: {warnings}");
     }
 }
