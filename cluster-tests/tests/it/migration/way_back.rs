@@ -3,6 +3,7 @@
 use super::walk::migrate;
 use super::{LIMIT, MIGRATION, create, moved, sources, status_of, write};
 use serde_json::{Value, json};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
@@ -88,12 +89,21 @@ fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
-    const CLONE: &str = ".tandem-deleted-c-1";
+    const FOREIGN: &str = ".tandem-deleted-c-uuid-1";
     let (old, node) = moved("", two_indices);
-    create(&old.node, CLONE, 1, 0);
+    // The name of the record of the fence ends with the start of the migration, as that of a clone does.
+    let pipelines = old.node.must(200, "GET", "/_ingest/pipeline", None);
+    let started =
+        pipelines.as_object().unwrap().keys().find_map(|name| name.rsplit(|c: char| !c.is_ascii_digit()).next()?.parse::<u64>().ok());
+    let own = format!(".tandem-deleted-c-uuid-{}", started.expect("the fence has a record"));
+    for name in [own.as_str(), FOREIGN] {
+        create(&old.node, name, 1, 0);
+    }
     migrate(&node, 0, &["finish", "--yes"]);
     let status = node.must(200, "GET", MIGRATION, None);
-    assert!(status["indices"].as_array().unwrap().iter().any(|index| index["index"] == CLONE && index["state"] == "deleted"), "{status}");
+    let is_listed =
+        |name: &str| status["indices"].as_array().unwrap().iter().any(|index| index["index"] == name && index["state"] == "deleted");
+    assert!(is_listed(&own) && !is_listed(FOREIGN), "{status}");
 }
 
 #[test]
@@ -103,6 +113,14 @@ fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
     node.must(200, "POST", "/_plugins/_replication/b/_push/_pause", None);
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the push of [b] is paused"));
     node.must(200, "POST", "/_plugins/_replication/b/_push/_resume", None);
+    old.intercept(|request| {
+        let rows = json!([{"index": "a", "status": "close"}, {"index": "b", "status": "open", "health": "red"}]);
+        request.target.starts_with("/_cat/indices").then_some((200, rows))
+    });
+    let refusal = migrate(&node, 1, &["rollback", "--yes"]);
+    assert!(refusal.contains("[a] is closed in the old cluster") && refusal.contains("[b] is red in the old cluster"), "{refusal}");
+    node.must(201, "POST", "/a/_doc", Some(&json!({})));
+    old.intercept(|_| None);
     let update = json!({"dynamic": "strict", "_meta": {"v": 2}, "properties": {"later": {"type": "keyword"}}});
     node.must(200, "PUT", "/a/_mapping", Some(&update));
     migrate(&node, 0, &["rollback", "--yes"]);
@@ -178,7 +196,13 @@ fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is
     assert_eq!(writes.recv_timeout(LIMIT), Ok(201));
     assert_eq!(old.node.must(200, "GET", &path("deleted"), None)["policy"]["description"], "first");
     assert_eq!(status_of(&old.node, "GET", &path("new")), 404);
-    old.intercept(|request| request.target.ends_with("/policies/refused").then_some((400, Value::Null)));
+    let is_busy = AtomicBool::new(true);
+    old.intercept(move |request| {
+        if request.target.contains("/_ism/add/") && is_busy.swap(false, Ordering::Relaxed) {
+            return Some((429, Value::Null));
+        }
+        request.target.ends_with("/policies/refused").then_some((400, Value::Null))
+    });
     migrate(&node, 0, &["rollback", "--yes"]);
 
     assert_eq!(old.node.must(200, "GET", &path("changed"), None)["policy"]["description"], "second");

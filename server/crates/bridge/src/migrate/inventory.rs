@@ -20,7 +20,7 @@ pub(super) struct Listed {
     name_there: String,
     pub(super) is_open: bool,
     /// Whether it lacks a primary shard.
-    is_red: bool,
+    pub(super) is_red: bool,
     bytes: Option<u64>,
     /// Why it would not back the same data stream here.
     pub(super) misfit: Option<String>,

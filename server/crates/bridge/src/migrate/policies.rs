@@ -9,12 +9,17 @@ use crate::follower::lists;
 use crate::{Connection, Method, encode};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::{Error, Result};
+use std::time::Duration;
+use tandem_common::{Error, Result, poll_until};
+use tandem_following::drain::Drain;
 use tandem_state::migration::{Migration, selects};
 use tandem_state::{ClusterState, IndexMetadata};
 use tandem_tls::sha256;
 
 const API: &str = "/_plugins/_ism";
+/// How long a busy old cluster is asked to give its indices their policies, and the pause between two attempts.
+const ATTACH_LIMIT: Duration = Duration::from_secs(20);
+const ATTACH_PAUSE: Duration = Duration::from_millis(500);
 
 /// Null stands for a policy that does not exist.
 fn digest(policy: &Value) -> String {
@@ -125,7 +130,8 @@ async fn send_one(connection: &Connection, id: &str, policy: &Value) -> Result<(
     connection.json(Method::PUT, &path, Some(&Value::from_iter([("policy", policy.clone())]))).await.map(drop)
 }
 
-/// Gives the old indices the policies that the indices here have got or lost. The writes have moved back, so a failure is only noted.
+/// Gives the old indices the policies that the indices here have got or lost. The writes have moved back, so a refusal is only noted,
+/// as is a failure that outlasts [`ATTACH_LIMIT`].
 #[tandem_common::boxed]
 pub(super) async fn attach(work: &mut Work<'_>) {
     let (state, mut wanted) = (work.services.cluster.state(), BTreeMap::<Option<String>, BTreeSet<String>>::new());
@@ -141,10 +147,15 @@ pub(super) async fn attach(work: &mut Work<'_>) {
             wanted.entry(ours.cloned()).or_default().insert(push.target.clone());
         }
     }
+    let (connection, time) = (&work.connection, Drain::within(ATTACH_LIMIT));
     for (policy, names) in wanted {
-        if let Err(error) = replace(&work.connection, &names, policy.as_deref()).await {
-            work.migration.ledger.refused.insert(format!("the policy of [{}]", Vec::from_iter(names).join(", ")), error.to_string());
-        }
+        let attempt = || replace(connection, &names, policy.as_deref());
+        let outcome = poll_until(ATTACH_PAUSE, time.left(), attempt, |seen| seen.as_ref().err().is_none_or(is_lasting)).await;
+        let subject = format!("the policy of [{}]", Vec::from_iter(names).join(", "));
+        match outcome {
+            Ok(()) => work.migration.ledger.refused.remove(&subject),
+            Err(error) => work.migration.ledger.refused.insert(subject, format!("{error}; the former policy may be gone, so set it there")),
+        };
     }
 }
 

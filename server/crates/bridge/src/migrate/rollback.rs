@@ -10,7 +10,7 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, generations, peculiar, policies, restored_there, set_aside};
+use super::{Plan, Selection, closed, generations, inventory, peculiar, policies, restored_there, set_aside};
 use crate::Connection;
 use crate::push::{self, ShardPush};
 use std::collections::BTreeMap;
@@ -97,6 +97,7 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
         fence::raise(work, &old).await?;
         return Ok(Attempt::Waiting(String::new()));
     }
+    require_writable(work).await?;
     let before = work.services.cluster.state();
     if let Some(detail) = send_ahead(work, &before, &known).await? {
         return Ok(Attempt::Waiting(detail));
@@ -123,6 +124,7 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     });
     send_mappings(work, &now, &changed).await?;
     policies::send(work).await?;
+    require_writable(work).await?;
     refuse_stalled(work, &old).await?;
     work.migration.ledger.replaced_policies.clear();
     work.migration.ledger.is_ready_to_open = true;
@@ -135,6 +137,30 @@ async fn check(work: &mut Work<'_>) -> Result<(Survey, bool)> {
     let mut old = survey::take(work).await?;
     let mirrored = way_back::mirror(work, &mut old).await?;
     if mirrored.obstacles.is_empty() { Ok((old, mirrored.has_aliases)) } else { Err(failed(mirrored.obstacles.join("; "))) }
+}
+
+/// Fails if an old index that is to take writes is closed or red. A push that has nothing to send does not notice that.
+#[tandem_common::boxed]
+async fn require_writable(work: &Work<'_>) -> Result<()> {
+    let listed = inventory::list_with_closed(work.services, &work.connection, &work.migration.patterns).await?;
+    let (state, migration, mut obstacles) = (work.services.cluster.state(), &*work.migration, Vec::new());
+    for index in present(&state, migration) {
+        let name = &index.name;
+        let (Some(found), Some(there)) = (state.pushes.get(&index.uuid), listed.get(name)) else { continue };
+        if migration.ledger.reopened.contains_key(name) || peculiar::stays_blocked(migration, name, found) {
+            continue;
+        }
+        let target = &found.target;
+        if !there.is_open {
+            obstacles.push(format!(
+                "[{target}] is closed in the old cluster; open it there with [POST /{target}/_open?wait_for_active_shards=1], or close it \
+                 here too, and repeat the rollback"
+            ));
+        } else if there.is_red {
+            obstacles.push(format!("[{target}] is red in the old cluster; bring its primary shards back, and repeat the rollback"));
+        }
+    }
+    if obstacles.is_empty() { Ok(()) } else { Err(failed(obstacles.join("; "))) }
 }
 
 /// Sends the mappings of `state` and the policies before anything is blocked. Returns what that waits for.

@@ -25,14 +25,16 @@ pub(super) fn is_clone(name: &str) -> bool {
     name.starts_with(PREFIX)
 }
 
-/// Notes the clones that the old cluster shows. An attempt that was cut short may have made one without a note.
+/// Notes the clones of this migration and its earlier waves. An attempt that was cut short may have made one without a note.
 #[tandem_common::boxed]
 pub(super) async fn note_clones(work: &mut Work<'_>) {
     let found = clones(work).await.unwrap_or_default();
-    work.migration.ledger.closed.extend(found);
+    let starts = work.migration.ledger.finished.iter().map(|wave| wave.started_millis).chain([work.migration.started_millis]);
+    let suffixes: Vec<String> = starts.map(|started| format!("-{started}")).collect();
+    work.migration.ledger.closed.extend(found.into_iter().filter(|name| suffixes.iter().any(|suffix| name.ends_with(suffix.as_str()))));
 }
 
-/// Returns the names of the clones.
+/// Returns the names of the clones, whichever migration has made them.
 #[tandem_common::boxed]
 pub(super) async fn clones(work: &Work<'_>) -> Result<Vec<String>> {
     let patterns = [format!("{PREFIX}*")];
