@@ -172,6 +172,6 @@ fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
     migration.ledger.creating.remove(name);
     migration.indices.insert(name.clone(), noted);
     migration.ledger.old_uuids.insert(name.clone(), push.target_uuid.clone());
-    migration.ledger.settings.insert(name.clone(), Map::new());
+    migration.ledger.settings.insert(name.clone(), index_settings::unknown(index));
     migration.ledger.closed.remove(name);
 }

@@ -49,6 +49,12 @@ fn changeable(index: &IndexMetadata) -> Map<String, Value> {
     settings
 }
 
+/// Returns what to note for a new old index, which may or may not have taken the settings of `index`. Each of them then counts as
+/// changed, also one that is reset before it is sent. Pure.
+pub(super) fn unknown(index: &IndexMetadata) -> Map<String, Value> {
+    changeable(index).into_iter().map(|(key, _)| (key, Value::Null)).collect()
+}
+
 /// Notes the settings here as those that the old indices have. Pure.
 pub(super) fn note_sent(state: &ClusterState, migration: &mut Migration) {
     migration.ledger.settings = present(state, migration).iter().map(|index| (index.name.clone(), changeable(index))).collect();
