@@ -2,7 +2,7 @@
 
 use super::old::Old;
 use super::walk::migrate;
-use super::{LIMIT, create, moved, node_beside, sources, status_of, write};
+use super::{LIMIT, MIGRATION, create, moved, node_beside, sources, status_of, write};
 use serde_json::{Value, json};
 use tandem_cluster_tests::process::{TestNode, eventually};
 
@@ -112,4 +112,30 @@ fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept(
     for name in ["was-alias", "was-index"] {
         assert_eq!(sources(&old.node, name), sources(&node, name));
     }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
+    let (old, node) = moved("", |old| ["kept", "again"].into_iter().for_each(|name| create(old, name, 1, 0)));
+    let is_planned = || {
+        let plan = node.must(200, "POST", &format!("{MIGRATION}/_plan"), Some(&json!({"indices": ["*"]})));
+        plan.to_string().contains("\"again\"")
+    };
+    let create_anew = || {
+        old.node.must(200, "DELETE", "/again", None);
+        create(&old.node, "again", 1, 0);
+    };
+    node.must(200, "DELETE", "/again", None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert!(!is_planned(), "it was closed in place of a deletion");
+    create_anew();
+    old.node.must(200, "POST", "/again/_close", None);
+    assert!(is_planned(), "it stays behind unannounced");
+
+    migrate(&node, 0, &["start", "--wait"]);
+    migrate(&node, 0, &["cutover", "--yes"]);
+    create_anew();
+    let is_named = || node.must(200, "GET", MIGRATION, None)["detail"].to_string().contains("[again] was created in the old cluster");
+    eventually(LIMIT, "only the index that was left behind is exempt from the fence", is_named);
 }

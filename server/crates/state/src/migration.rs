@@ -130,14 +130,14 @@ pub struct Ledger {
     pub skipped: BTreeSet<String>,
     /// When the cut-over took the last definitions, in epoch milliseconds.
     pub cutover_millis: Option<i64>,
-    /// The selected indices that the cut-over has left to the old cluster.
-    pub left_behind: Option<BTreeSet<String>>,
+    /// The selected indices that the cut-over has left to the old cluster, by name, each with its UUID.
+    pub left_behind: Option<BTreeMap<String, String>>,
     /// The indices here whose counterparts are being created, by name.
     pub creating: BTreeMap<String, IndexUuid>,
     /// The closed indices here that the rollback has opened, each with whether it had a write block.
     pub reopened: BTreeMap<String, bool>,
-    /// The old indices that were closed or blocked because they were deleted here.
-    pub closed: BTreeSet<String>,
+    /// The old indices that were closed or blocked because they were deleted here, by name, each with its UUID. A clone needs none.
+    pub closed: BTreeMap<String, String>,
     /// Those of them that could only be blocked, each as it was then.
     pub only_blocked: BTreeMap<String, WriteMark>,
     /// The selected indices that this cluster had of its own at the start. They do not go back, and all others do.

@@ -90,14 +90,14 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     if let Some(detail) = held {
         return Ok(Attempt::Waiting(detail));
     }
-    let (mut old_uuids, mut left_behind) = (BTreeMap::new(), BTreeSet::new());
+    let (mut old_uuids, mut left_behind) = (BTreeMap::new(), BTreeMap::new());
     for (name, there) in &old {
         if work.migration.indices.contains_key(name) {
             let noted = note(work, name, there).await?;
             work.migration.indices.insert(name.clone(), noted);
             old_uuids.insert(name.clone(), there.target.uuid.clone());
         } else {
-            left_behind.insert(name.clone());
+            left_behind.insert(name.clone(), there.target.uuid.clone());
         }
     }
     (work.migration.ledger.old_uuids, work.migration.ledger.left_behind) = (old_uuids, Some(left_behind));

@@ -53,15 +53,15 @@ pub(super) async fn is_lifted_of(work: &Work<'_>, started_millis: i64) -> Result
 /// Returns the selected indices that were created in the old cluster since the cut-over began. Pure.
 fn strays<'a>(state: &ClusterState, old: &'a Survey, migration: &Migration) -> Vec<&'a OldIndex> {
     let ledger = &migration.ledger;
-    let is_stray = |name: &String| {
+    let is_stray = |name: &String, uuid: &String| {
         if migration.indices.contains_key(name) {
             return counterpart(old, migration, name).is_none();
         }
-        let is_own = ledger.closed.contains(name) || ledger.creating.contains_key(name);
-        !is_own && ledger.left_behind.as_ref().map_or(!migration.skips_refused, |names| !names.contains(name))
+        let is_own = super::deleted::is_noted(ledger, name, uuid) || ledger.creating.contains_key(name);
+        !is_own && ledger.left_behind.as_ref().map_or(!migration.skips_refused, |left| left.get(name) != Some(uuid))
     };
     let is_pushed = |there: &OldIndex| state.pushes.values().any(|push| push.target_uuid == there.target.uuid);
-    old.iter().filter(|(name, there)| is_stray(name) && !is_pushed(there)).map(|(_, there)| there).collect()
+    old.iter().filter(|(name, there)| is_stray(name, &there.target.uuid) && !is_pushed(there)).map(|(_, there)| there).collect()
 }
 
 /// Brings the record up to date, and fences new names. Returns what a person should know of the fence.

@@ -43,7 +43,7 @@ pub(super) async fn follow_all(work: &mut Work<'_>, old: &Survey) -> Result<Lack
     let before = copies(&work.services.cluster.state(), work);
     staying_aliases::note(work.migration, &before, old);
     work.migration.indices.retain(|name, _| old.contains_key(name));
-    work.migration.ledger.closed.retain(|name| old.contains_key(name) || super::set_aside::is_clone(name));
+    super::deleted::forget_gone(&mut work.migration.ledger, old);
     if work.services.cluster.state().feature_level < feature_level::MIGRATION_PATTERN {
         // A copy could not be restored yet, and each follower takes its own aliases.
         let mut problems = start_missing(work, old).await?;
@@ -140,7 +140,9 @@ async fn keeps_its_name(work: &Work<'_>, name_there: &str, name: &str) -> Result
 async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
     let (services, state, connection) = (work.services, work.services.cluster.state(), work.connection.clone());
     let (moving, mut problems) = (moving_aliases(&copies(&state, work), old), Vec::new());
-    let is_missing = |name: &&String| !inventory::is_followed(&state, connection.alias(), name) && !is_left_behind(work.migration, name);
+    let is_missing = |name: &&String| {
+        !inventory::is_followed(&state, connection.alias(), name) && !is_left_behind(work.migration, name, &old[name.as_str()])
+    };
     let missing: Vec<&String> = old.keys().filter(is_missing).collect();
     let listed =
         if missing.is_empty() { BTreeMap::new() } else { inventory::list(services, &connection, &work.migration.patterns).await? };
@@ -164,8 +166,9 @@ async fn start_missing(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>>
 }
 
 /// Whether the cut-over has decided to leave an index behind. Writers would wait while it is judged again.
-fn is_left_behind(migration: &Migration, name: &str) -> bool {
-    migration.phase == Phase::Draining && migration.ledger.left_behind.as_ref().is_some_and(|names| names.contains(name))
+fn is_left_behind(migration: &Migration, name: &str, there: &OldIndex) -> bool {
+    migration.phase == Phase::Draining
+        && migration.ledger.left_behind.as_ref().is_some_and(|left| left.get(name) == Some(&there.target.uuid))
 }
 
 /// Starts a follower without the aliases that are `moving`.

@@ -1,7 +1,7 @@
 //! Lists the indices of an old cluster, and judges each.
 
 use super::plan::Item;
-use super::{blocks, only_blocked, peculiar, restored_there, unreadable};
+use super::{blocks, deleted, only_blocked, peculiar, restored_there, unreadable};
 use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
@@ -38,7 +38,7 @@ pub(super) async fn list_with_closed(
 ) -> Result<BTreeMap<String, Listed>> {
     let version = connection.version().await?;
     let wildcards = if version.has_hidden_indices() { "&expand_wildcards=all" } else { "" };
-    let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,status,health,pri.store.size{wildcards}")).await?;
+    let rows = connection.fetch(&format!("/_cat/indices?format=json&bytes=b&h=index,uuid,status,health,pri.store.size{wildcards}")).await?;
     let streams = Streams::fetch(connection).await?;
     let state = services.cluster.state();
     let renamed = streams.renamed(&state, version, patterns);
@@ -52,7 +52,8 @@ pub(super) async fn list_with_closed(
             renamed.name_here(&state, connection.alias(), version, there).filter(|name| is_of_selected || selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
         let is_open = row["status"] != "close";
-        let is_deleted = !is_open && state.migrations.get(connection.alias()).is_some_and(|found| found.ledger.closed.contains(&name));
+        let (migration, uuid) = (state.migrations.get(connection.alias()), row["uuid"].as_str().unwrap_or_default());
+        let is_deleted = !is_open && migration.is_some_and(|found| deleted::is_noted(&found.ledger, &name, uuid));
         (!is_deleted).then(|| {
             (
                 name.clone(),

@@ -18,6 +18,7 @@ mod dashboards;
 mod definition_commands;
 mod definition_sync;
 mod definitions;
+mod deleted;
 mod evidence;
 mod fence;
 mod following;

@@ -31,7 +31,7 @@ async fn marks(connection: &Connection, names: &BTreeSet<String>) -> Result<BTre
 pub(super) async fn note(work: &mut Work<'_>, indices: Vec<(String, String)>) -> Result<()> {
     let names: BTreeSet<String> = indices.iter().map(|(_, there)| there.clone()).collect();
     let (mut found, ledger) = (marks(&work.connection, &names).await?, &mut work.migration.ledger);
-    ledger.only_blocked.retain(|name, _| ledger.closed.contains(name));
+    ledger.only_blocked.retain(|name, mark| ledger.closed.get(name) == Some(&mark.uuid));
     for (name, there) in indices {
         ledger.only_blocked.extend(found.remove(&there).map(|mark| (name, mark)));
     }
@@ -40,7 +40,7 @@ pub(super) async fn note(work: &mut Work<'_>, indices: Vec<(String, String)>) ->
 
 /// Returns the mark of an index that was deleted here, and has been neither followed nor pushed to since. Pure.
 pub(super) fn mark_of<'a>(ledger: &'a Ledger, name: &str) -> Option<&'a WriteMark> {
-    ledger.only_blocked.get(name).filter(|_| ledger.closed.contains(name))
+    ledger.only_blocked.get(name).filter(|mark| ledger.closed.get(name) == Some(&mark.uuid))
 }
 
 /// Takes the marks of indices by their names there, and returns the names of those that are still as marked.

@@ -3,10 +3,10 @@
 //!
 //! The old cluster cannot rename an index, and has no undo. So the index is cloned, and gives way only when the clone has its documents.
 
-use super::closed;
 use super::phases::{Work, is_lasting};
 use super::survey::{self, OldIndex, Survey, counterpart};
 use super::way_back::{CLOSING, alias_action, blocked, require_acknowledged, selected};
+use super::{closed, deleted};
 use crate::{Connection, Method, encode};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +31,8 @@ pub(super) async fn note_clones(work: &mut Work<'_>) {
     let found = clones(work).await.unwrap_or_default();
     let starts = work.migration.ledger.finished.iter().map(|wave| wave.started_millis).chain([work.migration.started_millis]);
     let suffixes: Vec<String> = starts.map(|started| format!("-{started}")).collect();
-    work.migration.ledger.closed.extend(found.into_iter().filter(|name| suffixes.iter().any(|suffix| name.ends_with(suffix.as_str()))));
+    let own = found.into_iter().filter(|name| suffixes.iter().any(|suffix| name.ends_with(suffix.as_str())));
+    work.migration.ledger.closed.extend(own.map(|name| (name, String::new())));
 }
 
 /// Returns the names of the clones, whichever migration has made them.
@@ -45,7 +46,7 @@ pub(super) async fn clones(work: &Work<'_>) -> Result<Vec<String>> {
 fn is_deleted(state: &ClusterState, migration: &Migration, name: &str, there: &OldIndex) -> bool {
     let is_known = match migration.ledger.old_uuids.get(name) {
         Some(uuid) => *uuid == there.target.uuid,
-        None => migration.ledger.closed.contains(name) && (there.is_closed() || there.target.is_blocked()),
+        None => deleted::is_noted(&migration.ledger, name, &there.target.uuid) && (there.is_closed() || there.target.is_blocked()),
     };
     let is_over = match state.pushes.values().find(|push| push.target_uuid == there.target.uuid) {
         Some(push) => push.has_lost_history,
@@ -128,11 +129,12 @@ async fn move_to_clone(work: &mut Work<'_>, name: &str, there: &OldIndex) -> Res
         require_acknowledged(&connection, &format!("/{path}/_open"), None).await?;
     }
     make_clone(&connection, &path, &encode(&clone)).await?;
-    work.migration.ledger.closed.insert(clone.clone());
+    work.migration.ledger.closed.insert(clone.clone(), String::new());
     connection.json(Method::DELETE, &format!("/{path}"), None).await?;
     work.migration.indices.remove(name);
     work.migration.ledger.old_uuids.remove(name);
     work.migration.ledger.closed.remove(name);
+    deleted::forget_changes(&mut work.migration.ledger, name);
     closed::close_there(work, &BTreeSet::from([clone]), CLOSING).await
 }
 

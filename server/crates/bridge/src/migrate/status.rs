@@ -65,13 +65,13 @@ pub async fn status(services: &CcrServices, context: &Context, alias: &str) -> R
         (migration.detail, migration.failure) = (None, migration.failure.as_ref().map(|_| "withheld".to_owned()));
         (migration.patterns, migration.definitions) = (Vec::new(), Vec::new());
         migration.indices.retain(|name, _| access::sees(&services.access, context, name));
-        migration.ledger.closed.retain(|name| access::sees(&services.access, context, name));
+        migration.ledger.closed.retain(|name, _| access::sees(&services.access, context, name));
         migration.ledger.restored.retain(|_, name| access::sees(&services.access, context, name));
         migration.ledger.refused.clear();
     }
     let context = &Context { deadline: clock::now() + ASK_LIMIT, ..context.clone() };
     let (seen, ledger) = (&*migration, &migration.ledger);
-    let names: BTreeSet<String> = seen.indices.keys().chain(&ledger.closed).chain(ledger.restored.values()).cloned().collect();
+    let names: BTreeSet<String> = seen.indices.keys().chain(ledger.closed.keys()).chain(ledger.restored.values()).cloned().collect();
     let mut indices: Vec<IndexStatus> =
         for_each(Vec::from_iter(names), |name| async move { Ok(of_index(services, context, seen, name).await) }).await?;
     for index in indices.iter_mut().filter(|index| ledger.restored.values().any(|name| *name == index.index)) {
@@ -94,7 +94,7 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
     let mut status = IndexStatus { index: name.clone(), state: "waiting", ..IndexStatus::default() };
     let has_moved = migration.phase.leads_here() || matches!(migration.phase, Phase::DrainingPush | Phase::Restoring);
     let Some(index) = state.indices.get(&name) else {
-        let is_deleted = has_moved || migration.ledger.closed.contains(&name) || !migration.indices.contains_key(&name);
+        let is_deleted = has_moved || migration.ledger.closed.contains_key(&name) || !migration.indices.contains_key(&name);
         return if is_deleted { IndexStatus { state: "deleted", ..status } } else { status };
     };
     if let Some(entry) = state.replications.get(&name) {

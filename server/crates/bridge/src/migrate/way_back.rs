@@ -4,6 +4,7 @@
 
 use super::blocks;
 use super::cutover::for_each;
+use super::deleted::{forget_changes, forget_gone};
 use super::fence::{self, write_block};
 use super::inventory::is_followed;
 use super::phases::{Attempt, Work, is_lasting};
@@ -208,17 +209,17 @@ pub(super) async fn require_acknowledged(connection: &Connection, path: &str, bo
 async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<()> {
     let (migration, mut updates, mut open, mut closed) = (&mut *work.migration, Vec::new(), BTreeSet::new(), Vec::new());
     let mut blocked_now: Vec<(String, String)> = Vec::new();
-    migration.ledger.closed.retain(|name| old.contains_key(name) || set_aside::is_clone(name));
+    forget_gone(&mut migration.ledger, old);
     for name in deleted {
-        migration.ledger.settings.remove(name);
+        forget_changes(&mut migration.ledger, name);
         let Some(there) = counterpart(old, migration, name) else {
             migration.indices.remove(name);
             migration.ledger.old_uuids.remove(name);
             migration.ledger.closed.remove(name);
             continue;
         };
-        if migration.ledger.closed.contains(name) || there.is_closed() {
-            closed.push(name.clone());
+        closed.push((name.clone(), there.target.uuid.clone()));
+        if migration.ledger.closed.contains_key(name) || there.is_closed() {
             continue;
         }
         updates.push(blocked(migration, name, there));
@@ -226,7 +227,6 @@ async fn close(work: &mut Work<'_>, old: &Survey, deleted: &[String]) -> Result<
         if there.target.stream.is_none() {
             open.insert(there.name.clone());
         }
-        closed.push(name.clone());
         blocked_now.push((name.clone(), there.name.clone()));
     }
     survey::put_settings(&work.connection, updates).await?;
