@@ -13,6 +13,7 @@ mod planted;
 mod push;
 mod restored;
 mod streams;
+mod undone;
 mod untidy;
 mod walk;
 mod way_back;

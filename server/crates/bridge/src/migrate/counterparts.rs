@@ -169,9 +169,10 @@ fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
             noted.former_settings.insert(BLOCKS_WRITE.key.to_owned(), Value::Null);
         }
     }
-    migration.ledger.creating.remove(name);
+    let was_announced = migration.ledger.creating.remove(name).is_some_and(|uuid| uuid == index.uuid);
+    let left = old.get(name).filter(|there| was_announced && there.target.stream.is_none());
     migration.indices.insert(name.clone(), noted);
     migration.ledger.old_uuids.insert(name.clone(), push.target_uuid.clone());
-    migration.ledger.settings.insert(name.clone(), index_settings::unknown(index));
+    migration.ledger.settings.insert(name.clone(), index_settings::unknown(index, left, push));
     migration.ledger.closed.remove(name);
 }

@@ -293,7 +293,10 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     for change in changes {
         let method = if change.body.is_some() { Method::PUT } else { Method::DELETE };
         match work.connection.json(method, &change.path, change.body.as_ref()).await {
-            Err(error) if !is_lasting(&error) => return Err(error),
+            Err(error) if !is_lasting(&error) => {
+                note_unanswered(&mut work.migration.ledger, change);
+                return Err(error);
+            }
             Err(error) if change.body.is_some() || error.status() != 404 => {
                 refused.insert(format!("{} [{}]", change.kind.name(), change.name), error.to_string());
             }
@@ -303,6 +306,12 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     work.migration.ledger.refused.retain(|subject, _| KINDS.iter().all(|(kind, _)| !subject.starts_with(kind.name())));
     work.migration.ledger.refused.extend(refused);
     Ok(())
+}
+
+/// Notes a change that the old cluster may have taken. The definition is sent or deleted the next time, even if the change is undone here.
+fn note_unanswered(ledger: &mut Ledger, Change { kind, name, .. }: Change) {
+    ledger.digests.get_or_insert_default().entry(kind.name().to_owned()).or_default().remove(&name);
+    ledger.copied.insert((kind.name().to_owned(), name));
 }
 
 fn note_change(ledger: &mut Ledger, Change { kind, name, body, .. }: Change) {

@@ -3,13 +3,14 @@
 use super::analysis;
 use super::peculiar::was_read_only;
 use super::phases::{Work, is_lasting};
-use super::survey::{self, Survey, counterpart};
+use super::survey::{self, OldIndex, Survey, counterpart};
 use super::way_back::present;
 use serde_json::{Map, Value};
 use tandem_common::Result;
 use tandem_common::settings::SettingScope;
 use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY, BLOCKS_WRITE, NUMBER_OF_REPLICAS, scope_of};
 use tandem_state::migration::{MigratedIndex, Migration};
+use tandem_state::push::Push;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The beginnings of the keys that are about this cluster, its nodes or its policies.
@@ -41,18 +42,24 @@ pub(super) fn shared(index: &IndexMetadata) -> Map<String, Value> {
     shared.map(|(key, value)| (key.to_owned(), value.to_json())).collect()
 }
 
-/// Returns those whose changes are sent. The fence sets the number of replicas, and a refusal when it is lifted would come too late. Pure.
+/// Whether the changes of a setting are sent. The fence sets the number of replicas, and a refusal when it is lifted would come too late.
+fn is_sent(key: &str) -> bool {
+    (is_dynamic(key) || analysis::is_setting(key))
+        && ![NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key)
+        && !OWN.iter().any(|start| key.starts_with(start))
+}
+
+/// Returns the settings whose changes are sent. Pure.
 fn changeable(index: &IndexMetadata) -> Map<String, Value> {
-    let mut settings = shared(index);
-    settings.retain(|key, _| is_dynamic(key) || analysis::is_setting(key));
-    settings.retain(|key, _| ![NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key.as_str()));
-    settings
+    shared(index).into_iter().filter(|(key, _)| is_sent(key)).collect()
 }
 
 /// Returns what to note for a new old index, which may or may not have taken the settings of `index`. Each of them then counts as
-/// changed, also one that is reset before it is sent. Pure.
-pub(super) fn unknown(index: &IndexMetadata) -> Map<String, Value> {
-    changeable(index).into_iter().map(|(key, _)| (key, Value::Null)).collect()
+/// changed, also one that is reset before it is sent. So do those of an old index that an earlier attempt has `left`. Pure.
+pub(super) fn unknown(index: &IndexMetadata, left: Option<&OldIndex>, push: &Push) -> Map<String, Value> {
+    let earlier = left.and_then(|there| there.target.settings.as_object()).into_iter().flat_map(Map::keys);
+    let earlier = earlier.filter(|key| is_sent(key) && !push.settings.contains_key(*key)).cloned();
+    changeable(index).into_iter().map(|(key, _)| key).chain(earlier).map(|key| (key, Value::Null)).collect()
 }
 
 /// Notes the settings here as those that the old indices have. Pure.
@@ -89,6 +96,10 @@ pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
         let (name, now) = (&index.name, changeable(&index));
         let Some(there) = counterpart(old, migration, name) else { continue };
         let changed = migration.ledger.settings.get(name).map(|before| changes(before, &now)).unwrap_or_default();
+        // If an answer is lost, the old index may have either value.
+        if let Some(sent) = migration.ledger.settings.get_mut(name) {
+            sent.extend(changed.keys().map(|key| (key.clone(), Value::Null)));
+        }
         let (analyzers, changed): (Map<String, Value>, Map<String, Value>) =
             changed.into_iter().partition(|(key, _)| analysis::is_setting(key));
         for (key, value) in changed {
