@@ -14,6 +14,10 @@ const PAGE_BYTES: usize = 4 << 20;
 const PAGE_MIN: usize = 2;
 /// A probe fetches one in this many documents of a page.
 const PROBED_ONE_IN: usize = 64;
+/// The most documents of a page that needs no probe.
+const UNPROBED_MAX: usize = 16;
+/// A probe can be too large itself. So one with more places than this begins with one in this many of them.
+const SCOUTED_ONE_IN: usize = 8;
 /// The most numbers that count as what a shard usually takes between two rounds.
 const USUAL_MAX: i64 = 1_000;
 /// How many requests must succeed after a refusal before they grow again.
@@ -66,17 +70,40 @@ impl Pager {
     pub(super) async fn read(&mut self, leader: &impl Leader, node: Option<&str>, cursor: &mut Cursor, max_seq_no: i64) -> Result<Batch> {
         let ranges = cursor.unseen(max_seq_no, self.size.now);
         let (start, width) = ranges.last().map_or((0, 0), |range| (*range.start(), max_seq_no.min(*range.end()) + 1 - *range.start()));
-        let places = if self.is_stuck || width <= self.usual * 2 { Vec::new() } else { probed(start, width, self.size.now) };
-        if !places.is_empty() {
-            let found = self.size.note(leader.read(node, &places, places.len()).await, PAGE_MIN)?.complete()?;
-            self.size.now = self.size.now.min(fitting(&found));
+        if !self.is_stuck && width > self.usual * 2 {
+            self.probe(leader, node, start, width).await?;
         }
         let size = self.size.now;
-        let hits = self.size.note(leader.read(node, &ranges, size).await, PAGE_MIN)?.complete()?;
+        let hits = self.fetch(leader, node, &ranges, size).await?;
         self.adapt(&hits, cursor.limits());
         let batch = cursor.select(&ranges, size, hits);
         self.usual = if batch.is_last() { width.clamp(0, USUAL_MAX) } else { 0 };
         Ok(batch)
+    }
+
+    async fn fetch(&mut self, leader: &impl Leader, node: Option<&str>, ranges: &[Range], size: usize) -> Result<Vec<Hit>> {
+        self.size.note(leader.read(node, ranges, size).await, PAGE_MIN)?.complete()
+    }
+
+    /// Shrinks the next page, which covers `width` numbers from `start` on, if samples show that it would be too large.
+    async fn probe(&mut self, leader: &impl Leader, node: Option<&str>, start: i64, width: i64) -> Result<()> {
+        let expected = usize::try_from(width).unwrap_or(0).min(self.size.now);
+        if expected <= UNPROBED_MAX {
+            return Ok(());
+        }
+        let count = expected.div_ceil(PROBED_ONE_IN);
+        let (mut places, each) = (probed(start, width, self.size.now, count), expected / count);
+        if count > SCOUTED_ONE_IN {
+            let few: Vec<Range> = places.iter().skip(SCOUTED_ONE_IN - 1).step_by(SCOUTED_ONE_IN).cloned().collect();
+            let found = self.fetch(leader, node, &few, few.len()).await?;
+            if let Some(large) = found.iter().find(|hit| hit.source.len() > PAGE_BYTES / count) {
+                places.retain(|place| *place.start() <= large.seq_no);
+                self.size.now = self.size.now.min(places.len() * each);
+            }
+        }
+        let found = self.fetch(leader, node, &places, places.len()).await?;
+        self.size.now = self.size.now.min(fitting(&found, each));
+        Ok(())
     }
 
     fn adapt(&mut self, hits: &[Hit], limits: Limits) {
@@ -96,24 +123,25 @@ impl Pager {
     }
 }
 
-/// Returns where to probe `width` numbers from `start` on, which are expected to hold a page of `size`. Pure.
-fn probed(start: i64, width: i64, size: usize) -> Vec<Range> {
-    let count = width.min(size as i64) / PROBED_ONE_IN as i64;
+/// Returns where to probe `width` numbers from `start` on, which are expected to hold a page of `size`. Each place is at the end of the
+/// documents that it stands for, so none of them is large if the documents have only grown. Pure.
+fn probed(start: i64, width: i64, size: usize, count: usize) -> Vec<Range> {
+    let count = count as i64;
     let place = |number: i64| {
         // Uneven steps, because large documents may come in a rhythm.
-        let first = start + (2 * number + 1) * (width / count) / 2 + number % 7;
-        first..=first + (width / size as i64 - 1).max(0)
+        let last = start + number * width / count - 1 - (count - number) % 7;
+        last - (width / size as i64 - 1).max(0)..=last
     };
-    (0..count).map(place).collect()
+    (1..=count).map(place).collect()
 }
 
-/// Returns how many documents fit a page, if each that a probe has found is like those around it. Pure.
-fn fitting(found: &[Hit]) -> usize {
+/// Returns how many documents fit a page, if each that a probe has found stands for `each` like it. Pure.
+fn fitting(found: &[Hit], each: usize) -> usize {
     let mut left = PAGE_BYTES;
     for (place, hit) in found.iter().enumerate() {
-        match left.checked_sub(hit.source.len().saturating_mul(PROBED_ONE_IN)) {
+        match left.checked_sub(hit.source.len().saturating_mul(each)) {
             Some(rest) => left = rest,
-            None => return (place * PROBED_ONE_IN + left / hit.source.len()).max(PAGE_MIN),
+            None => return (place * each + left / hit.source.len()).max(PAGE_MIN),
         }
     }
     usize::MAX
@@ -191,13 +219,15 @@ mod tests {
     #[test]
     fn large_documents_after_small_ones_are_noticed_before_a_page_is_full_of_them() {
         for small in [10, 100, 1_000, 2_000, 7_777, 20_000] {
-            let largest = answers(&[(small, 100), (1_000, 400_000), (3_000, 100)]).into_iter().max().unwrap();
-            assert!(largest <= 2 * PROBED_ONE_IN * 400_000, "{largest} bytes after {small}");
+            for (large, later) in [(60, 0), (1_000, 3_000), (5_000, 0)] {
+                let largest = answers(&[(small, 100), (large, 400_000), (later, 100)]).into_iter().max().unwrap();
+                assert!(largest <= 2 * PAGE_BYTES, "{largest} bytes for {large} after {small}");
+            }
         }
     }
 
     #[test]
     fn small_documents_soon_come_in_large_pages() {
-        assert!(answers(&[(40_000, 200)]).len() < 40);
+        assert!(answers(&[(40_000, 200)]).len() < 50);
     }
 }
