@@ -103,7 +103,13 @@ fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept(
 
     node.must(200, "DELETE", "/_data_stream/was-stream", None);
     node.must(200, "PUT", "/v1/_alias/was-stream", None);
-    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("delete the data stream [was-stream] in the old cluster"));
+    let settings_version = || {
+        let state = node.must(200, "GET", "/_cluster/state/metadata/v1", None);
+        state["metadata"]["indices"]["v1"]["settings_version"].as_u64().unwrap()
+    };
+    let before = settings_version();
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("[DELETE /_data_stream/was-stream]"));
+    assert_eq!(settings_version(), before, "writes were blocked before the refusal");
     old.node.must(200, "DELETE", "/_data_stream/was-stream", None);
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("is not overwritten"));
     migrate(&node, 0, &["rollback", "--yes"]);

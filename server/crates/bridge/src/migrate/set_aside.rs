@@ -94,7 +94,10 @@ pub(super) async fn free_names(work: &mut Work<'_>, old: &mut Survey) -> Result<
     for name in in_use {
         // The write index of a data stream cannot be cloned.
         if streams.contains(&name) && !state.data_streams.contains_key(&name) {
-            let reason = format!("[{name}] is no longer a data stream here; delete the data stream [{name}] in the old cluster");
+            let reason = format!(
+                "[{name}] is no longer a data stream here; delete the data stream [{name}] in the old cluster with [DELETE \
+                 /_data_stream/{name}], after a snapshot or a reindex there if you need its documents, or give the name up here"
+            );
             obstacles.insert(name, reason);
             continue;
         }
