@@ -4,7 +4,7 @@ use crate::lineage;
 use serde_json::Value;
 use std::time::Duration;
 use tandem_action::admin::scripts::{self, PutScriptRequest};
-use tandem_action::admin::search_pipelines;
+use tandem_action::admin::{search_pipelines, templates};
 use tandem_action::{Services, ingest};
 use tandem_common::script::StoredScript;
 use tandem_common::security::User;
@@ -43,8 +43,12 @@ pub(crate) async fn sync_from_leader(services: &Services, rule: &FollowRule, the
         let (id, context) = (&change.name, context());
         let stored = match change.template() {
             Some(template) => {
-                let command = Command::PutTemplate(PutTemplate { name: id.clone(), create: false, template });
-                services.cluster.submit(&context, command).await.map(drop)
+                let command = PutTemplate { name: id.clone(), create: false, template };
+                let checked = templates::check_synonyms(&services.cluster.state(), &command);
+                match checked {
+                    Ok(()) => services.cluster.submit(&context, Command::PutTemplate(command)).await.map(drop),
+                    refused => refused,
+                }
             }
             None => put(services, &context, (kind, id.clone()), change.read()?.unwrap_or_default(), rule.user.clone())
                 .await

@@ -174,7 +174,10 @@ fn review_settings(context: &Context, present: &Templates, PutTemplate { name, t
 
 /// Refuses a change after which a composable template could make no index until all nodes are upgraded. The analyzers of a legacy template
 /// are checked only when an index is made from it.
-fn check_synonyms(state: &ClusterState, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
+///
+/// # Errors
+/// The synonyms need a higher feature level than the cluster has.
+pub fn check_synonyms(state: &ClusterState, PutTemplate { name, template, .. }: &PutTemplate) -> Result<()> {
     match template {
         NewTemplate::Composable(new) => synonym_level::check(state, &state.templates.layers_of(new).settings),
         NewTemplate::Component(new) => {

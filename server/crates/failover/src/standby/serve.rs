@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use tandem_action::Services;
+use tandem_action::admin::synonym_level;
 use tandem_common::json::to_bytes;
-use tandem_common::{Error, Result, feature_level};
+use tandem_common::{Error, Result, blocking, feature_level};
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
-use tandem_state::definitions::Definitions;
+use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::groups::Group;
 
 /// Checks that the peer of `group` may have this cluster's definitions. Returns whether this cluster is secured.
@@ -64,10 +65,15 @@ impl Offer {
     }
 
     /// Returns the kinds that the caller does not have as they are here; nothing if it has no standby group.
-    pub(crate) fn into_bytes(mut self, request: &wire::WatchGroupRequest) -> Result<Bytes> {
+    pub(crate) async fn into_bytes(mut self, request: &wire::WatchGroupRequest) -> Result<Bytes> {
         let Some((state, _)) = self.source.take() else { return Ok(Bytes::new()) };
         self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
         state.templates.check_follower_level(&self.definitions, request.feature_level)?;
+        let level = request.feature_level;
+        let is_sent = |kind: Kind| self.digests.get(kind.name()) != request.known_definitions.get(kind.name());
+        if level < feature_level::TOKEN_RULE && [Kind::IndexTemplate, Kind::ComponentTemplate].into_iter().any(is_sent) {
+            blocking::run(move || synonym_level::check_for_standby(&state.templates, level)).await?;
+        }
         to_bytes(&self.definitions)
     }
 }

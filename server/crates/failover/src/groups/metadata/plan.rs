@@ -229,7 +229,7 @@ impl Planner<'_> {
             settings.apply(overrides);
             let (mapping, rule) = (leader.mapping.to_json(), leader.mapping.token_rule());
             tandem_action::admin::dictionaries::check(self.services, self.context, &settings, &mapping, rule).await?;
-            if standby::check_with_copies(settings, definitions).await? {
+            if standby::check_with_copies(self.services.cluster.state(), settings, definitions).await? {
                 return Ok(());
             }
         }

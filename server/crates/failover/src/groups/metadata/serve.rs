@@ -98,7 +98,7 @@ pub async fn answer_watch_group(
             response.fingerprint = offer.renew(services, (&state, &group), (&follower, &request), response.fingerprint).await?;
         }
         if response.fingerprint != request.seen {
-            response.definitions = offer.into_bytes(&request)?;
+            response.definitions = offer.into_bytes(&request).await?;
             response.indices = indices.iter().map(|index| entry(&state, &group, &request, index)).collect::<Result<_>>()?;
             let from_caller = state.replications.values().filter(|entry| entry.leader_cluster == group.peer.uuid);
             response.followed_from_caller = from_caller.map(|entry| entry.leader_uuid.to_string()).collect();
