@@ -8,6 +8,7 @@ its URL from 0, and starts it again. The check touches only indices named rest-l
 """
 
 import argparse
+import io
 import signal
 import sys
 import tempfile
@@ -27,6 +28,7 @@ PARTS = ("copy", "idle", "lag", "faults", "migration")
 
 def check(pair: Pair, options: argparse.Namespace) -> None:
     replicas = min(1, len(pair.leaders) - 1)
+    print(f"writing {options.documents} documents to the leader", flush=True)
     fill(pair.leaders[0], INDEX, options.documents, replicas)
     if "copy" in options.only:
         following.time_first_copy(pair)
@@ -55,6 +57,8 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=20, help="the length of each of the seven phases of `lag` (20)")
     parser.add_argument("--rounds", type=int, default=30)
     options = parser.parse_args()
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(line_buffering=True)
     # Exit normally on SIGTERM, so that the node is stopped too.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     links = [Link(url) for url in options.urls]

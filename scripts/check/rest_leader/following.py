@@ -1,12 +1,14 @@
 """Follows an index: the figures, and the rounds of faults."""
 
 import concurrent.futures
+import contextlib
 import dataclasses
 import itertools
 import random
 import shlex
 import statistics
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Sequence
 
@@ -59,11 +61,13 @@ def time_first_copy(pair: Pair) -> None:
         call(url, "POST", f"{REPLICATION}/_stop", {}, fine=(200, 400, 404))
         call(url, "DELETE", f"/{INDEX}?ignore_unavailable=true")
         call(url, "PUT", f"/{INDEX}", {"settings": {"number_of_shards": 3, "number_of_replicas": 0}, "mappings": MAPPINGS})
+        print("copy: _reindex from remote", flush=True)
         began = time.monotonic()
         remote = {"remote": {"host": pair.links[0].url}, "index": INDEX}
         call(url, "POST", "/_reindex?refresh", {"source": remote, "dest": {"index": INDEX}})
         reindexed = time.monotonic() - began
         call(url, "DELETE", f"/{INDEX}")
+        print("copy: following", flush=True)
         began = time.monotonic()
         pair.start(INDEX)
         wait_for("the first copy", pair.has_caught_up, 3600, 0.25)
@@ -85,12 +89,11 @@ def count_idle_requests(pair: Pair) -> None:
             call(url, "DELETE", f"/{name}")
 
 
-def probe(pair: Pair, name: str, until: float) -> list[tuple[float, float]]:
+def probe(pair: Pair, name: str, until: float, is_over: threading.Event) -> list[tuple[float, float]]:
     """Writes and deletes documents of its own, and returns how long the follower took for each write and its delete."""
     lags: list[tuple[float, float]] = []
     chance = random.Random(name)
-    while time.monotonic() < until:
-        time.sleep(chance.uniform(0, PROBE_PAUSE_SECONDS_MAX))
+    while time.monotonic() < until and not is_over.wait(chance.uniform(0, PROBE_PAUSE_SECONDS_MAX)):
         path = f"/{INDEX}/_doc/{name}-{len(lags)}"
 
         def is_found(path: str = path) -> bool:
@@ -98,9 +101,9 @@ def probe(pair: Pair, name: str, until: float) -> list[tuple[float, float]]:
 
         body = f'{{"index":{{"_id":"{name}-{len(lags)}"}}}}\n{source(0)}\n'
         call(pair.leaders[0], "POST", bulk_path(pair.leaders[0], INDEX), body.encode())
-        written = wait_for("a write", is_found)
+        written = wait_for("a write", lambda: is_over.is_set() or is_found())
         call(pair.leaders[0], "DELETE", path)
-        lags.append((written, wait_for("a delete", lambda: not is_found())))
+        lags.append((written, wait_for("a delete", lambda: is_over.is_set() or not is_found())))
     return lags
 
 
@@ -115,16 +118,22 @@ def measure_lag(pair: Pair, writer: Writer, seconds: float) -> None:
         return round((pair.leader_cpu_seconds() - cpu) / (writer.sent - sent) * 1e6)
 
     lags, followed, paused = [], [], []
-    with writer.writing(), concurrent.futures.ThreadPoolExecutor(PROBES_AT_ONCE) as pool:
+    is_over = threading.Event()
+    with writer.writing(), concurrent.futures.ThreadPoolExecutor(PROBES_AT_ONCE) as pool, contextlib.ExitStack() as stack:
+        # The pool waits for its probes, also after a signal or a failure.
+        stack.callback(is_over.set)
+        print(f"lag: warming up for {seconds:g} s", flush=True)
         cost()
         for turn in range(3):
-            probes = [pool.submit(probe, pair, f"probe-{turn}-{number}", time.monotonic() + seconds) for number in range(PROBES_AT_ONCE)]
+            until = time.monotonic() + seconds
+            probes = [pool.submit(probe, pair, f"probe-{turn}-{number}", until, is_over) for number in range(PROBES_AT_ONCE)]
             followed.append(cost())
             lags += [lag for each in probes for lag in each.result()]
             call(pair.follower.url, "POST", f"{REPLICATION}/_pause", {})
             paused.append(cost())
             call(pair.follower.url, "POST", f"{REPLICATION}/_resume", {})
-            probe(pair, f"resumed-{turn}", time.monotonic() + 1)
+            probe(pair, f"resumed-{turn}", time.monotonic() + 1, is_over)
+            print(f"lag: turn {turn + 1} of 3, leader CPU µs followed {followed[-1]}, paused {paused[-1]}", flush=True)
     for kind, each in zip(("writes", "deletes"), zip(*lags, strict=True), strict=True):
         print(f"lag of {kind}: median {statistics.median(each):.1f} s, at most {max(each):.1f} s, of {len(each)}")
     print(f"leader CPU µs for an operation: followed {followed}, paused {paused}", flush=True)
