@@ -1,6 +1,6 @@
 //! What the ledger keeps of the indices that were deleted here.
 //!
-//! Nothing watches the old cluster after a rollback, so another index may have the name of one by the next start. The UUID tells them apart.
+//! Nothing watches the old cluster after a rollback, so another index may have the name of one by the next start. Their UUIDs differ.
 
 use super::set_aside::is_clone;
 use super::survey::Survey;
