@@ -3,7 +3,7 @@
 use super::old::Old;
 use super::{LIMIT, create, moved, status_of};
 use serde_json::{Value, json};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
@@ -43,4 +43,35 @@ fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent(
     let template = "/_index_template/t";
     undo_meanwhile(&old, &node, ("PUT", template, Some(json!({"index_patterns": ["t*"]}))), ("DELETE", template, None), 504);
     eventually(LIMIT, template, || status_of(&old.node, "GET", template) == 404);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_after_a_kill() {
+    let (old, mut node) = moved("", |old| create(old, "moved", 1, 0));
+    let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));
+    for (target, body, trace, undo, undo_body) in [
+        ("/moved/_settings", set, "max_result_window", "PUT", Some(reset)),
+        ("/_index_template/t", json!({"index_patterns": ["t*"]}), "index_patterns", "DELETE", None),
+    ] {
+        let is_there = || old.node.client().json("GET", target, None).unwrap().1.to_string().contains(trace);
+        let (url, (kill, killed)) = (old.node.url(), mpsc::channel::<()>());
+        let killed = Mutex::new(killed);
+        old.intercept(move |request| {
+            (request.method == "PUT" && request.target.split('?').next() == Some(target)).then(|| {
+                Client::new(&url).unwrap().send(request).unwrap();
+                let _ = killed.lock().unwrap().recv_timeout(LIMIT);
+                (504, Value::Null)
+            })
+        });
+        node.must(200, "PUT", target, Some(&body));
+        eventually(LIMIT, "the change has arrived", is_there);
+        node.kill();
+        drop(kill);
+        old.intercept(|_| Some((503, Value::Null)));
+        node.restart();
+        node.must(200, undo, target, undo_body.as_ref());
+        old.intercept(|_| None);
+        eventually(LIMIT, target, || !is_there());
+    }
 }

@@ -256,6 +256,13 @@ struct Change {
     body: Option<Value>,
 }
 
+impl Change {
+    /// Returns what the ledger calls it when it is refused.
+    fn subject(&self) -> String {
+        format!("{} [{}]", self.kind.name(), self.name)
+    }
+}
+
 /// Returns the changes in an order in which the old cluster can take them. Pure.
 fn changes(state: &ClusterState, migration: &Migration) -> Vec<Change> {
     let (mut first, mut stored, mut last, none) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());
@@ -289,16 +296,23 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
         note_sent(&state, work.migration);
     }
     let (changes, mut refused) = (changes(&state, work.migration), BTreeMap::new());
+    let before = work.migration.ledger.clone();
+    let mut is_news = false;
+    for change in &changes {
+        // One that the old cluster keeps refusing would cost two commits in each attempt.
+        is_news |= note_intent(&mut work.migration.ledger, change) && !before.refused.contains_key(&change.subject());
+    }
+    if is_news {
+        work.commit_now().await?;
+    }
     priorities::make_way_there(&work.connection, &index_templates(&changes)).await?;
     for change in changes {
         let method = if change.body.is_some() { Method::PUT } else { Method::DELETE };
         match work.connection.json(method, &change.path, change.body.as_ref()).await {
-            Err(error) if !is_lasting(&error) => {
-                note_unanswered(&mut work.migration.ledger, change);
-                return Err(error);
-            }
+            Err(error) if !is_lasting(&error) => return Err(error),
             Err(error) if change.body.is_some() || error.status() != 404 => {
-                refused.insert(format!("{} [{}]", change.kind.name(), change.name), error.to_string());
+                refused.insert(change.subject(), error.to_string());
+                withdraw_intent(&mut work.migration.ledger, &before, change);
             }
             _ => note_change(&mut work.migration.ledger, change),
         }
@@ -308,10 +322,22 @@ pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Notes a change that the old cluster may have taken. The definition is sent or deleted the next time, even if the change is undone here.
-fn note_unanswered(ledger: &mut Ledger, Change { kind, name, .. }: Change) {
-    ledger.digests.get_or_insert_default().entry(kind.name().to_owned()).or_default().remove(&name);
-    ledger.copied.insert((kind.name().to_owned(), name));
+/// Notes a change that the old cluster may take unnoticed. The definition is then sent or deleted the next time, even if the change is
+/// undone here. Returns whether that is news.
+fn note_intent(ledger: &mut Ledger, Change { kind, name, .. }: &Change) -> bool {
+    let was_known = ledger.digests.get_or_insert_default().entry(kind.name().to_owned()).or_default().remove(name).is_some();
+    ledger.copied.insert((kind.name().to_owned(), name.clone())) || was_known
+}
+
+/// Notes that a refused change has left the definition in the old cluster as it was `before`.
+fn withdraw_intent(ledger: &mut Ledger, before: &Ledger, Change { kind, name, .. }: Change) {
+    if let Some(known) = before.digests.as_ref().and_then(|digests| digests.get(kind.name())?.get(&name)) {
+        ledger.digests.get_or_insert_default().entry(kind.name().to_owned()).or_default().insert(name.clone(), known.clone());
+    }
+    let key = (kind.name().to_owned(), name);
+    if !before.copied.contains(&key) {
+        ledger.copied.remove(&key);
+    }
 }
 
 fn note_change(ledger: &mut Ledger, Change { kind, name, body, .. }: Change) {

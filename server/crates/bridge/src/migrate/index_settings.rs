@@ -6,6 +6,7 @@ use super::phases::{Work, is_lasting};
 use super::survey::{self, OldIndex, Survey, counterpart};
 use super::way_back::present;
 use serde_json::{Map, Value};
+use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::settings::SettingScope;
 use tandem_common::settings::catalogue::{AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY, BLOCKS_WRITE, NUMBER_OF_REPLICAS, scope_of};
@@ -88,18 +89,30 @@ fn changes(before: &Map<String, Value>, now: &Map<String, Value>) -> Map<String,
     keys.map(|key| (key.clone(), now.get(key).cloned().unwrap_or_default())).collect()
 }
 
+/// Notes that the old indices may have either value of each setting that has changed. Returns whether that is news. Pure.
+fn note_intent(migration: &mut Migration, indices: &[Arc<IndexMetadata>]) -> bool {
+    let mut is_news = false;
+    for index in indices {
+        let Some(sent) = migration.ledger.settings.get_mut(&index.name) else { continue };
+        for (key, _) in changes(sent, &changeable(index)) {
+            is_news |= sent.insert(key, Value::Null) != Some(Value::Null);
+        }
+    }
+    is_news
+}
+
 /// Sends the settings that have changed here. Those that the fence replaces wait for its end, and what is refused is noted.
 #[tandem_common::boxed]
 pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
-    for index in present(&work.services.cluster.state(), work.migration) {
+    let indices = present(&work.services.cluster.state(), work.migration);
+    if note_intent(work.migration, &indices) {
+        work.commit_now().await?;
+    }
+    for index in indices {
         let (connection, migration) = (&work.connection, &mut *work.migration);
         let (name, now) = (&index.name, changeable(&index));
         let Some(there) = counterpart(old, migration, name) else { continue };
         let changed = migration.ledger.settings.get(name).map(|before| changes(before, &now)).unwrap_or_default();
-        // If an answer is lost, the old index may have either value.
-        if let Some(sent) = migration.ledger.settings.get_mut(name) {
-            sent.extend(changed.keys().map(|key| (key.clone(), Value::Null)));
-        }
         let (analyzers, changed): (Map<String, Value>, Map<String, Value>) =
             changed.into_iter().partition(|(key, _)| analysis::is_setting(key));
         for (key, value) in changed {

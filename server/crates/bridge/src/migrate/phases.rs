@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_common::{Action, Context, Error, Result, Subject, log};
+use tandem_common::{Action, Context, Error, Result, Subject, feature_level, log};
 use tandem_failover::workflow::{self, ATTEMPT_LIMIT, Position, Progress, Timeout, Workflow};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -37,6 +37,20 @@ impl Work<'_> {
     /// Takes a step, unless the migration has gone on.
     pub(super) async fn submit(&self, step: Step) -> Result<()> {
         step::submit(self.services, &self.context, self.connection.alias(), self.migration.phase, step).await
+    }
+
+    /// Stores what the attempt has changed so far, so that it outlasts a kill during the next request to the old cluster.
+    ///
+    /// # Errors
+    /// A request has changed the migration meanwhile, or this node is no longer the cluster manager.
+    pub(super) async fn commit_now(&mut self) -> Result<()> {
+        // Below this level the ledger is dropped.
+        if self.services.cluster.state().feature_level >= feature_level::MIGRATION_PATTERN {
+            let migration = self.migration.clone();
+            store(self.services, &self.context, self.connection.alias(), Some(migration.revision), Some(migration)).await?;
+            self.migration.revision += 1;
+        }
+        Ok(())
     }
 }
 

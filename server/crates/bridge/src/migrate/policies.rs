@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::{Error, Result, poll_until};
 use tandem_following::drain::Drain;
-use tandem_state::migration::{Migration, selects};
+use tandem_state::migration::{Ledger, Migration, selects};
 use tandem_state::{ClusterState, IndexMetadata};
 use tandem_tls::sha256;
 
@@ -61,16 +61,22 @@ fn is_shared(migration: &Migration, id: &str) -> bool {
     migration.policies.contains_key(id) || sent.is_some_and(|sent| sent.contains_key(id))
 }
 
+/// Notes which policy the old cluster has; `None` for the one that it had at the cut-over.
+fn note_digest(ledger: &mut Ledger, id: &str, digest: Option<String>) {
+    let digests = ledger.digests.get_or_insert_default().entry(POLICY.to_owned()).or_default();
+    match digest {
+        Some(digest) => digests.insert(id.to_owned(), digest),
+        None => digests.remove(id),
+    };
+}
+
 /// Stores and deletes policies in the old cluster. What it refuses is noted.
 #[tandem_common::boxed]
 pub(super) async fn send(work: &mut Work<'_>) -> Result<()> {
     let mut refused = BTreeMap::new();
     for (id, policy) in changes(&work.services.cluster.state(), work.migration) {
         match send_undoably(work, &id, &policy).await {
-            Ok(()) => {
-                let digests = work.migration.ledger.digests.get_or_insert_default();
-                digests.entry(POLICY.to_owned()).or_default().insert(id, digest(&policy));
-            }
+            Ok(()) => note_digest(&mut work.migration.ledger, &id, Some(digest(&policy))),
             Err(error) if is_lasting(&error) => _ = refused.insert(format!("{POLICY} [{id}]"), error.to_string()),
             Err(error) => return Err(error),
         }
@@ -93,25 +99,28 @@ async fn send_undoably(work: &mut Work<'_>, id: &str, policy: &Value) -> Result<
     }
     let ledger = &mut work.migration.ledger;
     let noted = ledger.digests.as_ref().and_then(|digests| digests.get(POLICY)?.get(id)).cloned();
-    ledger.replaced_policies.entry(id.to_owned()).or_insert((theirs, noted));
-    send_one(&work.connection, id, policy).await
+    ledger.replaced_policies.entry(id.to_owned()).or_insert((theirs, noted.clone()));
+    // Until the answer has come, it is not known which of the two the old cluster has.
+    note_digest(ledger, id, Some(String::new()));
+    work.commit_now().await?;
+    let sent = send_one(&work.connection, id, policy).await;
+    if sent.as_ref().is_err_and(is_lasting) {
+        note_digest(&mut work.migration.ledger, id, noted);
+    }
+    sent
 }
 
 /// Gives the old cluster the policies back that a rollback has replaced before it was given up. They would take over new indices there.
 #[tandem_common::boxed]
 pub(super) async fn take_back(work: &mut Work<'_>) -> Result<()> {
     for (id, (theirs, noted)) in work.migration.ledger.replaced_policies.clone() {
-        let digests = work.migration.ledger.digests.get_or_insert_default().entry(POLICY.to_owned()).or_default();
         // Until the answer has come, it is not known which of the two the old cluster has.
-        digests.insert(id.clone(), String::new());
+        note_digest(&mut work.migration.ledger, &id, Some(String::new()));
         match send_one(&work.connection, &id, &theirs).await {
             Err(error) if is_lasting(&error) => continue,
             sent => sent?,
         }
-        match noted {
-            Some(noted) => digests.insert(id.clone(), noted),
-            None => digests.remove(&id),
-        };
+        note_digest(&mut work.migration.ledger, &id, noted);
         work.migration.ledger.replaced_policies.remove(&id);
     }
     Ok(())
