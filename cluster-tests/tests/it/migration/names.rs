@@ -145,3 +145,16 @@ fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
     let is_named = || node.must(200, "GET", MIGRATION, None)["detail"].to_string().contains("[again] was created in the old cluster");
     eventually(LIMIT, "only the index that was left behind is exempt from the fence", is_named);
 }
+
+#[test]
+fn a_start_skips_a_refused_index_and_not_the_next_one_of_its_name() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    let create_bare = || old.node.must(200, "PUT", "/bare", Some(&json!({"mappings": {"_source": {"enabled": false}}})));
+    create(&old.node, "kept", 1, 0);
+    create_bare();
+    migrate(&node, 0, &["start", "--skip-refused"]);
+    old.node.must(200, "DELETE", "/bare", None);
+    create_bare();
+    assert!(migrate(&node, 1, &["cutover", "--yes"]).contains("the last start has not skipped it"));
+}

@@ -126,7 +126,7 @@ pub struct Ledger {
     pub digests: Option<BTreeMap<String, BTreeMap<String, String>>>,
     /// The old policies that the rollback under way has replaced, null for a new one, each with its former entry in `digests`.
     pub replaced_policies: BTreeMap<String, (Value, Option<String>)>,
-    /// What the plan of the last start has refused: the names of indices, and `kind [name]` for the rest.
+    /// What the plan of the last start has refused: `name/uuid` for an index, and `kind [name]` for the rest.
     pub skipped: BTreeSet<String>,
     /// When the cut-over took the last definitions, in epoch milliseconds.
     pub cutover_millis: Option<i64>,

@@ -3,6 +3,7 @@
 use super::cutover::{self, for_each};
 use super::inventory;
 use super::phases::{Attempt, Work, failed};
+use super::plan::Item;
 use crate::follower::{self, Depth};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -31,7 +32,7 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     // dropped.
     if !work.migration.skips_refused || state.feature_level >= feature_level::MIGRATION_PATTERN {
         let mut listed = inventory::list(work.services, &work.connection, &work.migration.patterns).await?;
-        listed.retain(|name, _| !work.migration.ledger.skipped.contains(name));
+        listed.retain(|name, one| !work.migration.ledger.skipped.contains(&Item::subject_of_index(name, &one.uuid)));
         if let Some((name, reason)) = listed.iter().find_map(|(name, listed)| Some((name, listed.misfit.as_ref()?))) {
             return Err(failed(format!("index [{name}]: {reason}")));
         }

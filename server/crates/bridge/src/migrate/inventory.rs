@@ -18,6 +18,7 @@ pub(super) struct Listed {
     /// Its name here.
     name: String,
     name_there: String,
+    pub(super) uuid: String,
     pub(super) is_open: bool,
     /// Whether it lacks a primary shard.
     pub(super) is_red: bool,
@@ -63,6 +64,7 @@ pub(super) async fn list_with_closed(
                     replaced: replaced.get(&name).cloned(),
                     name,
                     name_there: there.to_owned(),
+                    uuid: uuid.to_owned(),
                     is_open,
                     is_red: row["health"] == "red",
                     bytes,
@@ -155,7 +157,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
         Ok(translated)
     });
     notes.extend(translated.await?.notes);
-    Ok(Item { documents, size_in_bytes: listed.bytes, ..Item::new(Item::INDEX, name, notes, Value::Null) })
+    Ok(Item { documents, size_in_bytes: listed.bytes, uuid: listed.uuid.clone(), ..Item::new(Item::INDEX, name, notes, Value::Null) })
 }
 
 /// Makes a request that following needs. A refusal, such as for a missing right, becomes a note.

@@ -71,13 +71,24 @@ pub struct Item {
     pub notes: Vec<Note>,
     /// The definition as this cluster takes it.
     pub(super) body: Value,
+    /// The UUID of an index in the old cluster.
+    pub(super) uuid: String,
 }
 
 impl Item {
     pub(super) const INDEX: &str = "index";
 
     pub(super) fn new(kind: &'static str, name: &str, notes: Vec<Note>, body: Value) -> Self {
-        Self { kind, name: name.to_owned(), verdict: verdict_of(&notes), documents: None, size_in_bytes: None, notes, body }
+        Self {
+            kind,
+            name: name.to_owned(),
+            verdict: verdict_of(&notes),
+            documents: None,
+            size_in_bytes: None,
+            notes,
+            body,
+            uuid: String::new(),
+        }
     }
 
     /// Names the item with every reason for its refusal.
@@ -88,13 +99,18 @@ impl Item {
 
     /// Returns what the ledger calls it when it is skipped.
     pub(super) fn subject(&self) -> String {
-        if self.kind == Self::INDEX { self.name.clone() } else { format!("{} [{}]", self.kind, self.name) }
+        if self.kind == Self::INDEX { Self::subject_of_index(&self.name, &self.uuid) } else { format!("{} [{}]", self.kind, self.name) }
+    }
+
+    /// The same for an old index. Nobody has agreed to go on without the next one of its name.
+    pub(super) fn subject_of_index(name: &str, uuid: &str) -> String {
+        format!("{name}/{uuid}")
     }
 
     /// Returns its refusal, unless the last start has skipped it. An index that was accepted since is not skipped either.
     pub(super) fn unskipped_refusal(&self, migration: &Migration) -> Option<String> {
-        let (refusal, subject) = (self.refusal()?, self.subject());
-        let is_skipped = migration.skips(&subject) && !migration.indices.contains_key(&subject);
+        let (refusal, is_accepted) = (self.refusal()?, self.kind == Self::INDEX && migration.indices.contains_key(&self.name));
+        let is_skipped = migration.skips(&self.subject()) && !is_accepted;
         let advice = if migration.skips_refused { " (the last start has not skipped it; repeat that to go on without it)" } else { "" };
         (!is_skipped).then(|| format!("{refusal}{advice}"))
     }
