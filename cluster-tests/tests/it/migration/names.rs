@@ -135,6 +135,10 @@ fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
     node.must(200, "DELETE", "/again", None);
     migrate(&node, 0, &["rollback", "--yes"]);
     assert!(!is_planned(), "it was closed in place of a deletion");
+    old.node.must(200, "POST", "/again/_open", None);
+    write(&old.node, "again", 1..3, "late");
+    old.node.must(200, "POST", "/again/_close", None);
+    assert!(is_planned(), "its new documents stay behind unannounced");
     create_anew();
     old.node.must(200, "POST", "/again/_close", None);
     assert!(is_planned(), "it stays behind unannounced");

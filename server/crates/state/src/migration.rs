@@ -137,6 +137,7 @@ pub struct Ledger {
     /// The closed indices here that the rollback has opened, each with whether it had a write block.
     pub reopened: BTreeMap<String, bool>,
     /// The old indices that were closed or blocked because they were deleted here, by name, each with its UUID. A clone needs none.
+    /// A rollback appends `/` and the version of its settings.
     pub closed: BTreeMap<String, String>,
     /// Those of them that could only be blocked, each as it was then.
     pub only_blocked: BTreeMap<String, WriteMark>,

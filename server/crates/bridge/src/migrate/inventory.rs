@@ -6,7 +6,7 @@ use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{Result, blocking};
 use tandem_following::CcrServices;
 use tandem_state::migration::selects_index;
@@ -52,28 +52,27 @@ pub(super) async fn list_with_closed(
         let name =
             renamed.name_here(&state, connection.alias(), version, there).filter(|name| is_of_selected || selects_index(patterns, name))?;
         let bytes = row["pri.store.size"].as_str().and_then(|bytes| bytes.parse().ok());
-        let is_open = row["status"] != "close";
-        let (migration, uuid) = (state.migrations.get(connection.alias()), row["uuid"].as_str().unwrap_or_default());
-        let is_deleted = !is_open && migration.is_some_and(|found| deleted::is_noted(&found.ledger, &name, uuid));
-        (!is_deleted).then(|| {
-            (
-                name.clone(),
-                Listed {
-                    misfit: streams.misfit(there, &name),
-                    stream: streams.owner(there, &[]).map(str::to_owned),
-                    replaced: replaced.get(&name).cloned(),
-                    name,
-                    name_there: there.to_owned(),
-                    uuid: uuid.to_owned(),
-                    is_open,
-                    is_red: row["health"] == "red",
-                    bytes,
-                },
-            )
-        })
+        Some((
+            name.clone(),
+            Listed {
+                misfit: streams.misfit(there, &name),
+                stream: streams.owner(there, &[]).map(str::to_owned),
+                replaced: replaced.get(&name).cloned(),
+                name,
+                name_there: there.to_owned(),
+                uuid: row["uuid"].as_str().unwrap_or_default().to_owned(),
+                is_open: row["status"] != "close",
+                is_red: row["health"] == "red",
+                bytes,
+            },
+        ))
     };
     let mut all: BTreeMap<String, Listed> = rows.as_array().into_iter().flatten().filter_map(listed).collect();
     if let Some(migration) = state.migrations.get(connection.alias()) {
+        let is_closed_for_deletion = |one: &&Listed| !one.is_open && deleted::is_noted(&migration.ledger, &one.name, &one.uuid);
+        let closed: BTreeSet<String> = all.values().filter(is_closed_for_deletion).map(|one| one.name.clone()).collect();
+        let untouched = deleted::untouched(connection, &migration.ledger, closed).await?;
+        all.retain(|name, _| !untouched.contains(name));
         let with_mark = |one: &Listed| Some((one.name_there.clone(), only_blocked::mark_of(&migration.ledger, &one.name)?.clone()));
         let marked: BTreeMap<_, _> = all.values().filter_map(with_mark).collect();
         let deleted = only_blocked::unchanged(connection, marked).await?;

@@ -2,6 +2,7 @@
 //!
 //! A person can lift the block of one. So it counts as deleted only while it is the same index, and has taken no write.
 
+use super::deleted::is_noted;
 use super::phases::Work;
 use crate::Connection;
 use crate::follower::lists;
@@ -31,7 +32,9 @@ async fn marks(connection: &Connection, names: &BTreeSet<String>) -> Result<BTre
 pub(super) async fn note(work: &mut Work<'_>, indices: Vec<(String, String)>) -> Result<()> {
     let names: BTreeSet<String> = indices.iter().map(|(_, there)| there.clone()).collect();
     let (mut found, ledger) = (marks(&work.connection, &names).await?, &mut work.migration.ledger);
-    ledger.only_blocked.retain(|name, mark| ledger.closed.get(name) == Some(&mark.uuid));
+    let mut kept = std::mem::take(&mut ledger.only_blocked);
+    kept.retain(|name, mark| is_noted(ledger, name, &mark.uuid));
+    ledger.only_blocked = kept;
     for (name, there) in indices {
         ledger.only_blocked.extend(found.remove(&there).map(|mark| (name, mark)));
     }
@@ -40,7 +43,7 @@ pub(super) async fn note(work: &mut Work<'_>, indices: Vec<(String, String)>) ->
 
 /// Returns the mark of an index that was deleted here, and has been neither followed nor pushed to since. Pure.
 pub(super) fn mark_of<'a>(ledger: &'a Ledger, name: &str) -> Option<&'a WriteMark> {
-    ledger.only_blocked.get(name).filter(|mark| ledger.closed.get(name) == Some(&mark.uuid))
+    ledger.only_blocked.get(name).filter(|mark| is_noted(ledger, name, &mark.uuid))
 }
 
 /// Takes the marks of indices by their names there, and returns the names of those that are still as marked.

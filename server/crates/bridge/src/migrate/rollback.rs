@@ -10,7 +10,7 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, generations, inventory, peculiar, policies, restored_there, set_aside};
+use super::{Plan, Selection, closed, deleted, generations, inventory, peculiar, policies, restored_there, set_aside};
 use crate::Connection;
 use crate::push::{self, ShardPush};
 use std::collections::BTreeMap;
@@ -317,6 +317,7 @@ pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
     policies::attach(work).await;
     set_aside::note_clones(work).await;
     way_back::remove_pushes(work).await?;
+    deleted::note_versions(work).await;
     Ok(Attempt::Done(Phase::RolledBack))
 }
 

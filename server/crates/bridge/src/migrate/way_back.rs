@@ -4,7 +4,7 @@
 
 use super::blocks;
 use super::cutover::for_each;
-use super::deleted::{forget_changes, forget_gone};
+use super::deleted::{forget_changes, forget_gone, note_versions};
 use super::fence::{self, write_block};
 use super::inventory::is_followed;
 use super::phases::{Attempt, Work, is_lasting};
@@ -291,6 +291,7 @@ pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
         blocks::put(work, &names).await?;
     }
     remove_pushes(work).await?;
+    note_versions(work).await;
     work.migration.ledger.old_uuids.clear();
     work.migration.failure = Some("the fence was lifted in the old cluster, which may lack the last writes that were made here".to_owned());
     Ok(Attempt::Done(Phase::RolledBack))
