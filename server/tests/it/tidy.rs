@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 25] = [
+const CRATES: [&str; 26] = [
     "macros",
     "common",
     "tls",
@@ -27,6 +27,7 @@ const CRATES: [&str; 25] = [
     "following",
     "failover",
     "bridge",
+    "archive",
     "node",
     "load",
     "cli",

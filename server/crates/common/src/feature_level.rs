@@ -86,3 +86,5 @@ pub const TOKEN_RULE: u32 = 11;
 pub const FILTERED_EXPANSION: u32 = 11;
 /// Another cluster may ask what an index expression resolves to.
 pub const REMOTE_RESOLVE: u32 = 11;
+/// The archive: its record in the cluster state, and its requests between nodes.
+pub const ARCHIVE: u32 = 11;

@@ -189,6 +189,12 @@ bugs! {
     MigrationKeepsDeleted,
     /// A rollback opens the old cluster without checking that it has every write.
     RollbackUnchecked,
+    /// The archive writes a mark before the operations of its moment are in packs.
+    MarkBeforePacks,
+    /// The archive takes no base of a shard that began with documents.
+    BaseSkipped,
+    /// The retention of the archive removes the packs that its oldest base needs.
+    NeededPackExpired,
 
     // The tests of the follower of a REST leader plant these.
     /// A follower asks only for sequence numbers above the highest that it has seen.

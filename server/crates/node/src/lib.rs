@@ -42,7 +42,7 @@ const SOURCES: &[&dyn Source] = &[&tandem_bridge::RestSource { check_policy: lif
 
 /// Returns the handlers of the gRPC method `AskReplication`.
 pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
-    [tandem_following::requests::ALL, tandem_failover::requests::ALL, tandem_bridge::requests::ALL].concat()
+    [tandem_following::requests::ALL, tandem_failover::requests::ALL, tandem_bridge::requests::ALL, tandem_archive::REQUESTS].concat()
 }
 
 /// The published addresses of a node's listeners.
@@ -188,6 +188,7 @@ impl Node {
             lifecycle::start(&services);
             wiring::start(&services);
             tandem_bridge::start(&services);
+            tandem_archive::start(&services);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);
         if let Err(error) = self.services.cluster.joined_unless_isolated(&context).await {

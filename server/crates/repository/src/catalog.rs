@@ -229,9 +229,23 @@ impl Repository {
         self.read(key).await?.ok_or_else(|| self.failure(format!("[{key}] is missing; its snapshot may have been deleted")))
     }
 
-    async fn get(&self, key: &str) -> Result<Option<Bytes>> {
+    /// Reads a whole object; `None` if there is none.
+    pub async fn get(&self, key: &str) -> Result<Option<Bytes>> {
         layout::check_key(key)?;
         self.store.get(key).await.map_err(|error| self.failure(error))
+    }
+
+    /// Reads a part of an object. `length` is not 0.
+    pub async fn get_range(&self, key: &str, offset: u64, length: u64) -> Result<Bytes> {
+        layout::check_key(key)?;
+        self.store.read(key, offset, length).await.map_err(|error| self.failure(error))
+    }
+
+    /// Removes a folder of a file system if it is empty. Its name has no slash at the end.
+    pub async fn prune(&self, folder: &str) -> Result<()> {
+        layout::check_key(folder)?;
+        self.require_writable("cannot delete from a readonly repository")?;
+        self.store.prune(folder).await.map_err(|error| self.failure(error))
     }
 
     /// Writes an object, atomically and durably.
@@ -249,7 +263,7 @@ impl Repository {
     }
 
     /// Lists the objects below a folder with their lengths, sorted by key. Foreign files are left out.
-    pub(crate) async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>> {
+    pub async fn list(&self, folder: &str) -> Result<Vec<(String, u64)>> {
         let mut objects = self.store.list(folder).await.map_err(|error| self.failure(error))?;
         objects.retain(|(key, _)| key.starts_with(folder) && layout::check_key(key).is_ok());
         objects.sort();

@@ -12,6 +12,7 @@
 //! tandem/data/<uuid>/file-<id>             the bytes of one file of a shard
 //! tandem/damaged/<uuid>.<name>             empty: that object of data/ is damaged and must not be reused
 //! tandem/probes/<millis>-<id>              a verification in progress
+//! tandem/archive/                          the archive, which has a format of its own and which no sweep looks at
 //! ```
 //!
 //! A record is JSON with its format number, followed by a checksum line. Within a format, a new field needs a default.
@@ -34,6 +35,8 @@ const FORMAT: u32 = 1;
 
 /// The folder that holds all objects.
 pub(crate) const ROOT: &str = "tandem/";
+/// The folder of the archive.
+pub const ARCHIVE: &str = "tandem/archive/";
 pub(crate) const CATALOG: &str = "tandem/catalog/";
 pub(crate) const CATALOG_LIST: &str = "tandem/catalog.list";
 pub(crate) const DAMAGED: &str = "tandem/damaged/";

@@ -64,13 +64,30 @@ impl Repository {
         base: Option<&ShardRecord>,
         progress: &Progress,
     ) -> Result<ShardOutcome> {
+        let record = self.store_commit(&layout::data_key(uuid, ""), commit, base, progress).await?;
+        // Each attempt uses a new key, because a stale primary may still be copying the same shard.
+        let list = layout::data_key(uuid, &format!("shard-{}", random_text_id()));
+        self.put(&list, layout::encode(&record)?).await?;
+        let mut stats = *progress.lock();
+        stats.millis = clock::wall_millis().saturating_sub(stats.start_millis).max(0);
+        Ok(ShardOutcome::Done { list, op_term: commit.op_term, stats })
+    }
+
+    /// Copies the files of `commit` that `base` lacks into `folder`, which ends with a slash. Returns the record, and does not write it.
+    pub async fn store_commit(
+        &self,
+        folder: &str,
+        commit: &Arc<CommitLease>,
+        base: Option<&ShardRecord>,
+        progress: &Progress,
+    ) -> Result<ShardRecord> {
         let marks = if base.is_some() { self.damage_marks().await? } else { BTreeSet::new() };
         let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, &marks, file)).collect();
         let reused: Vec<Option<String>> = stream::iter(lookups).buffered(REQUESTS_MAX).try_collect().await?;
         let (mut files, mut new) = (Vec::new(), Vec::new());
         for (CommitFile { name, length, crc32 }, known) in commit.files.iter().cloned().zip(reused) {
             let is_new = known.is_none();
-            let key = known.unwrap_or_else(|| layout::data_key(uuid, &format!("file-{}", random_text_id())));
+            let key = known.unwrap_or_else(|| format!("{folder}file-{}", random_text_id()));
             let file = StoredFile { name, length, crc32, key };
             new.extend(is_new.then(|| file.clone()));
             files.push(file);
@@ -81,13 +98,7 @@ impl Repository {
         }
         let uploads: Vec<_> = new.iter().map(|file| self.store_file(commit, file, progress)).collect();
         stream::iter(uploads).buffer_unordered(FILES_IN_FLIGHT).try_collect::<()>().await?;
-        let record = ShardRecord { files, checkpoint: commit.checkpoint, op_term: commit.op_term, lineage: commit.lineage.clone() };
-        // Each attempt uses a new key, because a stale primary may still be copying the same shard.
-        let list = layout::data_key(uuid, &format!("shard-{}", random_text_id()));
-        self.put(&list, layout::encode(&record)?).await?;
-        let mut stats = *progress.lock();
-        stats.millis = clock::wall_millis().saturating_sub(stats.start_millis).max(0);
-        Ok(ShardOutcome::Done { list, op_term: commit.op_term, stats })
+        Ok(ShardRecord { files, checkpoint: commit.checkpoint, op_term: commit.op_term, lineage: commit.lineage.clone() })
     }
 
     /// Returns the key under which `base` has this file. An object that is missing, truncated, archived or marked as damaged is not reused,
@@ -99,6 +110,8 @@ impl Repository {
     }
 
     async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {
+        layout::check_key(&file.key)?;
+        self.require_writable("cannot write to a readonly repository")?;
         let upload = Upload { repository: self, commit, name: &file.name, progress };
         self.store.upload(&file.key, file.length, &upload).await.map_err(|error| self.failure(error))?;
         progress.lock().processed.files += 1;

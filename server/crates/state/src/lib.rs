@@ -9,6 +9,7 @@
 #![warn(missing_docs)]
 
 pub mod allocation;
+pub mod archive;
 pub mod command;
 pub mod definitions;
 pub mod delay;
@@ -183,6 +184,9 @@ pub struct ClusterState {
     /// Repositories, and the snapshots and restores in progress.
     #[serde(default)]
     pub snapshots: Arc<snapshots::Snapshots>,
+    /// The archive. It holds a key.
+    #[serde(default, skip_serializing_if = "archive::Archive::is_empty")]
+    pub archive: Arc<archive::Archive>,
     /// Lifecycle policies and the indices that they manage.
     #[serde(default)]
     pub lifecycle: Arc<lifecycle::Lifecycle>,
@@ -316,6 +320,7 @@ impl ClusterState {
         });
         differing_keys(&self.replications, &before.replications).for_each(|name| note(self.indices.get(name)));
         changed.extend(self.kept_open.symmetric_difference(&before.kept_open).cloned());
+        changed.extend(self.archive.kept_open.symmetric_difference(&before.archive.kept_open).cloned());
         changed.extend(differing_keys(&self.routing, &before.routing).cloned());
         changed
     }
@@ -403,10 +408,12 @@ impl ClusterState {
         index.state == IndexState::Open || self.replicates_closed_indices()
     }
 
-    /// Whether the stores of a shard must be open. For a closed index, that is during a recovery or a snapshot, and in a group.
+    /// Whether the stores of a shard must be open. For a closed index, that is during a recovery or a snapshot, in a group, and until
+    /// the archive has it.
     pub fn needs_open_stores(&self, index: &IndexMetadata, shard: u32) -> bool {
         let recovers = || self.copies(&index.uuid, shard).iter().any(|copy| copy.state == CopyState::Initializing);
-        self.is_replicable(index) || (self.replicates_closed_indices() && recovers()) || self.snapshots.is_snapshotting(&index.uuid)
+        let is_copied = || self.snapshots.is_snapshotting(&index.uuid) || self.is_kept_open_for_archive(&index.uuid);
+        self.is_replicable(index) || (self.replicates_closed_indices() && recovers()) || is_copied()
     }
 
     /// Whether an index can send operations to another cluster or receive them: it is open, or its stores are.

@@ -9,7 +9,7 @@
 
 use super::http::time_limit;
 use super::{Head, RECORD_BYTES_MAX, Source, Store};
-use crate::layout::{CATALOG, CATALOG_LIST, DATA, ROOT};
+use crate::layout::{ARCHIVE, CATALOG, CATALOG_LIST, DATA, ROOT};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -278,11 +278,15 @@ impl Store for Folder {
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
         let prefix = folder.to_owned();
-        self.moving(if folder.starts_with(DATA) { DATA_LISTING_BYTES } else { 0 }, folder, move |path| {
-            let mut found = Vec::new();
-            walk(&path, &prefix, 0, &mut found)?;
-            Ok(found)
-        })
+        self.moving(
+            if folder.starts_with(DATA) || (folder.starts_with(ARCHIVE) && folder.ends_with("/bases/")) { DATA_LISTING_BYTES } else { 0 },
+            folder,
+            move |path| {
+                let mut found = Vec::new();
+                walk(&path, &prefix, 0, &mut found)?;
+                Ok(found)
+            },
+        )
     }
 
     fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {

@@ -22,6 +22,9 @@ impl Command {
         if matches!(self, Command::NoteContact(_) | Command::NoteReplacements(_)) {
             state.require_feature_level(feature_level::REPLACEMENTS, "the contacts and replacements of followers")?;
         }
+        if matches!(self, Command::Archive(_)) {
+            state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
+        }
         if matches!(self, Command::Rehearsal(_)) {
             state.require_feature_level(feature_level::REHEARSALS, "rehearsals")?;
         }

@@ -8,6 +8,7 @@
 //! - *How it is tested*: by comparing the state before and after.
 
 mod aliases;
+pub mod archive;
 mod changed;
 pub mod chunk;
 mod create_index;
@@ -208,6 +209,8 @@ pub enum Command {
     RestoreDefinition(Box<standby::RestoreDefinition>),
     /// Drops the deleted definitions with these ids.
     PurgeDefinitions(Vec<String>),
+    /// Starts, stops or changes the archive.
+    Archive(Box<archive::ArchiveCommand>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -243,6 +246,7 @@ impl Command {
             Command::Lifecycle(command) => ("NORMAL", command.source()),
             Command::Trust(command) => ("NORMAL", command.source()),
             Command::Channel(_) => ("NORMAL", "notification-channels".into()),
+            Command::Archive(_) => ("NORMAL", "archive".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
@@ -361,6 +365,7 @@ impl Command {
             Command::NoteReplacements(command) => command.apply(state),
             Command::RestoreDefinition(command) => command.apply(state),
             Command::PurgeDefinitions(ids) => standby::purge(state, ids),
+            Command::Archive(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

@@ -73,6 +73,8 @@ kinds! {
     Repository = "repository", stores::REPOSITORIES, Permission("cluster:admin/repository", "put", "delete");
     SnapshotPolicy =
         "snapshot_policy", stores::SNAPSHOT_POLICIES, Permission("cluster:admin/opensearch/snapshot_management/policy", "write", "delete");
+    // The settings of the archive, with its key and its timeline.
+    Archive = "archive", stores::ARCHIVE, NoRequest;
     Script = "script", stores::SCRIPTS, Permission("cluster:admin/script", "put", "delete");
     IngestPipeline = "ingest_pipeline", map!(ingest_pipelines), Permission("cluster:admin/ingest/pipeline", "put", "delete");
     // An ingest pipeline that writes skip until it is stored.

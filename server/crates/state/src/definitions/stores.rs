@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::feature_level::{NOTIFICATIONS, SNAPSHOT_MANAGEMENT};
+use tandem_common::feature_level::{self, NOTIFICATIONS, SNAPSHOT_MANAGEMENT};
 use tandem_common::{Error, Result};
 
 /// How to get at the definitions of one kind. Commands use all three functions, so their results for a kind never change.
@@ -131,6 +131,17 @@ pub(super) const SNAPSHOT_POLICIES: Store = Store {
     may_differ: |one, other| {
         crosses(SNAPSHOT_MANAGEMENT, one, other) || differing_keys(&one.snapshots.policies, &other.snapshots.policies).next().is_some()
     },
+};
+
+pub(super) const ARCHIVE: Store = Store {
+    read: |state| {
+        (state.feature_level >= feature_level::ARCHIVE).then(|| texts(state.archive.config.iter().map(|config| ("config", config))))
+    },
+    write: |state, change| {
+        Arc::make_mut(&mut state.archive).config = change.read()?;
+        Ok(())
+    },
+    may_differ: |one, other| crosses(feature_level::ARCHIVE, one, other) || one.archive.config != other.archive.config,
 };
 
 pub(super) const CHANNELS: Store = Store {

@@ -87,6 +87,7 @@ impl SnapshotCommand {
         match self {
             Self::PutRepository(name, metadata) => put_repository(&mut snapshots, name, metadata)?,
             Self::DeleteRepositories(names) => {
+                names.iter().try_for_each(|name| state.archive.check_unregistering(name))?;
                 names.iter().try_for_each(|name| remove_repository(&mut snapshots, name))?;
                 names.iter().for_each(|name| snapshots.forget_folder(name));
             }

@@ -1,6 +1,7 @@
 //! Tells which commands change a definition that a standby takes from its leader. The standby refuses them, and the leader of a
 //! synchronous group acknowledges them when the standby has the result.
 
+use crate::command::archive::ArchiveCommand;
 use crate::command::lifecycle::LifecycleCommand;
 use crate::command::security::SecurityCommand;
 use crate::command::snapshots::{PolicyCommand, SnapshotCommand};
@@ -27,6 +28,7 @@ impl Command {
             Command::Ingest(_) => named("ingest pipelines"),
             Command::Workload(_) => named("workload groups"),
             Command::Channel(_) => named("notification channels"),
+            Command::Archive(command) if matches!(**command, ArchiveCommand::Start(_) | ArchiveCommand::Stop) => named("the archive"),
             Command::RestoreDefinition(command) => Some(format!("{} [{}]", command.definition.kind, command.definition.name)),
             Command::CreateIndex(index) if holds_saved_objects(&index.name) => named("saved objects"),
             Command::UpdateClusterSettings(command) => in_settings(state, command),

@@ -1,0 +1,222 @@
+//! The catalogue: all that is known of the cluster at one mark. A full mark holds it, and each later one changes it.
+
+use super::{Event, EventKind, Mark, MarkId, Sealed};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::{HistoryId, IndexUuid, PrimaryTerm, SeqNo};
+use tandem_state::IndexMetadata;
+use tandem_state::definitions::Definitions;
+use tandem_state::lifecycle::ManagedIndex;
+use tandem_state::streams::DataStream;
+
+/// Deletions of documents with at most this many milliseconds between them are one event.
+const SAME_EVENT_MILLIS: i64 = 10_000;
+
+/// The cluster at one mark. `indices`, `positions` and `logs` have the same keys.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Catalogue {
+    /// The indices, open and closed.
+    pub indices: BTreeMap<IndexUuid, Arc<IndexMetadata>>,
+    /// How far the archive has each.
+    pub positions: BTreeMap<IndexUuid, Arc<Position>>,
+    /// What each of its shards is rebuilt from.
+    pub logs: BTreeMap<IndexUuid, Arc<Vec<ShardLog>>>,
+    /// The place of each index that has a policy in that policy.
+    pub managed: BTreeMap<IndexUuid, Arc<ManagedIndex>>,
+    /// The data streams, by name.
+    pub streams: BTreeMap<String, Arc<DataStream>>,
+    /// The definitions of the kinds that hold no secrets.
+    pub definitions: Arc<Definitions>,
+    /// The [`Secrets`](super::Secrets).
+    pub secrets: Option<Sealed>,
+    /// Some full marks that this one leads back to, oldest first. Retention chooses the floor among them.
+    pub floors: Vec<MarkId>,
+    /// The events from the last full mark on, oldest first.
+    pub events: Vec<Event>,
+}
+
+/// How far the archive has an index.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Position {
+    /// For each shard, the last operation in the archive. Unless `lacks` is set, they are the index at this mark.
+    pub shards: Vec<ShardPosition>,
+    /// Set if the index cannot be restored to this mark.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lacks: Option<Lack>,
+    /// The version of the settings under which the index was closed when the archive got all of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub closed: Option<u64>,
+}
+
+/// An operation of a shard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardPosition {
+    /// Its sequence number; [`SeqNo::NONE`] before the first.
+    pub seq_no: SeqNo,
+    /// Its op term; 0 before the first.
+    pub op_term: PrimaryTerm,
+}
+
+/// Why a mark lacks an index.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lack {
+    /// The reason.
+    pub reason: String,
+    /// The last mark that had it whole. It does not expire meanwhile.
+    pub whole_at: Option<MarkId>,
+}
+
+/// What a shard is rebuilt from: its base, and then the operations above that in the packs of the marks from `since` on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardLog {
+    /// The history that the shard is in.
+    pub history: HistoryId,
+    /// Where it begins.
+    pub base: Base,
+    /// The number of the first mark that may have operations above the base. Earlier marks may have others under the same sequence
+    /// numbers. It means nothing while the shard is at its base.
+    pub since: u64,
+    /// About when that was, in epoch milliseconds.
+    pub since_millis: i64,
+}
+
+/// Where the log of a shard begins.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Base {
+    /// With no document, before operation 0, in a history that has not forked.
+    Empty,
+    /// With a commit.
+    Stored(StoredBase),
+    /// Nowhere yet. The next base may reuse the files of this former one.
+    Awaited(Option<StoredBase>),
+}
+
+/// A commit of a shard in the archive.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredBase {
+    /// The key of its [`ShardRecord`](tandem_repository::layout::ShardRecord).
+    pub record: String,
+    /// It holds every operation up to this one, and none above.
+    pub checkpoint: SeqNo,
+    /// The size of its files.
+    pub bytes: u64,
+}
+
+/// The entries of a map that have changed. `None` removes one.
+type Changed<K, V> = BTreeMap<K, Option<Arc<V>>>;
+
+/// How a catalogue differs from an earlier one. The fields are those of [`Catalogue`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Changes {
+    indices: Changed<IndexUuid, IndexMetadata>,
+    positions: Changed<IndexUuid, Position>,
+    logs: Changed<IndexUuid, Vec<ShardLog>>,
+    managed: Changed<IndexUuid, ManagedIndex>,
+    streams: Changed<String, DataStream>,
+    definitions: Option<Arc<Definitions>>,
+    secrets: Option<Sealed>,
+    floors: Option<Vec<MarkId>>,
+}
+
+impl Catalogue {
+    /// Returns what makes this catalogue of `before`, apart from the events.
+    pub fn changes_from(&self, before: &Catalogue) -> Changes {
+        Changes {
+            indices: changed(&before.indices, &self.indices),
+            positions: changed(&before.positions, &self.positions),
+            logs: changed(&before.logs, &self.logs),
+            managed: changed(&before.managed, &self.managed),
+            streams: changed(&before.streams, &self.streams),
+            definitions: (self.definitions != before.definitions).then(|| Arc::clone(&self.definitions)),
+            secrets: self.secrets.as_ref().filter(|_| self.secrets != before.secrets).cloned(),
+            floors: (self.floors != before.floors).then(|| self.floors.clone()),
+        }
+    }
+
+    /// Makes this the catalogue of `mark`. It is that of the previous mark, unless `mark` is a full one.
+    pub fn apply(&mut self, mark: &Mark) {
+        if mark.id.is_full {
+            *self = Self::default();
+        }
+        let Changes { indices, positions, logs, managed, streams, definitions, secrets, floors } = mark.changes.clone();
+        change(&mut self.indices, indices);
+        change(&mut self.positions, positions);
+        change(&mut self.logs, logs);
+        change(&mut self.managed, managed);
+        change(&mut self.streams, streams);
+        self.definitions = definitions.unwrap_or_else(|| Arc::clone(&self.definitions));
+        self.secrets = secrets.or_else(|| self.secrets.take());
+        self.floors = floors.unwrap_or_else(|| std::mem::take(&mut self.floors));
+        mark.events.iter().for_each(|event| event.add_to(&mut self.events));
+    }
+
+    /// Iterates over the shards of all indices.
+    pub fn shards(&self) -> impl Iterator<Item = (&IndexUuid, u32, &ShardLog, ShardPosition)> {
+        let indices = self.logs.iter().filter_map(|(uuid, logs)| Some((uuid, logs, self.positions.get(uuid)?)));
+        indices.flat_map(|(uuid, logs, position)| {
+            (0u32..).zip(logs.iter().zip(&position.shards)).map(move |(shard, (log, position))| (uuid, shard, log, *position))
+        })
+    }
+}
+
+impl Event {
+    /// Appends it to earlier events, or joins it with the deletion of documents that it continues.
+    pub fn add_to(&self, events: &mut Vec<Event>) {
+        if let EventKind::DocumentsDeleted { uuid: index, count: more, .. } = &self.kind {
+            for earlier in events.iter_mut().rev() {
+                if let EventKind::DocumentsDeleted { uuid, count, .. } = &mut earlier.kind
+                    && *uuid == *index
+                    && self.before.at_millis.saturating_sub(earlier.at_millis) <= SAME_EVENT_MILLIS
+                {
+                    *count = count.saturating_add(*more);
+                    earlier.at_millis = self.at_millis;
+                    return;
+                }
+            }
+        }
+        events.push(self.clone());
+    }
+}
+
+impl ShardPosition {
+    /// Before the first operation.
+    pub const START: Self = Self { seq_no: SeqNo::NONE, op_term: PrimaryTerm(0) };
+}
+
+impl Base {
+    /// Returns the last operation in it; `None` while it is awaited.
+    pub fn checkpoint(&self) -> Option<SeqNo> {
+        match self {
+            Self::Empty => Some(SeqNo::NONE),
+            Self::Stored(base) => Some(base.checkpoint),
+            Self::Awaited(_) => None,
+        }
+    }
+
+    /// Returns the commit whose files it keeps from expiring.
+    pub fn files(&self) -> Option<&StoredBase> {
+        match self {
+            Self::Empty => None,
+            Self::Stored(base) => Some(base),
+            Self::Awaited(former) => former.as_ref(),
+        }
+    }
+}
+
+fn changed<K: Clone + Ord, V: PartialEq>(before: &BTreeMap<K, Arc<V>>, now: &BTreeMap<K, Arc<V>>) -> Changed<K, V> {
+    let removed = before.keys().filter(|key| !now.contains_key(*key)).map(|key| (key.clone(), None));
+    let set = now.iter().filter(|(key, value)| before.get(*key).is_none_or(|known| !Arc::ptr_eq(known, value) && known != *value));
+    removed.chain(set.map(|(key, value)| (key.clone(), Some(Arc::clone(value))))).collect()
+}
+
+fn change<K: Ord, V>(entries: &mut BTreeMap<K, Arc<V>>, changed: Changed<K, V>) {
+    for (key, value) in changed {
+        match value {
+            Some(value) => entries.insert(key, value),
+            None => entries.remove(&key),
+        };
+    }
+}

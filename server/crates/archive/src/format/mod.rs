@@ -1,0 +1,34 @@
+//! The stored format of the archive.
+//!
+//! ```text
+//! tandem/archive/timelines/<timeline>                      Timeline
+//! tandem/archive/<timeline>/full/<mark>                    Mark, with the whole catalogue
+//! tandem/archive/<timeline>/marks/<hour>/<mark>            Mark, with what has changed
+//! tandem/archive/<timeline>/packs/<hour>/<number>-<id>     blocks of operations
+//! tandem/archive/<timeline>/bases/<number>-<id>/record     the files of one commit of one shard
+//! tandem/archive/<timeline>/bases/<number>-<id>/file-<id>  the bytes of one file
+//! ```
+//!
+//! `<number>` is that of the mark that was next when the object was begun. Within a format, a new field needs a default.
+
+mod catalogue;
+pub mod keys;
+mod mark;
+pub mod pack;
+pub mod record;
+mod secrets;
+mod shelf;
+
+pub use catalogue::{Base, Catalogue, Changes, Lack, Position, ShardLog, ShardPosition, StoredBase};
+pub use keys::MarkId;
+pub use mark::{Event, EventKind, Gap, Mark, Parent, Timeline};
+pub use pack::{Block, Pack, Span};
+pub use secrets::{Key, Sealed, Secrets, is_plain};
+pub use shelf::Shelf;
+
+use tandem_common::Error;
+
+/// Returns the error that names an object which cannot be used.
+pub fn damaged(key: &str, detail: impl std::fmt::Display) -> Error {
+    Error::Corrupt { reason: format!("[{key}] of the archive {detail}") }
+}

@@ -1,0 +1,64 @@
+//! The encoding of timelines, marks and the records of bases: a header, JSON in Zstandard, and a checksum.
+//!
+//! The checksum also covers the key, so an object that was copied from another place is refused like a damaged one.
+
+use super::damaged;
+use bytes::Bytes;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::io::Read as _;
+use tandem_common::json::to_bytes;
+use tandem_common::{Error, Result};
+
+/// What a record begins with, before the byte of its format.
+const MAGIC: &[u8] = b"TNDMARC";
+/// The format that this build writes, and the highest that it reads.
+pub(super) const FORMAT: u8 = 1;
+/// The fastest level of Zstandard that still codes entropy.
+const LEVEL: i32 = 1;
+/// The most that a record or a block expands to.
+const EXPANDED_BYTES_MAX: u64 = 1 << 30;
+
+/// Encodes the record that will be stored at `key`.
+pub fn encode<T: Serialize>(key: &str, record: &T) -> Result<Bytes> {
+    let mut bytes = [MAGIC, &[FORMAT], &compress(&to_bytes(record)?)?].concat();
+    bytes.extend_from_slice(&checksum(key, &bytes));
+    Ok(bytes.into())
+}
+
+/// Decodes the record that was read from `key`.
+///
+/// # Errors
+/// [`Error::Corrupt`], which names the key.
+pub fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T> {
+    let intact = bytes.split_last_chunk::<4>().filter(|(body, sum)| checksum(key, body) == **sum);
+    let parts = intact.and_then(|(body, _)| body.strip_prefix(MAGIC)?.split_first());
+    let (format, compressed) = parts.ok_or_else(|| damaged(key, "is damaged, or belongs elsewhere"))?;
+    if *format > FORMAT {
+        return Err(damaged(key, format!("has format [{format}] of a later release; this one reads up to [{FORMAT}]")));
+    }
+    let json = expand(key, compressed)?;
+    let mut reader = serde_json::Deserializer::from_slice(&json);
+    // As in the cluster state: dots in field names make a mapping deeper than any request.
+    reader.disable_recursion_limit();
+    T::deserialize(&mut reader).map_err(|error| damaged(key, format!("cannot be read: {error}")))
+}
+
+fn checksum(key: &str, body: &[u8]) -> [u8; 4] {
+    let mut hasher = crc32fast::Hasher::new();
+    hasher.update(key.as_bytes());
+    hasher.update(body);
+    hasher.finalize().to_le_bytes()
+}
+
+pub(super) fn compress(bytes: &[u8]) -> Result<Vec<u8>> {
+    zstd::bulk::compress(bytes, LEVEL).map_err(|error| Error::internal(format!("cannot compress: {error}")))
+}
+
+pub(super) fn expand(key: &str, compressed: &[u8]) -> Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let decoder = zstd::stream::read::Decoder::with_buffer(compressed);
+    let read = decoder.and_then(|decoder| decoder.take(EXPANDED_BYTES_MAX).read_to_end(&mut bytes));
+    read.map_err(|error| damaged(key, format!("cannot be expanded: {error}")))?;
+    Ok(bytes)
+}

@@ -1,0 +1,21 @@
+//! The archive: the operations, metadata and definitions of a cluster in a repository. `docs/internals/archive.md` has the design.
+//!
+//! - *What it is*: the stored [`format`](mod@format), its writer, and the requests that start and stop it.
+//! - *Types to know*: [`format::Mark`], [`format::Catalogue`], [`format::Shelf`], [`status::Status`].
+//! - **Invariants**: a mark is written after everything that it names. No key is written twice. A cluster writes only its own timeline.
+//!   No write waits for the repository.
+//! - *How it fails*: the writer tries again, and its next mark tells of the gap. A reader names the object that is damaged or missing.
+//! - *How it is tested*: the format and the decisions by tables, the whole with real clusters in `cluster-tests`.
+#![warn(missing_docs)]
+
+pub mod format;
+pub mod status;
+
+use tandem_action::ask::Handler;
+use tandem_following::CcrServices;
+
+/// The handlers of this crate's requests, for the gRPC method `AskReplication`.
+pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS];
+
+/// Starts the background tasks.
+pub fn start(_services: &CcrServices) {}

@@ -1,0 +1,132 @@
+//! How the archive of this cluster stands. The answer comes from the memory of the cluster manager, never from the repository.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_action::ask::ask;
+use tandem_common::{Context, Error};
+use tandem_following::CcrServices;
+use tandem_state::archive::{ArchiveConfig, Check};
+
+/// How long the cluster manager may take to answer.
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+
+/// How the archive stands.
+#[derive(Clone, Debug)]
+pub struct Status {
+    /// In one word.
+    pub phase: Phase,
+    /// Its settings; `None` if it was never started. They hold the key.
+    pub config: Option<ArchiveConfig>,
+    /// The id of the key.
+    pub key_id: Option<String>,
+    /// What its writer knows. It is empty unless this cluster writes.
+    pub progress: Progress,
+    /// The outcome of the last check.
+    pub last_check: Option<Check>,
+}
+
+/// The state of the archive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Phase {
+    /// It was never started.
+    Off,
+    /// It was stopped.
+    Stopped,
+    /// The leader of this cluster writes it. This one goes on when it is promoted.
+    Standby,
+    /// No mark has had every index yet.
+    Starting,
+    /// The newest mark has every index.
+    Running,
+    /// Marks are written, but the newest lacks an index.
+    Incomplete,
+    /// The last attempt to write a mark has failed.
+    Failing,
+}
+
+/// What the writer knows. Times are epoch milliseconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// The timeline that it writes.
+    pub timeline: Option<String>,
+    /// The number of the newest mark.
+    pub mark: Option<u64>,
+    /// The oldest time that has not expired.
+    pub restorable_from_millis: Option<i64>,
+    /// The newest time to which every index can be restored. It advances in an idle cluster too.
+    pub restorable_to_millis: Option<i64>,
+    /// The indices that the newest mark lacks, by name, each with the reason.
+    pub lacking: BTreeMap<String, String>,
+    /// The latest gaps that this cluster manager knows of, oldest first: from, to and why.
+    pub gaps: Vec<(i64, i64, String)>,
+    /// Why the last attempt has failed.
+    pub error: Option<String>,
+    /// Why the last attempt to store a base, or to remove what has expired, has failed.
+    pub warning: Option<String>,
+    /// How many bases are being stored.
+    pub bases_running: usize,
+    /// The size of the bases of the newest mark.
+    pub base_bytes: u64,
+    /// How many operations a restore of the newest mark replays.
+    pub replay_operations: u64,
+}
+
+impl Phase {
+    /// Returns its name in the REST API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Off => "off",
+            Self::Stopped => "stopped",
+            Self::Standby => "standby",
+            Self::Starting => "starting",
+            Self::Running => "running",
+            Self::Incomplete => "incomplete",
+            Self::Failing => "failing",
+        }
+    }
+}
+
+/// The progress of the writer on this node.
+#[derive(Default)]
+pub(crate) struct Published(pub(crate) parking_lot::Mutex<Progress>);
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// What the writer on the cluster manager knows.
+    GetProgress -> Progress, "Archive/Progress" => "Archive/Progress" { Ok(services.memory::<Published>().0.lock().clone()) }
+}
+
+/// Returns how the archive stands. A cluster manager that does not answer is reported as a failure of the archive.
+#[tandem_common::boxed]
+pub async fn get(services: &CcrServices, context: &Context) -> Status {
+    let state = services.cluster.state();
+    let config = state.archive.config.clone();
+    let (phase, progress) = match &config {
+        None => (Phase::Off, Progress::default()),
+        Some(config) if !config.is_on => (Phase::Stopped, Progress::default()),
+        Some(_) if state.written_archive().is_none() => (Phase::Standby, Progress::default()),
+        Some(_) => {
+            let asked = match services.cluster.manager() {
+                Some(manager) => ask(services, context, &manager.id, GetProgress, ASK_LIMIT).await,
+                None => Err(Error::unreachable("there is no cluster manager".to_owned())),
+            };
+            let progress = asked.unwrap_or_else(|error| Progress { error: Some(error.to_string()), ..Progress::default() });
+            (progress.phase(), progress)
+        }
+    };
+    let key_id = config.as_ref().and_then(|config| crate::format::Key::parse(&config.key.0).ok()).map(|key| key.id());
+    Status { phase, config, key_id, progress, last_check: state.archive.last_check.clone() }
+}
+
+impl Progress {
+    fn phase(&self) -> Phase {
+        match (&self.error, self.restorable_to_millis) {
+            (Some(_), _) => Phase::Failing,
+            (None, None) => Phase::Starting,
+            (None, Some(_)) if self.lacking.is_empty() => Phase::Running,
+            (None, Some(_)) => Phase::Incomplete,
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Starts, stops and changes the archive. The submitter has already validated the settings.
+
+use super::Facts;
+use crate::ClusterState;
+use crate::archive::{Archive, ArchiveConfig, Check, CurrentTimeline, KeyText, Succession};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::{Error, IndexUuid, Result};
+
+/// The longest time for which a shorter retention removes nothing.
+const SHORTENING_GRACE: Duration = Duration::from_secs(24 * 3_600);
+
+/// Changes the archive.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum ArchiveCommand {
+    /// Starts it, or changes its settings.
+    Start(StartArchive),
+    /// Stops it. Its settings and its timeline stay.
+    Stop,
+    /// Records that this cluster writes the timeline `id`. Refused unless the present one is `after`.
+    BeginTimeline {
+        /// The id of the new timeline.
+        id: String,
+        /// The timeline that the writer has seen.
+        after: Option<CurrentTimeline>,
+    },
+    /// Names the closed indices whose stores the archive needs.
+    KeepOpen(BTreeSet<IndexUuid>),
+    /// Records the outcome of a check.
+    NoteCheck(Check),
+}
+
+/// The settings to start with. [`ArchiveConfig`] explains them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StartArchive {
+    /// The name of the repository.
+    pub repository: String,
+    /// The time between two marks.
+    pub interval: Duration,
+    /// How far back a restore can go.
+    pub retention: Duration,
+    /// The time between two checks.
+    pub check_every: Option<Duration>,
+    /// The key.
+    pub key: KeyText,
+    /// Whether to begin a timeline even if the present one could be continued.
+    pub new_timeline: bool,
+    /// The timeline that this cluster was restored from. It counts only if the cluster has written none.
+    pub restored_from: Option<String>,
+}
+
+impl ArchiveCommand {
+    pub(super) fn apply(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
+        let mut archive = Archive::clone(&state.archive);
+        match self {
+            Self::Start(start) => {
+                state.snapshots.repository(&start.repository)?;
+                // A check says nothing about another repository.
+                archive.last_check.take_if(|_| archive.config.as_ref().is_none_or(|config| config.repository != start.repository));
+                archive.config = Some(start.config(archive.config.as_ref(), facts));
+            }
+            Self::Stop => {
+                started(&mut archive)?.is_on = false;
+                archive.kept_open.clear();
+            }
+            Self::BeginTimeline { id, after } => {
+                let config = started(&mut archive)?;
+                if config.timeline != *after || state.written_archive().is_none() {
+                    return Err(Error::IllegalState { reason: "the archive has changed meanwhile".into() });
+                }
+                config.timeline = Some(CurrentTimeline { id: id.clone(), cluster_uuid: state.cluster_uuid.clone(), ended: None });
+            }
+            Self::KeepOpen(indices) => archive.kept_open.clone_from(indices),
+            Self::NoteCheck(check) => archive.last_check = Some(check.clone()),
+        }
+        state.archive = Arc::new(archive);
+        Ok(())
+    }
+}
+
+impl StartArchive {
+    fn config(&self, before: Option<&ArchiveConfig>, facts: &Facts) -> ArchiveConfig {
+        let origin = |id: &String| CurrentTimeline { id: id.clone(), cluster_uuid: String::new(), ended: Some(Succession::Copy) };
+        let mut timeline = before.and_then(|before| before.timeline.clone()).or_else(|| self.restored_from.as_ref().map(origin));
+        if let Some(timeline) = timeline.as_mut().filter(|_| self.new_timeline) {
+            timeline.ended.get_or_insert(Succession::Renewal);
+        }
+        let kept_until = |before: &ArchiveConfig| {
+            let grace = if self.retention < before.retention { before.retention.min(SHORTENING_GRACE) } else { Duration::ZERO };
+            before.kept_until_millis.max(facts.at_millis.saturating_add(grace.as_millis() as i64))
+        };
+        ArchiveConfig {
+            repository: self.repository.clone(),
+            is_on: true,
+            interval: self.interval,
+            retention: self.retention,
+            kept_until_millis: before.map_or(0, kept_until),
+            check_every: self.check_every,
+            key: self.key.clone(),
+            timeline,
+        }
+    }
+}
+
+fn started(archive: &mut Archive) -> Result<&mut ArchiveConfig> {
+    archive.config.as_mut().ok_or_else(|| Error::ResourceNotFound { reason: "this cluster has no archive".into() })
+}
+
+/// Stops the archive of a copy of a cluster, and keeps it from ever continuing the timeline of the original.
+pub(super) fn leave_to_original(state: &mut ClusterState) {
+    if let Some(config) = &mut Arc::make_mut(&mut state.archive).config {
+        config.is_on = false;
+        config.timeline.iter_mut().for_each(|timeline| timeline.ended = Some(Succession::Copy));
+    }
+}
