@@ -8,14 +8,18 @@
 //! - *How it is tested*: the format and the decisions by tables, the whole with real clusters in `cluster-tests`.
 #![warn(missing_docs)]
 
+pub mod control;
 pub mod format;
 pub mod status;
+pub mod write;
 
 use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.
-pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS];
+pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS, write::requests::HANDLERS];
 
 /// Starts the background tasks.
-pub fn start(_services: &CcrServices) {}
+pub fn start(services: &CcrServices) {
+    write::start(services);
+}

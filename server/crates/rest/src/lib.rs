@@ -9,6 +9,7 @@
 //! - *How it is tested*: parsing and rendering by unit tests, the router in process.
 #![warn(missing_docs)]
 
+mod archive;
 mod cat;
 mod certificates;
 mod cluster;
@@ -112,6 +113,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Index state management", lifecycle::routes()),
         ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
+        ("Archive", archive::routes()),
         ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),
         ("Cat", cat::routes()),

@@ -153,6 +153,11 @@ impl Catalogue {
         mark.events.iter().for_each(|event| event.add_to(&mut self.events));
     }
 
+    /// Whether it lacks no index.
+    pub fn is_whole(&self) -> bool {
+        self.positions.values().all(|position| position.lacks.is_none())
+    }
+
     /// Iterates over the shards of all indices.
     pub fn shards(&self) -> impl Iterator<Item = (&IndexUuid, u32, &ShardLog, ShardPosition)> {
         let indices = self.logs.iter().filter_map(|(uuid, logs)| Some((uuid, logs, self.positions.get(uuid)?)));

@@ -62,7 +62,7 @@ pub fn marks(timeline: &str, hour: i64) -> String {
     format!("{ARCHIVE}{timeline}/marks/{}/", hour_name(hour))
 }
 
-/// Returns the folder of the packs that were begun while the newest mark was of this hour.
+/// Returns the folder of the packs of the marks of an hour.
 pub fn packs(timeline: &str, hour: i64) -> String {
     format!("{ARCHIVE}{timeline}/packs/{}/", hour_name(hour))
 }

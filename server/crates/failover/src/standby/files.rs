@@ -1,7 +1,7 @@
 //! The analysis files of a standby group: the leader reads them from its node, and the standby's nodes find them in the cluster state.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::admin::synonym_level;
 use tandem_analysis::{AnalyzerRegistry, FileCopy, has_word_file, read_word_file, set_file_copies};
@@ -70,8 +70,13 @@ fn build(state: &ClusterState, settings: &Settings, incoming: BTreeMap<String, A
 /// then names it as the reason why it does not follow an index.
 pub(super) fn read(state: &ClusterState, group: &Group) -> BTreeMap<String, Arc<str>> {
     let members = state.indices.values().filter(|index| group.covers(index));
+    read_files(state.analysis_files_named(members.map(|index| &*index.settings)))
+}
+
+/// Reads the analysis files at these paths, except those that are too large or cannot be read. Blocks.
+pub fn read_files(paths: BTreeSet<String>) -> BTreeMap<String, Arc<str>> {
     let (mut files, mut room) = (BTreeMap::new(), TOTAL_BYTES_MAX);
-    for path in state.analysis_files_named(members.map(|index| &*index.settings)) {
+    for path in paths {
         match read_word_file(&path, room.min(FILE_BYTES_MAX)) {
             Ok(text) => {
                 room = room.saturating_sub(text.len() as u64);

@@ -10,7 +10,7 @@ mod take;
 
 pub(crate) use checks::{check_cluster, check_options, check_request};
 pub(crate) use files::check_with_copies;
-pub use files::offer_file_copies;
+pub use files::{offer_file_copies, read_files};
 pub(crate) use serve::{Offer, check_caller};
 pub(crate) use take::{ask, log_replaced, plan, read};
 

@@ -278,15 +278,12 @@ impl Store for Folder {
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
         let prefix = folder.to_owned();
-        self.moving(
-            if folder.starts_with(DATA) || (folder.starts_with(ARCHIVE) && folder.ends_with("/bases/")) { DATA_LISTING_BYTES } else { 0 },
-            folder,
-            move |path| {
-                let mut found = Vec::new();
-                walk(&path, &prefix, 0, &mut found)?;
-                Ok(found)
-            },
-        )
+        let has_shard_files = folder.starts_with(DATA) || (folder.starts_with(ARCHIVE) && folder.ends_with("/bases/"));
+        self.moving(if has_shard_files { DATA_LISTING_BYTES } else { 0 }, folder, move |path| {
+            let mut found = Vec::new();
+            walk(&path, &prefix, 0, &mut found)?;
+            Ok(found)
+        })
     }
 
     fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {

@@ -1,0 +1,129 @@
+//! Starts and stops the archive. Both need a full administrator: the archive takes every document and password hash, and whoever can
+//! delete data must not also be able to end it.
+
+use crate::format::{Key, Shelf};
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+use tandem_action::security::caller::require_full_admin;
+use tandem_action::snapshots::repositories;
+use tandem_common::units::format_time;
+use tandem_common::{Context, Error, Result, feature_level};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::archive::KeyText;
+use tandem_state::command::Command;
+use tandem_state::command::archive::{ArchiveCommand, StartArchive};
+
+const DAY: u64 = 24 * 3_600;
+const DEFAULT_INTERVAL: Duration = Duration::from_secs(1);
+const DEFAULT_RETENTION: Duration = Duration::from_secs(7 * DAY);
+const DEFAULT_CHECK_EVERY: Duration = Duration::from_secs(DAY);
+const INTERVALS: RangeInclusive<Duration> = Duration::from_millis(100)..=Duration::from_secs(300);
+/// The bounds of the retention, and of the time between checks.
+const PERIODS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(3_650 * DAY);
+
+/// A request to start the archive, or to change it. What it leaves out stays as it is.
+#[derive(Clone, Debug, Default)]
+pub struct StartRequest {
+    /// The name of the repository.
+    pub repository: Option<String>,
+    /// The time between two marks.
+    pub interval: Option<Duration>,
+    /// How far back a restore can go.
+    pub retention: Option<Duration>,
+    /// The time between two checks; `Some(None)` for none.
+    pub check_every: Option<Option<Duration>>,
+    /// The key.
+    pub key: Option<KeyText>,
+    /// Whether to begin a timeline, with bases of its own.
+    pub new_timeline: bool,
+    /// Whether only to check the request and the repository.
+    pub dry_run: bool,
+}
+
+/// What was started, or would be.
+#[derive(Clone, Debug)]
+pub struct Started {
+    /// The settings.
+    pub settings: StartArchive,
+    /// The id of the key; `None` in a dry run that would make one.
+    pub key_id: Option<String>,
+    /// The key, if this request has made it. No other response shows it.
+    pub made_key: Option<KeyText>,
+    /// How many timelines the repository had.
+    pub timelines: usize,
+    /// The ids of the other keys that they have.
+    pub other_key_ids: BTreeSet<String>,
+}
+
+/// Starts the archive, or changes its settings.
+///
+/// # Errors
+/// The caller is no full administrator; this cluster is a standby; a setting is out of range; not every node can write the repository.
+#[tandem_common::boxed]
+pub async fn start(services: &CcrServices, context: &Context, request: StartRequest) -> Result<Started> {
+    require_full_admin(services, context, "starting the archive")?;
+    let state = services.cluster.read_index(context).await?;
+    state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
+    state.refuse_on_standby("the archive")?;
+    let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
+    let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());
+    let settings = settings_of(&state, &request, key.text())?;
+    let repository = services.repositories.get(&state, &settings.repository).await?;
+    repository.require_writable("cannot archive to a readonly repository")?;
+    repositories::verify(services, context, &settings.repository).await?;
+    let (shelves, mut other_key_ids) = (Shelf::all(&repository).await?, BTreeSet::new());
+    for shelf in &shelves {
+        // A damaged timeline is no reason to go without an archive.
+        other_key_ids.extend(shelf.describe().await.ok().map(|timeline| timeline.key_id).filter(|id| *id != key.id()));
+    }
+    if !request.dry_run {
+        submit(services, context, ArchiveCommand::Start(settings.clone())).await?;
+    }
+    let key_id = (!is_made || !request.dry_run).then(|| key.id());
+    let made_key = (is_made && !request.dry_run).then(|| key.text());
+    Ok(Started { settings, key_id, made_key, timelines: shelves.len(), other_key_ids })
+}
+
+/// Stops the archive. Nothing is deleted, and a later start goes on in the same timeline.
+///
+/// # Errors
+/// The caller is no full administrator; this cluster is a standby, or has never had an archive.
+#[tandem_common::boxed]
+pub async fn stop(services: &CcrServices, context: &Context) -> Result<()> {
+    require_full_admin(services, context, "stopping the archive")?;
+    submit(services, context, ArchiveCommand::Stop).await
+}
+
+/// Commits a command with a fresh timeout, because the repository may have used up the request's.
+async fn submit(services: &CcrServices, context: &Context, command: ArchiveCommand) -> Result<()> {
+    services.cluster.submit(&context.within(context.timeout), Command::Archive(Box::new(command))).await.map(drop)
+}
+
+fn settings_of(state: &ClusterState, request: &StartRequest, key: KeyText) -> Result<StartArchive> {
+    let present = state.archive.config.as_ref();
+    let repository = request.repository.as_ref().or(present.map(|config| &config.repository));
+    let restored_from = None;
+    let settings = StartArchive {
+        repository: repository.ok_or_else(|| Error::illegal_argument("the body lacks [repository]"))?.clone(),
+        interval: request.interval.or(present.map(|config| config.interval)).unwrap_or(DEFAULT_INTERVAL),
+        retention: request.retention.or(present.map(|config| config.retention)).unwrap_or(DEFAULT_RETENTION),
+        check_every: request.check_every.or(present.map(|config| config.check_every)).unwrap_or(Some(DEFAULT_CHECK_EVERY)),
+        key,
+        new_timeline: request.new_timeline,
+        restored_from,
+    };
+    check_range("interval", settings.interval, &INTERVALS)?;
+    check_range("retention", settings.retention, &PERIODS)?;
+    settings.check_every.map_or(Ok(()), |time| check_range("check_every", time, &PERIODS))?;
+    Ok(settings)
+}
+
+fn check_range(name: &str, time: Duration, range: &RangeInclusive<Duration>) -> Result<()> {
+    if range.contains(&time) {
+        return Ok(());
+    }
+    let (least, most) = (format_time(*range.start()), format_time(*range.end()));
+    Err(Error::illegal_argument(format!("[{name}] must be between [{least}] and [{most}], but was [{}]", format_time(time))))
+}

@@ -1,0 +1,155 @@
+//! The end of the chain of marks that a writer extends, and the making of the next one. Pure.
+
+use super::draft::number_after;
+use super::moment::Confirmed;
+use super::retention::raise_floor;
+use crate::format::{Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack};
+use crate::status::Progress;
+use std::time::Duration;
+use tandem_state::archive::ArchiveConfig;
+
+/// How often an idle cluster writes a mark, which shows that its timeline is alive.
+pub(super) const IDLE_INTERVAL: Duration = Duration::from_secs(60);
+/// A full mark comes at least after this many, which bounds the reads that opening a mark takes.
+const FULL_EVERY: u64 = 600;
+/// A mark that is this late, beyond two intervals, has a gap before it.
+const LATE_MAX: Duration = Duration::from_secs(2);
+/// How many gaps the status shows.
+const GAPS_MAX: usize = 20;
+
+/// What a writer knows of its newest mark.
+#[derive(Default)]
+pub(super) struct Chain {
+    pub(super) catalogue: Catalogue,
+    pub(super) newest: Option<MarkId>,
+    newest_full: Option<MarkId>,
+    pub(super) floor: Option<MarkId>,
+    /// Whether this writer has written a mark. Its first is a full one, by which a rival notices it.
+    has_written: bool,
+    /// The last time at which the cluster was seen to be as the newest mark says.
+    held_until_millis: i64,
+    /// The same for the last mark that had every index.
+    whole_until_millis: Option<i64>,
+    gaps: Vec<(i64, i64, String)>,
+}
+
+/// What a round has found and written.
+pub(super) struct News {
+    /// Its floors are those of the previous mark.
+    pub(super) catalogue: Catalogue,
+    pub(super) packs: Vec<Pack>,
+    pub(super) events: Vec<EventKind>,
+    /// The reason for a gap, if there turns out to be one.
+    pub(super) obstacle: String,
+    /// A random number for the key.
+    pub(super) tag: u32,
+}
+
+impl Chain {
+    /// Goes on from a mark that another writer has left.
+    pub(super) fn after(mark: &Mark, catalogue: Catalogue) -> Self {
+        let lacks = catalogue.positions.values().filter_map(|position| position.lacks.as_ref());
+        let whole_until_millis = lacks.filter_map(|lack| lack.whole_at).map(|id| id.at_millis).min();
+        let mut chain = Self { whole_until_millis, ..Self::default() };
+        mark.earlier_events.iter().chain(&catalogue.events).for_each(|event| chain.note_gap(event));
+        chain.move_to(mark, catalogue);
+        chain
+    }
+
+    /// Returns the time of a mark whose moment was at `at_millis`. It is later if the clock has gone back.
+    pub(super) fn time_for(&self, at_millis: i64) -> i64 {
+        self.newest.map_or(at_millis, |newest| at_millis.max(newest.at_millis + 1))
+    }
+
+    /// Whether a catalogue says nothing new.
+    pub(super) fn has(&self, catalogue: &Catalogue) -> bool {
+        catalogue.changes_from(&self.catalogue) == Changes::default()
+    }
+
+    /// Records that the cluster was still as the newest mark says.
+    pub(super) fn note_held(&mut self, at_millis: i64) {
+        self.held_until_millis = at_millis;
+        if self.catalogue.is_whole() {
+            self.whole_until_millis = Some(at_millis);
+        }
+    }
+
+    /// Returns the next mark, with its catalogue.
+    pub(super) fn next(&self, confirmed: &Confirmed, config: &ArchiveConfig, news: News) -> (Mark, Catalogue) {
+        let News { mut catalogue, packs, mut events, obstacle, tag } = news;
+        let (number, at_millis) = (number_after(self.newest), self.time_for(confirmed.view.at_millis));
+        let since = |millis: i64| Duration::from_millis(u64::try_from(at_millis.saturating_sub(millis)).unwrap_or(0));
+        let mut id = MarkId { number, at_millis, tag, is_full: false };
+        let is_due =
+            |full: MarkId| full.hour() != id.hour() || number >= full.number + FULL_EVERY || since(full.at_millis) >= config.retention / 2;
+        let is_first_whole = catalogue.floors.is_empty() && catalogue.is_whole();
+        id.is_full = !self.has_written || is_first_whole || self.newest_full.is_none_or(is_due);
+        // If nothing has changed, as when an idle cluster gets another cluster manager, a short silence has hidden nothing.
+        let patience = 2 * config.interval + if self.has(&catalogue) { 2 * IDLE_INTERVAL } else { LATE_MAX };
+        let is_late = self.newest.is_some() && since(self.held_until_millis) > patience;
+        let gap = is_late.then_some(Gap { from_millis: self.held_until_millis, reason: obstacle });
+        events.extend(gap.clone().map(EventKind::Gap));
+        let events: Vec<Event> = events.into_iter().filter_map(|kind| Some(Event { before: self.newest?, at_millis, kind })).collect();
+        let floor = raise_floor(&mut catalogue, id, self.floor, config);
+        let (changes, earlier_events) = if id.is_full {
+            (catalogue.changes_from(&Catalogue::default()), self.catalogue.events.clone())
+        } else {
+            catalogue.events.clone_from(&self.catalogue.events);
+            (catalogue.changes_from(&self.catalogue), Vec::new())
+        };
+        events.iter().for_each(|event| event.add_to(&mut catalogue.events));
+        let state = &confirmed.view.state;
+        let mark = Mark {
+            id,
+            previous: self.newest,
+            previous_full: self.newest_full,
+            floor,
+            gap,
+            is_moment: confirmed.is_moment,
+            feature_level: state.feature_level,
+            state: state.position(),
+            changes,
+            packs,
+            events,
+            earlier_events,
+        };
+        (mark, catalogue)
+    }
+
+    /// Records that the next mark is written.
+    pub(super) fn extend(&mut self, mark: &Mark, catalogue: Catalogue) {
+        self.has_written = true;
+        mark.events.iter().for_each(|event| self.note_gap(event));
+        self.move_to(mark, catalogue);
+    }
+
+    fn move_to(&mut self, mark: &Mark, catalogue: Catalogue) {
+        self.newest_full = if mark.id.is_full { Some(mark.id) } else { mark.previous_full };
+        (self.newest, self.floor, self.catalogue) = (Some(mark.id), mark.floor, catalogue);
+        self.note_held(mark.id.at_millis);
+    }
+
+    fn note_gap(&mut self, event: &Event) {
+        if let EventKind::Gap(gap) = &event.kind {
+            self.gaps.push((gap.from_millis, event.at_millis, gap.reason.clone()));
+            self.gaps.drain(..self.gaps.len().saturating_sub(GAPS_MAX));
+        }
+    }
+
+    /// Returns what the status shows of the chain.
+    pub(super) fn progress(&self) -> Progress {
+        let catalogue = &self.catalogue;
+        let lacks =
+            catalogue.positions.iter().filter_map(|(uuid, position)| Some((catalogue.indices.get(uuid)?, position.lacks.as_ref()?)));
+        Progress {
+            mark: self.newest.map(|newest| newest.number),
+            restorable_from_millis: catalogue.floors.first().map(|first| first.at_millis),
+            restorable_to_millis: self.whole_until_millis.filter(|_| !catalogue.floors.is_empty()),
+            lacking: lacks.map(|(index, lack)| (index.name.clone(), lack.reason.clone())).collect(),
+            gaps: self.gaps.clone(),
+            base_bytes: catalogue.shards().filter_map(|(_, _, log, _)| log.base.files()).map(|base| base.bytes).sum(),
+            replay_operations: catalogue.shards().map(|(_, _, log, position)| super::bases::replayed(log, position)).sum(),
+            ..Progress::default()
+        }
+    }
+}

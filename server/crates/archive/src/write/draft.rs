@@ -1,0 +1,201 @@
+//! Decides what the next mark says of each index, and which operations it needs for that. Pure.
+
+use super::moment::{View, archived};
+use super::requests::{Seen, Wanted};
+use crate::format::{Base, Catalogue, Lack, MarkId, Pack, Position, ShardLog, ShardPosition, StoredBase};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tandem_common::{IndexUuid, NodeId, SeqNo, planted};
+use tandem_indices::ShardKey;
+use tandem_state::{IndexMetadata, IndexOrigin};
+
+/// A shard whose translog is whole needs no base, unless it has more operations than this.
+const WHOLE_LOG_MAX: i64 = 100_000;
+
+/// A base that is stored, and that no mark names yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct NewBase {
+    /// The log of its shard when it was begun. It is void if that has changed since.
+    pub(super) replaces: ShardLog,
+    /// The log that begins with it.
+    pub(super) log: ShardLog,
+}
+
+/// The indices of the next mark.
+pub(super) struct Draft<'a> {
+    before: &'a Catalogue,
+    view: &'a View,
+    /// The mark that `before` is of.
+    previous: Option<MarkId>,
+    indices: BTreeMap<IndexUuid, (&'a Arc<IndexMetadata>, Vec<Shard>)>,
+}
+
+struct Shard {
+    log: ShardLog,
+    /// The last operation in the archive.
+    position: ShardPosition,
+    /// The last operation at the time of the view; `None` if the primary has not said.
+    target: Option<SeqNo>,
+    /// Whether it takes no more operations.
+    is_settled: bool,
+}
+
+/// Returns the number of the mark after `previous`.
+pub(super) fn number_after(previous: Option<MarkId>) -> u64 {
+    previous.map_or(1, |previous| previous.number + 1)
+}
+
+/// Whether the archive has all of an index that is closed.
+pub(super) fn has_closed(catalogue: &Catalogue, index: &IndexMetadata) -> bool {
+    catalogue.positions.get(&index.uuid).is_some_and(|position| position.closed == Some(index.settings_version))
+}
+
+impl<'a> Draft<'a> {
+    pub(super) fn new(before: &'a Catalogue, previous: Option<MarkId>, view: &'a View) -> Self {
+        let mut draft = Self { before, view, previous, indices: BTreeMap::new() };
+        for index in archived(&view.state) {
+            let shards = (0..index.number_of_shards()).filter_map(|shard| draft.shard(index, shard)).collect();
+            draft.indices.insert(index.uuid.clone(), (index, shards));
+        }
+        draft
+    }
+
+    fn shard(&self, index: &IndexMetadata, number: u32) -> Option<Shard> {
+        let metadata = index.shards.get(number as usize)?;
+        let log = self.before.logs.get(&index.uuid).and_then(|logs| logs.get(number as usize)).cloned();
+        let known = log.zip(self.before.positions.get(&index.uuid).and_then(|position| position.shards.get(number as usize)).copied());
+        let seen = self.view.seen.get(&(index.uuid.clone(), number)).map(|(_, seen)| seen);
+        // The state is newer than the answer. A primary of another term may have acknowledged writes in between.
+        if let Some(seen) = seen.filter(|seen| seen.primary_term == metadata.primary_term) {
+            let (log, position) = self.continued(known, seen);
+            let target = Some(seen.checkpoint.seq_no).filter(|target| *target >= position.seq_no);
+            return Some(Shard { log, position, target, is_settled: seen.is_settled });
+        }
+        let is_unborn = metadata.in_sync.is_empty() && index.origin == IndexOrigin::Empty;
+        let (log, position) = known.unwrap_or_else(|| {
+            let base = if is_unborn { Base::Empty } else { Base::Awaited(None) };
+            (
+                ShardLog { history: metadata.history.clone(), base, since: self.number(), since_millis: self.view.at_millis },
+                ShardPosition::START,
+            )
+        });
+        let is_settled = has_closed(self.before, index) && !self.view.state.is_replicable(index);
+        let is_known = is_settled || (is_unborn && position == ShardPosition::START);
+        Some(Shard { log, position, target: is_known.then_some(position.seq_no), is_settled })
+    }
+
+    /// Returns the log that a primary goes on with. It is a new one unless the primary has all that the archive lacks.
+    fn continued(&self, known: Option<(ShardLog, ShardPosition)>, seen: &Seen) -> (ShardLog, ShardPosition) {
+        let former = match known {
+            Some((log, position)) => {
+                // An awaited base makes the operations before it useless.
+                let is_unbegun = log.base.checkpoint().is_none() && position == ShardPosition::START;
+                let begins_anew = is_unbegun && (seen.has_whole_log || seen.checkpoint != position);
+                if log.history == seen.history && seen.continues && !begins_anew {
+                    return (log, position);
+                }
+                log.base.files().cloned()
+            }
+            None => None,
+        };
+        let (base, position) = beginning(seen, former);
+        (ShardLog { history: seen.history.clone(), base, since: self.number(), since_millis: self.view.at_millis }, position)
+    }
+
+    fn number(&self) -> u64 {
+        number_after(self.previous)
+    }
+
+    /// Returns the operations that the archive lacks, by the node that has them.
+    pub(super) fn wanted(&self) -> BTreeMap<NodeId, Vec<Wanted>> {
+        let mut by_node = BTreeMap::<NodeId, Vec<Wanted>>::new();
+        for (uuid, (_, shards)) in &self.indices {
+            for (number, shard) in (0u32..).zip(shards) {
+                let Some(last) = shard.target.filter(|target| *target > shard.position.seq_no) else { continue };
+                let key = (uuid.clone(), number);
+                let Some((node, _)) = self.view.seen.get(&key) else { continue };
+                let wanted = Wanted { shard: key, history: shard.log.history.clone(), first: shard.position.seq_no.next(), last };
+                by_node.entry(node.clone()).or_default().push(wanted);
+            }
+        }
+        by_node
+    }
+
+    /// Returns the catalogue with these packs and bases. Its definitions and floors are still the previous ones, and it has no events.
+    pub(super) fn finish(mut self, packs: &[Pack], bases: &BTreeMap<ShardKey, NewBase>) -> Catalogue {
+        let (number, at_millis) = (self.number(), self.view.at_millis);
+        for span in packs.iter().flat_map(Pack::spans) {
+            let Some(shard) = self.shard_mut(&span.index, span.shard) else { continue };
+            if span.first == shard.position.seq_no.next() {
+                if shard.log.base.checkpoint() == Some(shard.position.seq_no) {
+                    (shard.log.since, shard.log.since_millis) = (number, at_millis);
+                }
+                shard.position = ShardPosition { seq_no: span.last, op_term: span.op_term };
+            }
+        }
+        for ((uuid, shard), base) in bases {
+            if let Some(shard) = self.shard_mut(uuid, *shard)
+                && shard.log == base.replaces
+                && base.log.base.checkpoint() <= Some(shard.position.seq_no)
+            {
+                shard.log = base.log.clone();
+            }
+        }
+        let (state, before) = (&self.view.state, self.before);
+        let mut catalogue = Catalogue {
+            streams: state.data_streams.iter().filter(|(name, _)| state.rehearsal_over(name).is_none()).map(cloned).collect(),
+            managed: state.lifecycle.managed.iter().filter(|(uuid, _)| self.indices.contains_key(*uuid)).map(cloned).collect(),
+            definitions: Arc::clone(&before.definitions),
+            secrets: before.secrets.clone(),
+            floors: before.floors.clone(),
+            ..Catalogue::default()
+        };
+        for (uuid, (index, shards)) in &self.indices {
+            catalogue.positions.insert(uuid.clone(), Arc::new(self.position(index, shards)));
+            catalogue.logs.insert(uuid.clone(), Arc::new(shards.iter().map(|shard| shard.log.clone()).collect()));
+            catalogue.indices.insert(uuid.clone(), Arc::clone(*index));
+        }
+        catalogue
+    }
+
+    fn shard_mut(&mut self, index: &IndexUuid, shard: u32) -> Option<&mut Shard> {
+        self.indices.get_mut(index)?.1.get_mut(shard as usize)
+    }
+
+    fn position(&self, index: &IndexMetadata, shards: &[Shard]) -> Position {
+        let reason = (0u32..).zip(shards).find_map(|(number, shard)| Some(format!("shard [{number}] {}", shard.fault()?)));
+        let whole_at =
+            self.before.positions.get(&index.uuid).and_then(|was| was.lacks.as_ref().map_or(self.previous, |lack| lack.whole_at));
+        // A closed index ends at its bases, so that it keeps no pack from expiring.
+        let is_final = |shard: &Shard| shard.is_settled && shard.log.base.checkpoint() == Some(shard.position.seq_no);
+        let is_closed = reason.is_none() && !self.view.state.is_replicable(index) && shards.iter().all(is_final);
+        Position {
+            shards: shards.iter().map(|shard| shard.position).collect(),
+            lacks: reason.map(|reason| Lack { reason, whole_at }),
+            closed: is_closed.then_some(index.settings_version),
+        }
+    }
+}
+
+impl Shard {
+    fn fault(&self) -> Option<&'static str> {
+        match self.target {
+            None => Some("has no active primary"),
+            Some(_) if self.log.base.checkpoint().is_none() => Some("waits for its base"),
+            Some(target) => (target != self.position.seq_no).then_some("has operations that are not in the archive yet"),
+        }
+    }
+}
+
+/// Returns where a new log of a shard begins.
+fn beginning(seen: &Seen, former: Option<StoredBase>) -> (Base, ShardPosition) {
+    planted!(BaseSkipped, return (Base::Empty, seen.checkpoint));
+    if seen.has_whole_log && seen.checkpoint.seq_no.0 < WHOLE_LOG_MAX {
+        return (Base::Empty, ShardPosition::START);
+    }
+    (Base::Awaited(former), seen.checkpoint)
+}
+
+fn cloned<K: Clone, V>((key, value): (&K, &Arc<V>)) -> (K, Arc<V>) {
+    (key.clone(), Arc::clone(value))
+}

@@ -1,0 +1,162 @@
+//! The writer of the archive. The cluster manager runs one round in each interval, and the nodes of the primaries write the packs and
+//! the bases. A new cluster manager goes on from the newest mark in the repository.
+
+mod bases;
+mod chain;
+mod definitions;
+mod draft;
+mod events;
+mod leases;
+mod moment;
+mod primaries;
+pub mod requests;
+mod retention;
+mod round;
+#[cfg(test)]
+mod tests;
+mod timeline;
+
+use crate::status::{Progress, Published};
+use round::{Outcome, Writer};
+use std::time::Duration;
+use tandem_action::ask::{Request, ask};
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Error, NodeId, Reconciler, Result, Subject, log};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::archive::ArchiveCommand;
+use tokio::sync::oneshot::{self, Receiver, error::TryRecvError};
+
+const ACTION: Action = Action("internal:archive/write");
+/// How often a node checks whether it has become the cluster manager, while the archive is on.
+const MANAGER_INTERVAL: Duration = Duration::from_millis(250);
+/// The same while it is off. Its start changes the cluster state, which ends the wait.
+const OFF_INTERVAL: Duration = Duration::from_secs(3_600);
+/// The pause after a round that has failed.
+const FAILURE_PAUSE: Duration = Duration::from_secs(1);
+/// How long the cluster manager may take to confirm its office, or to commit a command.
+const RAFT_LIMIT: Duration = Duration::from_secs(5);
+
+/// Runs the writer whenever this node is the cluster manager of a cluster that archives.
+pub(crate) fn start(services: &CcrServices) {
+    let services = services.clone();
+    services.tasks.spawn("archive-leases", leases::watch(services.clone()));
+    services.tasks.clone().spawn("archive", async move {
+        let mut writers = Reconciler::restarting(&services.tasks, "archive-writer");
+        let reconcile = |state: &ClusterState| {
+            let is_on = state.written_archive().is_some();
+            let is_here = is_on && services.cluster.is_manager();
+            writers.reconcile(is_here.then_some(((), ())), |_, ()| run(services.clone()));
+            if !is_here {
+                publish(&services, Progress::default());
+            }
+            if is_on { MANAGER_INTERVAL } else { OFF_INTERVAL }
+        };
+        services.cluster.for_each_state(reconcile).await;
+    });
+}
+
+async fn run(services: CcrServices) {
+    let mut writer = None;
+    loop {
+        let (began, state) = (clock::now(), services.cluster.state());
+        let Some(config) = state.written_archive().cloned() else { return };
+        drop(state);
+        let outcome = attempt(&services, &mut writer).await;
+        let error = outcome.as_ref().err().map(ToString::to_string);
+        let has_failed_before = services.memory::<Published>().0.lock().error.is_some();
+        if let Some(error) = error.as_ref().filter(|_| !has_failed_before) {
+            log::warn!(repository = config.repository, %error, "the archive is interrupted");
+        }
+        publish(&services, Progress { error, ..writer.as_ref().map(Writer::progress).unwrap_or_default() });
+        let pause = match outcome {
+            Ok(Outcome::Current) => config.interval.saturating_sub(clock::now().saturating_duration_since(began)),
+            Ok(Outcome::Behind) => continue,
+            Err(_) => FAILURE_PAUSE,
+        };
+        // A change of the settings ends the pause. The timeline is the writer's own change.
+        let is_changed = |state: &ClusterState| {
+            state.written_archive().is_none_or(|now| now.interval != config.interval || now.repository != config.repository)
+        };
+        services.cluster.wait_for(&context(pause), |state| is_changed(state).then_some(())).await;
+    }
+}
+
+async fn attempt(services: &CcrServices, writer: &mut Option<Writer>) -> Result<Outcome> {
+    let has_rival = writer.as_ref().is_some_and(Writer::has_rival);
+    if !writer.as_ref().is_some_and(|writer| writer.is_current(&services.cluster.state())) {
+        // Without a writer that knows of the rival, the next attempt would go back to its timeline.
+        writer.take_if(|_| !has_rival);
+        let opened = if has_rival { timeline::leave(services).await } else { timeline::open(services).await };
+        *writer = Some(Writer::new(services.clone(), opened?));
+    }
+    match writer {
+        Some(writer) => writer.round().await,
+        None => Ok(Outcome::Current),
+    }
+}
+
+fn publish(services: &CcrServices, progress: Progress) {
+    *services.memory::<Published>().0.lock() = progress;
+}
+
+fn context(limit: Duration) -> Context {
+    Context::with_timeout(Subject::Node, ACTION, limit)
+}
+
+/// Sends a request, with a time limit that also applies if `node` is this one.
+async fn call<R: Request<Services = CcrServices>>(
+    services: &CcrServices,
+    node: &NodeId,
+    request: R,
+    limit: Duration,
+) -> Result<R::Response> {
+    let context = context(limit);
+    let answer = clock::timeout(limit, ask(services, &context, node, request, limit)).await;
+    answer.unwrap_or_else(|| Err(Error::Timeout { reason: format!("node [{node}] has not answered in time") }))
+}
+
+/// Confirms with a quorum that this node is the cluster manager, and returns its term. The state then has every committed change.
+async fn confirm(services: &CcrServices) -> Result<u64> {
+    let confirmed = clock::timeout(RAFT_LIMIT, services.cluster.confirm_manager()).await;
+    confirmed.unwrap_or_else(|| Err(Error::Timeout { reason: "no quorum has confirmed the cluster manager".into() }))
+}
+
+async fn commit(services: &CcrServices, command: ArchiveCommand) -> Result<()> {
+    services.cluster.submit(&context(RAFT_LIMIT), Command::Archive(Box::new(command))).await.map(drop)
+}
+
+/// Work in a task of its own, where no budget of a request applies. Dropping this value cancels it.
+struct Job<T>(Receiver<Result<T>>);
+
+impl<T: Send + 'static> Job<T> {
+    fn spawn(services: &CcrServices, name: &'static str, work: impl Future<Output = Result<T>> + Send + 'static) -> Self {
+        let ((mut sender, receiver), work) = (oneshot::channel(), Box::pin(work));
+        services.tasks.spawn(name, async move {
+            let outcome = tokio::select! {
+                () = sender.closed() => return,
+                outcome = work => outcome,
+            };
+            sender.send(outcome).ok();
+        });
+        Self(receiver)
+    }
+
+    /// Returns the outcome, once, if the work has ended.
+    fn ended(&mut self) -> Option<Result<T>> {
+        match self.0.try_recv() {
+            Ok(outcome) => Some(outcome),
+            Err(TryRecvError::Empty) => None,
+            Err(TryRecvError::Closed) => Some(Err(interrupted())),
+        }
+    }
+
+    async fn outcome(self) -> Result<T> {
+        self.0.await.unwrap_or_else(|_| Err(interrupted()))
+    }
+}
+
+fn interrupted() -> Error {
+    Error::internal("a task of the archive has ended without a result")
+}

@@ -1,0 +1,106 @@
+//! Reads the global checkpoints of all primaries, one by one or at one instant.
+//!
+//! For a moment every primary holds its checkpoint, a quorum confirms the cluster state, and the holds are released. If no checkpoint has
+//! passed its hold by then, all of them and the state were true together. A primary that does not answer is left out, unlike in the
+//! moment of a group, so that one lost shard does not stop the archive of the others.
+
+use super::requests::{Look, Release, Seen};
+use super::{call, confirm};
+use crate::format::{Catalogue, ShardPosition};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::env::{clock, rng};
+use tandem_common::{NodeId, Result, join_all};
+use tandem_following::CcrServices;
+use tandem_indices::ShardKey;
+use tandem_state::{ClusterState, IndexMetadata};
+
+/// How long a node may take to answer.
+const ASK_LIMIT: Duration = Duration::from_secs(2);
+
+/// The cluster, as far as its primaries have answered.
+pub(super) struct View {
+    pub(super) state: Arc<ClusterState>,
+    pub(super) at_millis: i64,
+    /// The primaries, each with its node.
+    pub(super) seen: BTreeMap<ShardKey, (NodeId, Seen)>,
+}
+
+/// A view whose state a quorum has confirmed after the checkpoints were read.
+pub(super) struct Confirmed {
+    pub(super) view: View,
+    /// The term of this node as the cluster manager.
+    pub(super) term: u64,
+    pub(super) is_moment: bool,
+}
+
+/// Iterates over the indices that the archive takes.
+pub(super) fn archived(state: &ClusterState) -> impl Iterator<Item = &Arc<IndexMetadata>> {
+    state.indices.values().filter(|index| !index.is_branch() && !state.is_retired(index))
+}
+
+/// Reads the checkpoints and holds nothing. That is enough to see that nothing has changed, and which nodes answer.
+#[tandem_common::boxed]
+pub(super) async fn survey(services: &CcrServices, catalogue: &Catalogue) -> View {
+    let (state, at_millis) = (services.cluster.state(), clock::wall_millis());
+    let nodes = state.nodes.keys().cloned().collect();
+    View { seen: look(services, catalogue, &nodes, None).await, state, at_millis }
+}
+
+/// Tries to take a moment with the nodes that have answered `survey`. After `attempts`, returns the last one's checkpoints anyway.
+#[tandem_common::boxed]
+pub(super) async fn take(services: &CcrServices, catalogue: &Catalogue, survey: &View, attempts: u32) -> Result<Confirmed> {
+    let mut nodes = nodes_in(&survey.seen);
+    let mut attempt = 1;
+    loop {
+        let id = rng::next_u64();
+        let seen = look(services, catalogue, &nodes, Some(id)).await;
+        let term = confirm(services).await;
+        let view = View { state: services.cluster.state(), at_millis: clock::wall_millis(), seen };
+        nodes = nodes_in(&view.seen);
+        let releases: Vec<_> = nodes.iter().map(|node| call(services, node, Release(id), ASK_LIMIT)).collect();
+        let is_moment = join_all(releases).await.iter().all(|released| matches!(released, Ok(true)));
+        let term = term?;
+        if is_moment || attempt >= attempts {
+            return Ok(Confirmed { view, term, is_moment });
+        }
+        attempt += 1;
+    }
+}
+
+fn nodes_in(seen: &BTreeMap<ShardKey, (NodeId, Seen)>) -> BTreeSet<NodeId> {
+    seen.values().map(|(node, _)| node.clone()).collect()
+}
+
+async fn look(
+    services: &CcrServices,
+    catalogue: &Catalogue,
+    nodes: &BTreeSet<NodeId>,
+    hold: Option<u64>,
+) -> BTreeMap<ShardKey, (NodeId, Seen)> {
+    let mut by_node = primaries(&services.cluster.state(), catalogue);
+    by_node.retain(|node, _| nodes.contains(node));
+    let asked: Vec<_> =
+        by_node.iter().map(|(node, shards)| call(services, node, Look { shards: shards.clone(), hold }, ASK_LIMIT)).collect();
+    let (answers, mut seen) = (join_all(asked).await, BTreeMap::new());
+    for ((node, shards), answer) in by_node.into_iter().zip(answers) {
+        let answered = shards.into_iter().zip(answer.unwrap_or_default());
+        seen.extend(answered.filter_map(|((key, _), one)| Some((key, (node.clone(), one?)))));
+    }
+    seen
+}
+
+/// Groups the shards with open stores by the node of their primary, each with its position in the archive. Pure.
+fn primaries(state: &ClusterState, catalogue: &Catalogue) -> BTreeMap<NodeId, Vec<(ShardKey, ShardPosition)>> {
+    let mut by_node = BTreeMap::<NodeId, Vec<_>>::new();
+    for index in archived(state) {
+        let position = catalogue.positions.get(&index.uuid);
+        for shard in (0..index.number_of_shards()).filter(|shard| state.needs_open_stores(index, *shard)) {
+            let Some(node) = state.primary_node(&index.uuid, shard) else { continue };
+            let known = position.and_then(|position| position.shards.get(shard as usize)).copied();
+            by_node.entry(node.clone()).or_default().push(((index.uuid.clone(), shard), known.unwrap_or(ShardPosition::START)));
+        }
+    }
+    by_node
+}

@@ -1,0 +1,278 @@
+//! One round of the writer: it looks at the primaries, has their packs written, and then writes the mark.
+//!
+//! A round that fails leaves nothing behind but objects that no mark names. The next one starts over from the newest mark.
+
+use super::bases::Bases;
+use super::chain::{Chain, IDLE_INTERVAL, News};
+use super::definitions::{Collected, Collector};
+use super::draft::{Draft, has_closed, number_after};
+use super::moment::{self, View, archived};
+use super::requests::{PackOrder, Place, Retain, Wanted, WritePack};
+use super::retention::Expiry;
+use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
+use super::{Job, call, commit, events};
+use crate::format::keys::{self, HOUR_MILLIS};
+use crate::format::{Key, MarkId, Pack, Shelf};
+use crate::status::Progress;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::env::rng;
+use tandem_common::{Error, IndexUuid, NodeId, Result, SeqNo, join_all, log};
+use tandem_following::CcrServices;
+use tandem_indices::ShardKey;
+use tandem_state::ClusterState;
+use tandem_state::command::archive::ArchiveCommand;
+
+/// The size at which a pack takes no more operations.
+const PACK_BYTES_MAX: usize = 32 << 20;
+/// The same after a failure, so that a node does not compress its whole backlog again and again for a repository that is away.
+const TRIAL_BYTES_MAX: usize = 256 << 10;
+/// How long a node may take for a pack.
+const PACK_LIMIT: Duration = Duration::from_secs(60);
+/// How often a round tries to take a moment. After a round without one it tries once, because each failure has held up writes.
+const MOMENT_ATTEMPTS: u32 = 3;
+/// How often the nodes are told to move their leases.
+const RETAIN_INTERVAL: Duration = Duration::from_secs(10);
+/// How long they may take for that.
+const RETAIN_LIMIT: Duration = Duration::from_secs(120);
+/// How often the writer looks for the marks of a rival.
+const RIVAL_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How a round has ended.
+pub(super) enum Outcome {
+    /// The next one is due after the interval.
+    Current,
+    /// The next one is due at once.
+    Behind,
+}
+
+/// The writer of one timeline, for one term of the cluster manager.
+pub(super) struct Writer {
+    services: CcrServices,
+    place: Place,
+    shelf: Shelf,
+    key: Key,
+    /// `None` once this node has been the cluster manager in another term, with perhaps another writer in between.
+    term: Option<u64>,
+    chain: Chain,
+    collector: Collector,
+    /// The definitions of the newest mark.
+    definitions: Option<Collected>,
+    bases: Bases,
+    expiry: Expiry,
+    rivals: Rivals,
+    /// When it last wrote a mark.
+    written_at: Option<Instant>,
+    moment_attempts: u32,
+    /// Why no mark was written lately.
+    obstacle: Option<String>,
+    /// Why the last packs were not all written.
+    pack_problem: Option<String>,
+    retaining: Option<(Instant, Job<()>)>,
+}
+
+/// Notices a copy of this cluster that writes the same timeline, by its full marks.
+struct Rivals {
+    /// Full marks up to this number may be of earlier cluster managers.
+    above: u64,
+    /// The later ones that this writer has tried to write.
+    own: BTreeSet<MarkId>,
+    looked_at: Instant,
+    is_found: bool,
+}
+
+impl Writer {
+    pub(super) fn new(services: CcrServices, opened: Opened) -> Self {
+        let Opened { place, shelf, key, term, newest } = opened;
+        let definitions = newest.as_ref().and_then(|(_, catalogue)| Collected::of(catalogue, &key, &place.timeline));
+        let chain = newest.map(|(mark, catalogue)| Chain::after(&mark, catalogue)).unwrap_or_default();
+        Self {
+            collector: Collector::new(key.clone(), place.timeline.clone(), definitions.clone()),
+            rivals: Rivals { above: number_after(chain.newest), own: BTreeSet::new(), looked_at: clock::now(), is_found: false },
+            services,
+            place,
+            shelf,
+            key,
+            term: Some(term),
+            chain,
+            definitions,
+            bases: Bases::default(),
+            expiry: Expiry::default(),
+            written_at: None,
+            moment_attempts: MOMENT_ATTEMPTS,
+            obstacle: None,
+            pack_problem: None,
+            retaining: None,
+        }
+    }
+
+    /// Whether it may go on, rather than look for its timeline anew.
+    pub(super) fn is_current(&self, state: &ClusterState) -> bool {
+        let Some(config) = state.written_archive() else { return false };
+        let is_own = config.timeline.as_ref().is_some_and(|current| current.id == self.place.timeline && current.ended.is_none());
+        let is_there = state.snapshots.repository(&config.repository).is_ok_and(|metadata| **metadata == self.place.metadata);
+        let is_on_time = self.chain.newest.is_none_or(|newest| newest.at_millis <= clock::wall_millis() + AHEAD_MILLIS_MAX);
+        let has_settings = config.repository == self.place.repository && config.key == self.key.text();
+        self.term.is_some() && !self.has_rival() && is_own && is_there && is_on_time && has_settings
+    }
+
+    pub(super) fn has_rival(&self) -> bool {
+        self.rivals.is_found
+    }
+
+    pub(super) fn progress(&self) -> Progress {
+        Progress {
+            timeline: Some(self.place.timeline.clone()),
+            warning: self.pack_problem.clone().or_else(|| self.bases.problem()).or_else(|| self.expiry.problem.clone()),
+            bases_running: self.bases.running(),
+            ..self.chain.progress()
+        }
+    }
+
+    #[tandem_common::boxed]
+    pub(super) async fn round(&mut self) -> Result<Outcome> {
+        let outcome = self.attempt().await;
+        self.obstacle = outcome.as_ref().err().map(ToString::to_string);
+        outcome
+    }
+
+    async fn attempt(&mut self) -> Result<Outcome> {
+        // Before the state is read, so that its mappings cover these bases.
+        self.bases.collect();
+        let survey = moment::survey(&self.services, &self.chain.catalogue).await;
+        let is_idle = self.is_idle(&survey).await?;
+        if is_idle && self.written_at.is_some() {
+            self.chain.note_held(survey.at_millis);
+        }
+        let (view, outcome) = if is_idle && self.written_at.is_some_and(|at| clock::now() <= at + IDLE_INTERVAL) {
+            (survey, Outcome::Current)
+        } else {
+            self.write_mark(&survey).await?
+        };
+        self.tend(&view).await;
+        Ok(outcome)
+    }
+
+    async fn is_idle(&mut self, survey: &View) -> Result<bool> {
+        let definitions = self.collector.collect(&survey.state).await?;
+        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, survey);
+        if !draft.wanted().is_empty() {
+            return Ok(false);
+        }
+        let mut catalogue = draft.finish(&[], &self.bases.stored);
+        definitions.put_into(&mut catalogue);
+        Ok(self.chain.has(&catalogue))
+    }
+
+    #[tandem_common::boxed]
+    async fn write_mark(&mut self, survey: &View) -> Result<(View, Outcome)> {
+        let confirmed = moment::take(&self.services, &self.chain.catalogue, survey, self.moment_attempts).await?;
+        self.moment_attempts = if confirmed.is_moment { MOMENT_ATTEMPTS } else { 1 };
+        self.term = self.term.filter(|term| *term == confirmed.term);
+        let view = &confirmed.view;
+        if !self.is_current(&view.state) {
+            return Err(Error::IllegalState { reason: "the settings of the archive or the cluster manager have changed".into() });
+        }
+        let definitions = self.collector.collect(&view.state).await?;
+        let draft = Draft::new(&self.chain.catalogue, self.chain.newest, view);
+        let (packs, outcome, problem) = self.write_packs(draft.wanted(), view.at_millis).await;
+        let mut catalogue = draft.finish(&packs, &self.bases.stored);
+        definitions.put_into(&mut catalogue);
+        self.pack_problem = problem;
+        let mut events = events::of_indices(&self.chain.catalogue, &catalogue, &packs);
+        events.extend(self.definitions.iter().flat_map(|before| events::of_definitions(before, &definitions)));
+        let silence = if self.written_at.is_some() { "the repository or a node was slow" } else { "the archive was not running" };
+        let obstacle = self.obstacle.clone().unwrap_or_else(|| silence.to_owned());
+        let news = News { catalogue, packs, events, obstacle, tag: rng::next_u64() as u32 };
+        let (mark, catalogue) = self.chain.next(&confirmed, config_of(&view.state)?, news);
+        self.rivals.own.extend(mark.id.is_full.then_some(mark.id));
+        self.shelf.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
+        self.chain.extend(&mark, catalogue);
+        (self.definitions, self.written_at) = (Some(definitions), Some(clock::now()));
+        Ok((confirmed.view, outcome))
+    }
+
+    /// Has each node write one pack. Returns those that are written, and why any is missing or incomplete.
+    async fn write_packs(&self, wanted: BTreeMap<NodeId, Vec<Wanted>>, at_millis: i64) -> (Vec<Pack>, Outcome, Option<String>) {
+        let folder = keys::packs(&self.place.timeline, self.chain.time_for(at_millis).div_euclid(HOUR_MILLIS));
+        let bytes_max = if self.obstacle.is_some() || self.pack_problem.is_some() { TRIAL_BYTES_MAX } else { PACK_BYTES_MAX };
+        let mut asked = Vec::new();
+        for (node, wanted) in &wanted {
+            let key = keys::new_in(&folder, number_after(self.chain.newest));
+            let order = PackOrder { place: self.place.clone(), key, bytes_max, wanted: wanted.clone() };
+            asked.push(call(&self.services, node, WritePack(order), PACK_LIMIT));
+        }
+        let (mut packs, mut outcome, mut problem) = (Vec::new(), Outcome::Current, None);
+        for answer in join_all(asked).await {
+            match answer {
+                Ok(packed) => {
+                    if packed.is_full {
+                        outcome = Outcome::Behind;
+                    }
+                    problem = problem.or(packed.problem);
+                    packs.extend(Some(packed.pack).filter(|pack| !pack.blocks.is_empty()));
+                }
+                Err(error) => problem = Some(error.to_string()),
+            }
+        }
+        (packs, outcome, problem.map(|problem| format!("operations were not written: {problem}")))
+    }
+
+    /// Does what follows from the newest mark. Nothing here fails the round.
+    #[tandem_common::boxed]
+    async fn tend(&mut self, view: &View) {
+        let (catalogue, state) = (&self.chain.catalogue, &view.state);
+        self.bases.reconcile(&self.services, &self.place, (catalogue, number_after(self.chain.newest)), view);
+        if let Some(config) = state.written_archive() {
+            self.expiry.reconcile(&self.services, &self.shelf, self.chain.floor, config.retention);
+        }
+        let closed = archived(state).filter(|index| !state.is_replicable(index) && !has_closed(catalogue, index));
+        let closed: BTreeSet<IndexUuid> = closed.map(|index| index.uuid.clone()).collect();
+        if closed != state.archive.kept_open
+            && let Err(error) = commit(&self.services, ArchiveCommand::KeepOpen(closed)).await
+        {
+            log::debug!(%error, "the closed indices were not opened for the archive");
+        }
+        self.retain(view);
+        self.rivals.look(&self.shelf, self.chain.floor).await;
+    }
+
+    /// Moves the leases of the shards that the archive has caught up with. A new lease further back might be one that a replica cannot keep.
+    fn retain(&mut self, view: &View) {
+        if let Some((at, job)) = &mut self.retaining
+            && (clock::now() < *at + RETAIN_INTERVAL || job.ended().is_none())
+        {
+            return;
+        }
+        let mut by_node = BTreeMap::<NodeId, Vec<(ShardKey, SeqNo)>>::new();
+        for (uuid, shard, _, position) in self.chain.catalogue.shards() {
+            let key = (uuid.clone(), shard);
+            if let Some((node, _)) = view.seen.get(&key).filter(|(_, seen)| seen.checkpoint == position) {
+                by_node.entry(node.clone()).or_default().push((key, position.seq_no.next()));
+            }
+        }
+        let services = self.services.clone();
+        let moving = async move {
+            let asked: Vec<_> = by_node.iter().map(|(node, shards)| call(&services, node, Retain(shards.clone()), RETAIN_LIMIT)).collect();
+            join_all(asked).await.into_iter().collect::<Result<()>>()
+        };
+        self.retaining = Some((clock::now(), Job::spawn(&self.services, "archive-retain", moving)));
+    }
+}
+
+impl Rivals {
+    async fn look(&mut self, shelf: &Shelf, floor: Option<MarkId>) {
+        if clock::now() < self.looked_at + RIVAL_INTERVAL {
+            return;
+        }
+        self.looked_at = clock::now();
+        let above = self.above.max(floor.map_or(0, |floor| floor.number));
+        self.own.retain(|id| id.number > above);
+        let listed = shelf.full_marks().await.unwrap_or_default();
+        self.is_found = listed.iter().any(|id| id.number > above && !self.own.contains(id));
+        if self.is_found {
+            log::warn!(timeline = shelf.timeline, "a copy of this cluster writes its timeline of the archive too, so it begins another");
+        }
+    }
+}

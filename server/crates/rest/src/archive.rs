@@ -1,0 +1,200 @@
+//! Starts, stops and describes the archive of this cluster: `/_plugins/_archive`.
+
+use crate::framework::routes::Route;
+use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::{App, Call};
+use http::Method;
+use serde_json::Value;
+use std::time::Duration;
+use tandem_archive::control::{self, StartRequest, Started};
+use tandem_archive::status::{self, Status};
+use tandem_common::env::clock;
+use tandem_common::units::{format_time, iso_time, parse_time};
+use tandem_common::{Action, Error, Result};
+use tandem_state::archive::{Check, KeyText};
+
+const ARCHIVE: &str = "/_plugins/_archive";
+const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
+
+/// Returns the routes of this module.
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::typed(&[Method::PUT], ARCHIVE, Action("cluster:admin/plugins/archive/start"), CHANGE, start),
+        Route::typed(&[Method::DELETE], ARCHIVE, Action("cluster:admin/plugins/archive/stop"), CHANGE, stop),
+        Route::typed(&[Method::GET], ARCHIVE, Action("cluster:monitor/plugins/archive/status"), &[], get),
+    ]
+}
+
+fn read(body: &Value) -> Result<StartRequest> {
+    let wrong = || {
+        Error::illegal_argument(
+            "the body may only have the texts [repository] and [key], the times [interval], [retention] and [check_every], and the flags \
+             [new_timeline] and [dry_run]",
+        )
+    };
+    let finite = |time: &str, key: &str| parse_time(time, key)?.ok_or_else(|| Error::illegal_argument(format!("[{key}] cannot be [-1]")));
+    let mut request = StartRequest::default();
+    for (key, value) in body.as_object().ok_or_else(wrong)? {
+        match (key.as_str(), value) {
+            ("repository", Value::String(name)) => request.repository = Some(name.clone()),
+            ("key", Value::String(text)) => request.key = Some(KeyText(text.clone())),
+            ("interval", Value::String(time)) => request.interval = Some(finite(time, key)?),
+            ("retention", Value::String(time)) => request.retention = Some(finite(time, key)?),
+            ("check_every", Value::String(time)) => request.check_every = Some(parse_time(time, key)?),
+            ("new_timeline", Value::Bool(flag)) => request.new_timeline = *flag,
+            ("dry_run", Value::Bool(flag)) => request.dry_run = *flag,
+            _ => return Err(wrong()),
+        }
+    }
+    Ok(request)
+}
+
+async fn start(app: App, call: Call) -> Result<Json<ArchiveStartedJson>> {
+    let request = read(&call.required_json()?)?;
+    let dry_run = request.dry_run;
+    let Started { settings, key_id, made_key, timelines, other_key_ids } = control::start(&app.services, &call.context, request).await?;
+    Json::ok(&ArchiveStartedJson {
+        acknowledged: !dry_run,
+        dry_run,
+        repository: settings.repository,
+        interval: format_time(settings.interval),
+        retention: format_time(settings.retention),
+        check_every: period(settings.check_every),
+        key_id,
+        key: made_key.map(|key| key.0),
+        timelines,
+        other_key_ids: other_key_ids.into_iter().collect(),
+    })
+}
+
+async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
+    control::stop(&app.services, &call.context).await?;
+    Json::acknowledged()
+}
+
+async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
+    let Status { phase, config, key_id, progress, last_check } = status::get(&app.services, &call.context).await;
+    // The permission to monitor shows no index that the caller may not see.
+    let sees = |index: &str| tandem_security::access::sees(&app.services.access, &call.context, index);
+    let lacking = progress.lacking.into_iter().filter(|(index, _)| sees(index));
+    let gap = |(from_millis, to_millis, reason): (i64, i64, String)| ArchiveGapJson {
+        from: iso_time(from_millis),
+        to: iso_time(to_millis),
+        from_millis,
+        to_millis,
+        reason,
+    };
+    let config = config.as_ref();
+    Json::ok(&ArchiveStatusJson {
+        state: phase.as_str(),
+        repository: config.map(|config| config.repository.clone()),
+        interval: config.map(|config| format_time(config.interval)),
+        interval_millis: config.map(|config| config.interval.as_millis() as u64),
+        retention: config.map(|config| format_time(config.retention)),
+        check_every: config.map(|config| period(config.check_every)),
+        key_id,
+        timeline: progress.timeline.or_else(|| Some(config?.timeline.as_ref()?.id.clone())),
+        mark: progress.mark,
+        restorable_from: progress.restorable_from_millis.map(iso_time),
+        restorable_from_millis: progress.restorable_from_millis,
+        restorable_to: progress.restorable_to_millis.map(iso_time),
+        restorable_to_millis: progress.restorable_to_millis,
+        behind_millis: progress.restorable_to_millis.map(|millis| clock::wall_since(millis).as_millis() as u64),
+        lacking: lacking.map(|(index, reason)| ArchiveLackJson { index, reason }).collect(),
+        gaps: progress.gaps.into_iter().map(gap).collect(),
+        error: progress.error,
+        warning: progress.warning,
+        bases: ArchiveBasesJson {
+            running: progress.bases_running,
+            size_in_bytes: progress.base_bytes,
+            replay_operations: progress.replay_operations,
+        },
+        last_check: last_check.map(ArchiveLastCheckJson::of),
+    })
+}
+
+fn period(time: Option<Duration>) -> String {
+    time.map_or_else(|| "-1".to_owned(), format_time)
+}
+
+#[response]
+struct ArchiveStartedJson {
+    acknowledged: bool,
+    dry_run: bool,
+    repository: String,
+    interval: String,
+    retention: String,
+    check_every: String,
+    key_id: Option<String>,
+    /// Only if this request has made it. Keep it outside the cluster: no user or secret can be restored without it.
+    key: Option<String>,
+    /// How many timelines the repository had.
+    timelines: usize,
+    /// The other keys that they are sealed with.
+    other_key_ids: Vec<String>,
+}
+
+#[response]
+struct ArchiveStatusJson {
+    state: &'static str,
+    repository: Option<String>,
+    interval: Option<String>,
+    interval_millis: Option<u64>,
+    retention: Option<String>,
+    check_every: Option<String>,
+    key_id: Option<String>,
+    timeline: Option<String>,
+    mark: Option<u64>,
+    restorable_from: Option<String>,
+    restorable_from_millis: Option<i64>,
+    /// The newest time to which every index can be restored.
+    restorable_to: Option<String>,
+    restorable_to_millis: Option<i64>,
+    /// The age of that time.
+    behind_millis: Option<u64>,
+    lacking: Vec<ArchiveLackJson>,
+    gaps: Vec<ArchiveGapJson>,
+    error: Option<String>,
+    warning: Option<String>,
+    bases: ArchiveBasesJson,
+    last_check: Option<ArchiveLastCheckJson>,
+}
+
+#[response]
+struct ArchiveLackJson {
+    index: String,
+    reason: String,
+}
+
+#[response]
+struct ArchiveGapJson {
+    from: String,
+    to: String,
+    from_millis: i64,
+    to_millis: i64,
+    reason: String,
+}
+
+#[response]
+struct ArchiveBasesJson {
+    running: usize,
+    size_in_bytes: u64,
+    replay_operations: u64,
+}
+
+#[response]
+struct ArchiveLastCheckJson {
+    at: String,
+    at_millis: i64,
+    mark: u64,
+    shards: u32,
+    documents: u64,
+    took_millis: u64,
+    problem: Option<String>,
+}
+
+impl ArchiveLastCheckJson {
+    fn of(Check { at_millis, mark, shards, documents, took_millis, problem }: Check) -> Self {
+        Self { at: iso_time(at_millis), at_millis, mark, shards, documents, took_millis, problem }
+    }
+}
