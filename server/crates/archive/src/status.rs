@@ -107,12 +107,16 @@ pub async fn get(services: &CcrServices, context: &Context) -> Status {
         None => (Phase::Off, Progress::default()),
         Some(config) if !config.is_on => (Phase::Stopped, Progress::default()),
         Some(_) if state.written_archive().is_none() => (Phase::Standby, Progress::default()),
-        Some(_) => {
+        Some(config) => {
             let asked = match services.cluster.manager() {
                 Some(manager) => ask(services, context, &manager.id, GetProgress, ASK_LIMIT).await,
                 None => Err(Error::unreachable("there is no cluster manager".to_owned())),
             };
-            let progress = asked.unwrap_or_else(|error| Progress { error: Some(error.to_string()), ..Progress::default() });
+            let mut progress = asked.unwrap_or_else(|error| Progress { error: Some(error.to_string()), ..Progress::default() });
+            // The writer may not have noticed new settings yet.
+            if progress.timeline.as_ref() != config.timeline.as_ref().filter(|current| current.ended.is_none()).map(|current| &current.id) {
+                progress = Progress { error: progress.error, ..Progress::default() };
+            }
             (progress.phase(), progress)
         }
     };

@@ -11,6 +11,7 @@ use tandem_archive::status::{self, Status};
 use tandem_common::env::clock;
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
+use tandem_security::access;
 use tandem_state::archive::{Check, KeyText};
 
 const ARCHIVE: &str = "/_plugins/_archive";
@@ -75,7 +76,7 @@ async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
     let Status { phase, config, key_id, progress, last_check } = status::get(&app.services, &call.context).await;
     // The permission to monitor shows no index that the caller may not see.
-    let sees = |index: &str| tandem_security::access::sees(&app.services.access, &call.context, index);
+    let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
     let lacking = progress.lacking.into_iter().filter(|(index, _)| sees(index));
     let gap = |(from_millis, to_millis, reason): (i64, i64, String)| ArchiveGapJson {
         from: iso_time(from_millis),
@@ -103,7 +104,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         lacking: lacking.map(|(index, reason)| ArchiveLackJson { index, reason }).collect(),
         gaps: progress.gaps.into_iter().map(gap).collect(),
         error: progress.error,
-        warning: progress.warning,
+        warning: progress.warning.filter(|_| access::sees_all(&app.services.access, &call.context)),
         bases: ArchiveBasesJson {
             running: progress.bases_running,
             size_in_bytes: progress.base_bytes,

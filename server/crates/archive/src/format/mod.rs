@@ -18,6 +18,8 @@ pub mod pack;
 pub mod record;
 mod secrets;
 mod shelf;
+#[cfg(test)]
+mod tests;
 
 pub use catalogue::{Base, Catalogue, Changes, Lack, Position, ShardLog, ShardPosition, StoredBase};
 pub use keys::MarkId;

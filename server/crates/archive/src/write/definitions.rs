@@ -78,7 +78,7 @@ fn files(state: &ClusterState) -> BTreeSet<String> {
 }
 
 /// Returns the plain definitions, and the secrets. Blocking.
-fn split(state: &ClusterState) -> (Definitions, Secrets) {
+pub(crate) fn split(state: &ClusterState) -> (Definitions, Secrets) {
     let mut plain = Definitions::of_cluster(state);
     let mut definitions = plain.clone();
     definitions.retain_kinds(&|kind| !is_plain(kind) && kind != Kind::Archive.name());

@@ -153,7 +153,7 @@ impl<'a> Draft<'a> {
         for (uuid, (index, shards)) in &self.indices {
             catalogue.positions.insert(uuid.clone(), Arc::new(self.position(index, shards)));
             catalogue.logs.insert(uuid.clone(), Arc::new(shards.iter().map(|shard| shard.log.clone()).collect()));
-            catalogue.indices.insert(uuid.clone(), Arc::clone(*index));
+            catalogue.indices.insert(uuid.clone(), Arc::clone(index));
         }
         catalogue
     }

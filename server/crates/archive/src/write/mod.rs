@@ -3,11 +3,11 @@
 
 mod bases;
 mod chain;
-mod definitions;
+pub(crate) mod definitions;
 mod draft;
 mod events;
 mod leases;
-mod moment;
+pub(crate) mod moment;
 mod primaries;
 pub mod requests;
 mod retention;
@@ -75,26 +75,19 @@ async fn run(services: CcrServices) {
             Ok(Outcome::Behind) => continue,
             Err(_) => FAILURE_PAUSE,
         };
-        // A change of the settings ends the pause. The timeline is the writer's own change.
-        let is_changed = |state: &ClusterState| {
-            state.written_archive().is_none_or(|now| now.interval != config.interval || now.repository != config.repository)
-        };
+        let is_changed = |state: &ClusterState| state.written_archive() != Some(&config);
         services.cluster.wait_for(&context(pause), |state| is_changed(state).then_some(())).await;
     }
 }
 
-async fn attempt(services: &CcrServices, writer: &mut Option<Writer>) -> Result<Outcome> {
-    let has_rival = writer.as_ref().is_some_and(Writer::has_rival);
-    if !writer.as_ref().is_some_and(|writer| writer.is_current(&services.cluster.state())) {
-        // Without a writer that knows of the rival, the next attempt would go back to its timeline.
-        writer.take_if(|_| !has_rival);
-        let opened = if has_rival { timeline::leave(services).await } else { timeline::open(services).await };
-        *writer = Some(Writer::new(services.clone(), opened?));
+async fn attempt(services: &CcrServices, slot: &mut Option<Writer>) -> Result<Outcome> {
+    if let Some(writer) = slot.as_mut().filter(|writer| writer.is_current(&services.cluster.state())) {
+        return writer.round().await;
     }
-    match writer {
-        Some(writer) => writer.round().await,
-        None => Ok(Outcome::Current),
-    }
+    // A writer that has found a rival stays until it has a successor. Otherwise the next attempt would go back to its timeline.
+    *slot = slot.take().filter(Writer::has_rival);
+    let opened = if slot.is_some() { timeline::leave(services).await? } else { timeline::open(services).await? };
+    slot.insert(Writer::new(services.clone(), opened)).round().await
 }
 
 fn publish(services: &CcrServices, progress: Progress) {

@@ -36,7 +36,7 @@ pub(super) struct Confirmed {
 }
 
 /// Iterates over the indices that the archive takes.
-pub(super) fn archived(state: &ClusterState) -> impl Iterator<Item = &Arc<IndexMetadata>> {
+pub(crate) fn archived(state: &ClusterState) -> impl Iterator<Item = &Arc<IndexMetadata>> {
     state.indices.values().filter(|index| !index.is_branch() && !state.is_retired(index))
 }
 

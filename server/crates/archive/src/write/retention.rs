@@ -121,14 +121,18 @@ async fn remove_ancestors(shelf: &Shelf, floor: MarkId) -> Result<()> {
 #[tandem_common::boxed]
 async fn remove_below(shelf: &Shelf, full_marks: &[MarkId], first: u64, kept: &BTreeSet<String>) -> Result<()> {
     let timeline = &shelf.timeline;
-    let hours: BTreeSet<i64> = full_marks.iter().filter(|full| full.number < first).map(|full| full.hour()).collect();
-    let mut folders: Vec<String> = hours.into_iter().flat_map(|hour| [keys::marks(timeline, hour), keys::packs(timeline, hour)]).collect();
-    folders.extend([keys::bases(timeline), keys::full_marks(timeline)]);
-    for folder in folders {
+    let (mut folders, mut in_use) = (BTreeSet::new(), BTreeSet::new());
+    for full in full_marks {
+        let of_hour = [keys::marks(timeline, full.hour()), keys::packs(timeline, full.hour())];
+        if full.number < first { folders.extend(of_hour) } else { in_use.extend(of_hour) }
+    }
+    for folder in folders.into_iter().chain([keys::bases(timeline), keys::full_marks(timeline)]) {
         let mut expired = shelf.repository.list(&folder).await?;
         expired.retain(|(key, _)| keys::number_in(&folder, key).is_some_and(|number| number < first) && !kept.contains(key));
         let removals: Vec<_> = expired.iter().map(|(key, _)| shelf.repository.remove(key)).collect();
         join_in_batches(REMOVALS_MAX, removals).await.into_iter().collect::<Result<()>>()?;
+        // The folder of an hour that is still written may be empty now, and have a new object when it is removed.
+        expired.retain(|_| !in_use.contains(&folder));
         let emptied: BTreeSet<&str> = expired.iter().filter_map(|(key, _)| Some(key.rsplit_once('/')?.0)).collect();
         for name in emptied {
             shelf.repository.prune(name).await?;

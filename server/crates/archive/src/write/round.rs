@@ -12,7 +12,7 @@ use super::retention::Expiry;
 use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
 use super::{Job, call, commit, events};
 use crate::format::keys::{self, HOUR_MILLIS};
-use crate::format::{Key, MarkId, Pack, Shelf};
+use crate::format::{Catalogue, Key, MarkId, Pack, Shelf};
 use crate::status::Progress;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -227,8 +227,7 @@ impl Writer {
         if let Some(config) = state.written_archive() {
             self.expiry.reconcile(&self.services, &self.shelf, self.chain.floor, config.retention);
         }
-        let closed = archived(state).filter(|index| !state.is_replicable(index) && !has_closed(catalogue, index));
-        let closed: BTreeSet<IndexUuid> = closed.map(|index| index.uuid.clone()).collect();
+        let closed = closed_and_lacking(state, catalogue);
         if closed != state.archive.kept_open
             && let Err(error) = commit(&self.services, ArchiveCommand::KeepOpen(closed)).await
         {
@@ -259,6 +258,11 @@ impl Writer {
         };
         self.retaining = Some((clock::now(), Job::spawn(&self.services, "archive-retain", moving)));
     }
+}
+
+/// Returns the closed indices of which the archive does not have all yet.
+fn closed_and_lacking(state: &ClusterState, catalogue: &Catalogue) -> BTreeSet<IndexUuid> {
+    archived(state).filter(|index| !state.is_replicable(index) && !has_closed(catalogue, index)).map(|index| index.uuid.clone()).collect()
 }
 
 impl Rivals {

@@ -68,6 +68,7 @@ impl Offer {
     pub(crate) async fn into_bytes(mut self, request: &wire::WatchGroupRequest) -> Result<Bytes> {
         let Some((state, _)) = self.source.take() else { return Ok(Bytes::new()) };
         self.definitions.retain_kinds(&|kind| self.digests.get(kind) != request.known_definitions.get(kind));
+        self.definitions.retain_kinds(&|kind| kind != Kind::Archive.name() || request.feature_level >= feature_level::ARCHIVE);
         state.templates.check_follower_level(&self.definitions, request.feature_level)?;
         let level = request.feature_level;
         let is_sent = |kind: Kind| self.digests.get(kind.name()) != request.known_definitions.get(kind.name());

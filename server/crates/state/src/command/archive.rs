@@ -84,7 +84,8 @@ impl StartArchive {
     fn config(&self, before: Option<&ArchiveConfig>, facts: &Facts) -> ArchiveConfig {
         let origin = |id: &String| CurrentTimeline { id: id.clone(), cluster_uuid: String::new(), ended: Some(Succession::Copy) };
         let mut timeline = before.and_then(|before| before.timeline.clone()).or_else(|| self.restored_from.as_ref().map(origin));
-        if let Some(timeline) = timeline.as_mut().filter(|_| self.new_timeline) {
+        let is_elsewhere = before.is_some_and(|before| before.repository != self.repository || before.key != self.key);
+        if let Some(timeline) = timeline.as_mut().filter(|_| self.new_timeline || is_elsewhere) {
             timeline.ended.get_or_insert(Succession::Renewal);
         }
         let kept_until = |before: &ArchiveConfig| {

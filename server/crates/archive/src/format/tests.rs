@@ -1,0 +1,76 @@
+//! The format. The files in `sample` are of format 1: every release must read them, so they never change.
+
+use super::pack::PackWriter;
+use super::{Catalogue, Key, Mark, MarkId, Secrets, Timeline, keys, record};
+use bytes::Bytes;
+use tandem_common::{IndexUuid, PrimaryTerm, SeqNo};
+use tandem_shard::{LoggedKind, LoggedOperation};
+use tandem_state::archive::Succession;
+use tandem_state::definitions::Kind;
+
+const MARK: &[u8] = include_bytes!("sample/mark.bin");
+const MARK_KEY: &str = "tandem/archive/t/marks/2026-12-30T18/000000000002-1798653601000-000000ab";
+const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+
+fn operations() -> Vec<LoggedOperation> {
+    let written = LoggedOperation {
+        seq_no: SeqNo(5),
+        op_term: PrimaryTerm(1),
+        mapping_version: 2,
+        operation_id: 700,
+        version: 1,
+        id: "a".into(),
+        routing: Some("r".into()),
+        fresh: true,
+        kind: LoggedKind::Index { source: Bytes::from_static(br#"{"n":1}"#) },
+    };
+    let (seq_no, op_term, kind) = (SeqNo(6), PrimaryTerm(3), LoggedKind::Delete);
+    let deleted = LoggedOperation { seq_no, op_term, operation_id: 701, version: 2, fresh: false, kind, ..written.clone() };
+    vec![written, deleted]
+}
+
+#[test]
+fn the_sample_of_format_1_is_read() {
+    let (key, uuid) = (Key::parse(KEY).unwrap(), IndexUuid("u".into()));
+    let timeline: Timeline = record::decode(&keys::timeline("t"), include_bytes!("sample/timeline.bin")).unwrap();
+    assert_eq!((timeline.key_id, timeline.parent.unwrap().cause), (key.id(), Succession::Failover));
+    let (mark, mut catalogue): (Mark, _) = (record::decode(MARK_KEY, MARK).unwrap(), Catalogue::default());
+    assert_eq!(MarkId::of_key("t", MARK_KEY), Some(mark.id));
+    catalogue.apply(&mark);
+    assert_eq!((catalogue.logs[&uuid][0].base.checkpoint(), catalogue.positions[&uuid].shards[0].seq_no), (Some(SeqNo(4)), SeqNo(6)));
+    assert!(key.open("t", &catalogue.secrets.unwrap()).unwrap().definitions.get(Kind::User, "kim").is_some());
+    let (pack, bytes) = (&mark.packs[0], include_bytes!("sample/pack.bin"));
+    assert_eq!(pack.blocks[0].decode(&pack.key, &bytes[pack.blocks[0].offset as usize..]), Ok(vec![operations()]));
+}
+
+#[test]
+fn a_record_that_is_changed_cut_or_moved_is_refused_by_its_key() {
+    let is_named = |key: &str, bytes: &[u8]| record::decode::<Mark>(key, bytes).is_err_and(|error| error.to_string().contains(key));
+    for at in 0..MARK.len() {
+        let mut changed = MARK.to_vec();
+        changed[at] ^= 1;
+        assert!(is_named(MARK_KEY, &changed) && is_named(MARK_KEY, &MARK[..at]), "{at}");
+    }
+    assert!(is_named(&MARK_KEY.replace("/t/", "/s/"), MARK));
+}
+
+#[test]
+fn small_shards_share_a_block_that_gives_their_operations_back_or_is_refused() {
+    let mut writer = PackWriter::default();
+    (0..100).for_each(|shard| writer.add(&IndexUuid("u".into()), shard, &operations()).unwrap());
+    let (pack, bytes) = writer.finish("p".into()).unwrap();
+    let [block] = &pack.blocks[..] else { panic!("{pack:?}") };
+    let mut frame = bytes[block.offset as usize..].to_vec();
+    assert_eq!(block.decode("p", &frame), Ok(vec![operations(); 100]));
+    frame[0] ^= 1;
+    assert!(block.decode("p", &frame).unwrap_err().to_string().contains("[p]"));
+}
+
+#[test]
+fn secrets_open_only_with_their_key_and_in_their_timeline() {
+    let (key, secrets) = (Key::random(), Secrets { administrator: Some("hash".into()), ..Secrets::default() });
+    let sealed = key.seal("t", &secrets).unwrap();
+    assert!(Key::parse(&key.text().0).unwrap().open("t", &sealed).unwrap() == secrets);
+    assert!(Key::random().open("t", &sealed).is_err() && key.open("s", &sealed).is_err());
+    assert!(["", "c2hvcnQ=", "not base64"].iter().all(|text| Key::parse(text).is_err()));
+}
