@@ -136,7 +136,7 @@ fn timeline_of(node: &TestNode) -> String {
 
 fn follow_administration(bug: &str) {
     let folder = Folder::new();
-    let mut node = TestNode::new(NODE, "archive", "archive", vec![folder.setting(), "discovery.type=single-node".to_owned()]);
+    let mut node = TestNode::new(NODE, "archive", "archive", vec![folder.setting()]);
     node.set_variable(planted::VARIABLE, bug);
     node.restart();
     assert_eq!(node.must(200, "GET", ARCHIVE, None)["state"], "off");

@@ -22,7 +22,7 @@ pub struct Catalogue {
     pub positions: BTreeMap<IndexUuid, Arc<Position>>,
     /// What each of its shards is rebuilt from.
     pub logs: BTreeMap<IndexUuid, Arc<Vec<ShardLog>>>,
-    /// The place of each index that has a policy in that policy.
+    /// The place of each index that has a policy in that policy, unless it is among the secrets.
     pub managed: BTreeMap<IndexUuid, Arc<ManagedIndex>>,
     /// The data streams, by name.
     pub streams: BTreeMap<String, Arc<DataStream>>,

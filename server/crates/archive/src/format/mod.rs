@@ -25,7 +25,7 @@ pub use catalogue::{Base, Catalogue, Changes, Lack, Position, ShardLog, ShardPos
 pub use keys::MarkId;
 pub use mark::{Event, EventKind, Gap, Mark, Parent, Timeline};
 pub use pack::{Block, Pack, Span};
-pub use secrets::{Key, Sealed, Secrets, is_plain};
+pub use secrets::{Key, Sealed, Secrets, is_plain, names_webhook};
 pub use shelf::Shelf;
 
 use tandem_common::Error;

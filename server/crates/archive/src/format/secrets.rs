@@ -4,20 +4,23 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
-use tandem_common::{Error, Result, Settings};
+use tandem_common::{Error, IndexUuid, Result, Settings};
 use tandem_state::archive::KeyText;
 use tandem_state::definitions::{Definitions, Kind};
+use tandem_state::lifecycle::ManagedIndex;
 use tandem_tls::sha256;
 
 const KEY_BYTES: usize = 32;
 /// How many characters of its digest name a key.
 const ID_LENGTH: usize = 16;
 
-/// The kinds that are not sealed. A snapshot does not hide them either.
-const PLAIN: [Kind; 12] = [
+/// The kinds that are not sealed. Lifecycle policies are not among them, because they may hold the URL of a webhook.
+const PLAIN: [Kind; 11] = [
     Kind::Setting,
     Kind::AnalysisFile,
     Kind::WorkloadGroup,
@@ -26,7 +29,6 @@ const PLAIN: [Kind; 12] = [
     Kind::IngestPipeline,
     Kind::AwaitedPipeline,
     Kind::SearchPipeline,
-    Kind::Policy,
     Kind::ComponentTemplate,
     Kind::IndexTemplate,
     Kind::LegacyTemplate,
@@ -42,6 +44,8 @@ pub struct Secrets {
     pub administrator: Option<Arc<str>>,
     /// The persistent settings that are about the nodes, connections and consents of the cluster.
     pub own_settings: Settings,
+    /// The managed indices whose policy names a webhook. The catalogue has the others.
+    pub managed: BTreeMap<IndexUuid, Arc<ManagedIndex>>,
 }
 
 /// Sealed [`Secrets`]: the nonce, the ciphertext and the tag, in base64.
@@ -55,6 +59,21 @@ pub struct Key([u8; KEY_BYTES]);
 /// Whether definitions of the kind with this name are stored without a seal.
 pub fn is_plain(kind: &str) -> bool {
     PLAIN.iter().any(|plain| plain.name() == kind)
+}
+
+/// Whether an index has its own copy of a policy with a `destination`, whose URL and headers are secrets.
+pub fn names_webhook(managed: &ManagedIndex) -> bool {
+    let mut open = vec![&managed.policy.definition];
+    open.extend(managed.change.iter().map(|change| &change.policy.definition));
+    while let Some(value) = open.pop() {
+        match value {
+            Value::Object(fields) if fields.contains_key("destination") => return true,
+            Value::Object(fields) => open.extend(fields.values()),
+            Value::Array(items) => open.extend(items),
+            _ => {}
+        }
+    }
+    false
 }
 
 impl Key {

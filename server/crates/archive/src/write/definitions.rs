@@ -1,7 +1,7 @@
 //! Collects the definitions of the cluster for a mark, and seals those that may hold secrets.
 
 use super::moment::archived;
-use crate::format::{Catalogue, Key, Sealed, Secrets, is_plain};
+use crate::format::{Catalogue, Key, Sealed, Secrets, is_plain, names_webhook};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -86,7 +86,9 @@ pub(crate) fn split(state: &ClusterState) -> (Definitions, Secrets) {
     plain.set_files(read_files(files(state)));
     let administrator = state.security.as_ref().and_then(|document| document.users.get(OWN_ADMINISTRATOR));
     let own_settings = state.persistent.iter().filter(|(key, _)| !is_carried_setting(key));
+    let managed = state.lifecycle.managed.iter().filter(|(_, one)| names_webhook(one));
     let secrets = Secrets {
+        managed: managed.map(|(uuid, one)| (uuid.clone(), Arc::clone(one))).collect(),
         definitions,
         administrator: administrator.and_then(|user| serde_json::to_string(user).ok()).map(Arc::from),
         own_settings: own_settings.map(|(key, value)| (key.to_owned(), value.clone())).collect(),

@@ -2,7 +2,7 @@
 
 use super::moment::{View, archived};
 use super::requests::{Seen, Wanted};
-use crate::format::{Base, Catalogue, Lack, MarkId, Pack, Position, ShardLog, ShardPosition, StoredBase};
+use crate::format::{Base, Catalogue, Lack, MarkId, Pack, Position, ShardLog, ShardPosition, StoredBase, names_webhook};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{IndexUuid, NodeId, SeqNo, planted};
@@ -144,7 +144,13 @@ impl<'a> Draft<'a> {
         let (state, before) = (&self.view.state, self.before);
         let mut catalogue = Catalogue {
             streams: state.data_streams.iter().filter(|(name, _)| state.rehearsal_over(name).is_none()).map(cloned).collect(),
-            managed: state.lifecycle.managed.iter().filter(|(uuid, _)| self.indices.contains_key(*uuid)).map(cloned).collect(),
+            managed: state
+                .lifecycle
+                .managed
+                .iter()
+                .filter(|(uuid, one)| self.indices.contains_key(*uuid) && !names_webhook(one))
+                .map(cloned)
+                .collect(),
             definitions: Arc::clone(&before.definitions),
             secrets: before.secrets.clone(),
             floors: before.floors.clone(),

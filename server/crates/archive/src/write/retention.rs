@@ -9,7 +9,7 @@ use crate::format::{Catalogue, MarkId, Shelf, keys};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, join_in_batches, log, planted};
+use tandem_common::{Error, Result, join_in_batches, log, planted, wait_until};
 use tandem_following::CcrServices;
 use tandem_state::archive::{ArchiveConfig, Succession};
 
@@ -17,6 +17,8 @@ use tandem_state::archive::{ArchiveConfig, Succession};
 const FLOORS_MAX: u32 = 200;
 /// The longest time between the raising of the floor and the removal. A restore that has begun just before has this long to read.
 const GRACE_MAX: Duration = Duration::from_secs(3_600);
+/// How often a removal looks whether the restores have ended.
+const RESTORE_INTERVAL: Duration = Duration::from_secs(1);
 /// How many objects are removed at once.
 const REMOVALS_MAX: usize = 16;
 /// How many timelines before the present one are looked at.
@@ -43,9 +45,14 @@ impl Expiry {
             self.problem = outcome.err().map(|error| format!("what has expired was not removed: {error}"));
         }
         self.running = floor.filter(|_| floor != self.done).map(|floor| {
-            let shelf = shelf.clone();
+            let (shelf, cluster) = (shelf.clone(), services.cluster.clone());
             let removal = async move {
                 clock::sleep((retention / 2).min(GRACE_MAX)).await;
+                // A restore in this cluster may have begun below the floor.
+                let is_quiet = || cluster.state().snapshots.restores.is_empty();
+                if !wait_until(RESTORE_INTERVAL, GRACE_MAX, is_quiet).await {
+                    return Err(Error::Timeout { reason: "a restore is running".into() });
+                }
                 expire(&shelf, floor).await
             };
             (floor, Job::spawn(services, "archive-expiry", removal))
@@ -121,7 +128,7 @@ async fn remove_ancestors(shelf: &Shelf, floor: MarkId) -> Result<()> {
 #[tandem_common::boxed]
 async fn remove_below(shelf: &Shelf, full_marks: &[MarkId], first: u64, kept: &BTreeSet<String>) -> Result<()> {
     let timeline = &shelf.timeline;
-    let (mut folders, mut in_use) = (BTreeSet::new(), BTreeSet::new());
+    let (mut folders, mut in_use) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
     for full in full_marks {
         let of_hour = [keys::marks(timeline, full.hour()), keys::packs(timeline, full.hour())];
         if full.number < first { folders.extend(of_hour) } else { in_use.extend(of_hour) }
