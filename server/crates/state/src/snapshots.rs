@@ -1,5 +1,6 @@
 //! Snapshot repositories, and the snapshots, restores and deletions in progress. Finished snapshots are only in their repository.
 
+use super::archive_restores::{ArchiveRestores, Replay};
 use super::snapshot_policies::{Execution, SnapshotPolicy, Workflow};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -39,6 +40,9 @@ pub struct Snapshots {
     /// What [`Self::folders_in_doubt`] returned when the cluster reached feature level 11, less the repositories unregistered since.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub inherited_folders: BTreeMap<String, String>,
+    /// The restores from an archive.
+    #[serde(skip_serializing_if = "ArchiveRestores::is_empty")]
+    pub archive_restores: ArchiveRestores,
 }
 
 /// The locations, as they were spelled, at which a missing folder must not be made anew.
@@ -186,6 +190,9 @@ pub struct SnapshotSource {
     pub record: String,
     /// The id of the restore.
     pub restore: String,
+    /// For an index from an archive, which also names the base of each shard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replay: Option<Replay>,
 }
 
 /// A restore in progress. The routing table shows its progress.

@@ -18,6 +18,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, log};
 use tandem_security::access;
+use tandem_state::archive_restores::Switch;
 use tokio::sync::Semaphore;
 
 /// The permission that the user of a policy needs to send its messages.
@@ -43,14 +44,15 @@ impl Recipient {
         Ok(Self::Channel(id.ok_or_else(|| Error::illegal_argument("Channel ID is null"))?.to_owned()))
     }
 
-    /// Sends a message once, and returns the status and the text of the answer; `None` for a muted channel.
+    /// Sends a message once, and returns the status and the text of the answer; `None` for a muted channel, and while a
+    /// restore keeps notifications off.
     pub async fn send(&self, services: &Services, context: &Context, message: &Message) -> Result<Option<(u16, String)>> {
         access::require_cluster(&services.access, context, &[PUBLISH])?;
         let webhook = match self {
             Self::Channel(id) => channels::webhook_of(&services.cluster, id)?,
             Self::Destination(webhook) => Some(Webhook::clone(webhook)),
         };
-        let Some(webhook) = webhook else { return Ok(None) };
+        let Some(webhook) = webhook.filter(|_| !services.cluster.state().keeps_off(Switch::Notifications)) else { return Ok(None) };
         webhook.send(services, message).await.map(Some)
     }
 

@@ -150,7 +150,10 @@ pub(crate) async fn of_shard(
 
 /// Whether an index is being copied from another, and so is not readable until all of its shards have been.
 fn is_part(state: &ClusterState, index: &IndexMetadata) -> bool {
-    let is_copied = |index: &IndexMetadata| !matches!(index.origin, IndexOrigin::Empty | IndexOrigin::Snapshot(_));
+    let is_copied = |index: &IndexMetadata| match &index.origin {
+        IndexOrigin::Snapshot(source) => source.replay.is_some(),
+        origin => *origin != IndexOrigin::Empty,
+    };
     is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
 }
 

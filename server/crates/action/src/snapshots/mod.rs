@@ -13,7 +13,7 @@ pub mod listings;
 pub mod policies;
 pub mod repositories;
 pub mod restore;
-mod restore_plan;
+pub mod restore_plan;
 pub mod status;
 pub mod verify;
 

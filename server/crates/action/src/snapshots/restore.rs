@@ -88,7 +88,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     context.warnings.extend(warnings(&request.index_settings));
     let mut indices = Vec::new();
     for (name, selected) in &targets {
-        let record: IndexRecord = repository.require(&selected.listed.record).await?;
+        let record: IndexRecord = repository.require(&manifest.indices[&selected.name].record).await?;
         let index = plan.index(name, selected, record)?;
         synonym_level::check(&state, &index.settings)?;
         // The shards must open. A field that the index kept without indexing it does not make its backup useless.
@@ -120,6 +120,7 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         indices,
         keep_aliases: !request.include_aliases,
         global_state,
+        archive: None,
     };
     submit(services, context, SnapshotCommand::StartRestore(restore)).await?;
     if !request.wait_for_completion && shards > 0 {
@@ -183,7 +184,7 @@ impl<'a> Plan<'a> {
     /// Returns the selected indices by their new names.
     fn targets(&self) -> Result<BTreeMap<String, Selected>> {
         let mut targets: BTreeMap<String, Selected> = BTreeMap::new();
-        for selected in select(self.manifest, &self.request.indices)? {
+        for selected in select(&Vec::from_iter(self.manifest.indices.keys()), &self.request.indices)? {
             let name = selected.renamed(&self.indices)?;
             index_names::validate(&name)?;
             if let Some(other) = targets.get(&name) {
@@ -223,8 +224,9 @@ impl<'a> Plan<'a> {
             repository: self.request.repository.clone(),
             snapshot: self.request.snapshot.clone(),
             index: selected.name.clone(),
-            record: selected.listed.record.clone(),
+            record: self.manifest.indices[&selected.name].record.clone(),
             restore: self.id.clone(),
+            replay: None,
         };
         Ok(IndexMetadata {
             name: name.to_owned(),

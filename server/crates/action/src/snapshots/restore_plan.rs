@@ -1,4 +1,4 @@
-//! The pure decisions of a restore: which indices of a snapshot it takes, under which names, and with which settings.
+//! The pure decisions of a restore: which indices of a snapshot or an archive it takes, under which names, and with which settings.
 
 use super::restore::RestoreRequest;
 use std::collections::BTreeMap;
@@ -7,7 +7,6 @@ use tandem_common::settings::catalogue::{
     NUMBER_OF_SHARDS, VERIFIED_BEFORE_CLOSE, find,
 };
 use tandem_common::{Error, Result, SettingScope, Settings, pattern};
-use tandem_repository::layout::{ListedIndex, Manifest};
 use tandem_script::renaming::Renaming;
 use tandem_state::resolve::IndexNames;
 use tandem_state::settings::check_create;
@@ -15,15 +14,15 @@ use tandem_state::streams::{backing_index_name, split_backing_name};
 
 /// An index of a snapshot that a request names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Selected {
-    pub(super) name: String,
-    pub(super) listed: ListedIndex,
+pub struct Selected {
+    /// Its name in the snapshot.
+    pub name: String,
     /// Whether it was selected through its data stream. If so, renaming applies to the name of the data stream.
     by_stream: bool,
 }
 
 /// Returns the indices of a snapshot that match names, patterns and exclusions, sorted by name. A data stream stands for its backing indices.
-pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Selected>> {
+pub fn select(names: &[&String], wanted: &IndexNames) -> Result<Vec<Selected>> {
     let mut parts: Vec<&str> = wanted.names.iter().map(|name| if name == "_all" { "*" } else { name.as_str() }).collect();
     // Exclusions apply last, regardless of their position.
     parts.sort_by_key(|part| part.starts_with('-'));
@@ -34,7 +33,7 @@ pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Sel
     for part in parts {
         let (excludes, part) = part.strip_prefix('-').map_or((false, part.trim_start_matches('+')), |rest| (true, rest));
         let mut matched = false;
-        for (name, listed) in &manifest.indices {
+        for &name in names {
             let by_stream = split_backing_name(name).is_some_and(|(stream, _)| pattern::matches(part, stream));
             if !by_stream && !pattern::matches(part, name) {
                 continue;
@@ -43,7 +42,7 @@ pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Sel
             if excludes {
                 chosen.remove(name);
             } else {
-                chosen.insert(name, Selected { name: name.clone(), listed: listed.clone(), by_stream });
+                chosen.insert(name, Selected { name: name.clone(), by_stream });
             }
         }
         let may_miss = if part.contains('*') { wanted.options.allow_no_indices } else { wanted.options.ignore_unavailable };
@@ -55,7 +54,7 @@ pub(super) fn select(manifest: &Manifest, wanted: &IndexNames) -> Result<Vec<Sel
 }
 
 /// Returns the settings of a restored index. A follower becomes a regular index.
-pub(super) fn settings_of(mut settings: Settings, request: &RestoreRequest, refusal: &dyn Fn(&str) -> Error) -> Result<Settings> {
+pub fn settings_of(mut settings: Settings, request: &RestoreRequest, refusal: &dyn Fn(&str) -> Error) -> Result<Settings> {
     let is_kept = |key: &str| is_fixed(key) || [NUMBER_OF_REPLICAS.key, AUTO_EXPAND_REPLICAS.key].contains(&key);
     if let Some(key) = request.ignore_index_settings.iter().find(|key| is_kept(key)) {
         let kind = if is_fixed(key) { "UnmodifiableOnRestore setting" } else { "setting" };
@@ -81,7 +80,7 @@ fn is_fixed(key: &str) -> bool {
 
 impl Selected {
     /// Returns the name under which the index is restored.
-    pub(super) fn renamed(&self, renaming: &Renaming) -> Result<String> {
+    pub fn renamed(&self, renaming: &Renaming) -> Result<String> {
         match split_backing_name(&self.name).filter(|_| self.by_stream) {
             Some((stream, generation)) => Ok(backing_index_name(&renaming.apply(stream)?, generation)),
             None => renaming.apply(&self.name),
@@ -92,20 +91,10 @@ impl Selected {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_common::IndexUuid;
 
     fn selected(wanted: &str) -> Result<Vec<Selected>> {
-        let listed = ListedIndex { uuid: IndexUuid("u".into()), shards: 1, record: String::new() };
-        let indices = ["a1", "a2", "b", ".ds-logs-000007"].map(|name| (name.to_owned(), listed.clone())).into();
-        let manifest = Manifest {
-            header: Default::default(),
-            cluster_uuid: String::new(),
-            feature_level: 4,
-            end_millis: 0,
-            indices,
-            failures: Vec::new(),
-        };
-        select(&manifest, &IndexNames { names: wanted.split_terminator(',').map(str::to_owned).collect(), ..IndexNames::default() })
+        let names = ["a1", "a2", "b", ".ds-logs-000007"].map(str::to_owned);
+        select(&names.each_ref(), &IndexNames { names: wanted.split_terminator(',').map(str::to_owned).collect(), ..IndexNames::default() })
     }
 
     fn renaming(pattern: &str, replacement: &str) -> Result<Renaming> {

@@ -13,6 +13,7 @@ use tandem_common::{Context, IndexUuid, log};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::ClusterState;
+use tandem_state::archive_restores::Switch;
 use tandem_state::command::lifecycle::LifecycleCommand;
 use tandem_state::lifecycle::ManagedIndex;
 
@@ -35,7 +36,7 @@ pub(crate) fn start(services: &CcrServices) {
 }
 
 fn is_active(services: &CcrServices, state: &ClusterState) -> bool {
-    if state.lifecycle.policies.is_empty() && state.lifecycle.managed.is_empty() {
+    if (state.lifecycle.policies.is_empty() && state.lifecycle.managed.is_empty()) || state.keeps_off(Switch::Policies) {
         return false;
     }
     let settings = services.cluster_settings();

@@ -21,7 +21,7 @@ fn is_of_security(key: &str) -> bool {
 }
 
 /// Whether a setting is a connection to another cluster, or a consent to one.
-fn is_of_peers(key: &str) -> bool {
+pub(super) fn is_of_peers(key: &str) -> bool {
     let consents =
         [ALLOWED_FOLLOWERS.key, ALLOWED_FORWARDERS.key, ALLOWED_REQUEST_FORWARDERS.key, MAY_HOLD_WRITES.key, WITNESS_ALLOWED_CLUSTERS.key];
     key.starts_with("cluster.remote.") || key == "console.clusters" || consents.contains(&key)

@@ -3,20 +3,24 @@
 //! Whether a snapshot succeeds is decided here: [`SnapshotCommand::Succeed`] and [`SnapshotCommand::Stop`] exclude each other. So a deposed
 //! cluster manager cannot remove a snapshot that was reported as successful.
 
+mod from_archive;
 mod global_state;
 mod policies;
 mod restore;
 #[cfg(test)]
 mod tests;
 
+pub use from_archive::{FromArchive, WholeCluster};
 pub use global_state::GlobalState;
 pub use policies::PolicyCommand;
 pub use restore::{StartRestore, restore_failures};
 
 use super::Facts;
 use crate::ClusterState;
+use crate::archive_restores::Switch;
 use crate::snapshots::{Deletion, FailedSnapshot, Outcome, RepositoryMetadata, RunningSnapshot, ShardOutcome, Snapshots, Stop};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::MAX_SNAPSHOT_OPERATIONS;
 use tandem_common::{Error, Result, feature_level};
@@ -64,6 +68,8 @@ pub enum SnapshotCommand {
     Policy(String, PolicyCommand),
     /// Records that a node has found snapshots in the repository of this name, at this location. Needs feature level 11.
     NoteUsedFolder(String, String),
+    /// Turns on what a restore of the whole cluster has left off. Needs feature level 11.
+    TurnOn(BTreeSet<Switch>),
 }
 
 impl SnapshotCommand {
@@ -77,7 +83,7 @@ impl SnapshotCommand {
             Self::FinishShard { .. } | Self::Stop(..) => "update snapshot state".to_owned(),
             Self::Succeed(_) | Self::Discard(_) => "remove snapshot metadata".to_owned(),
             Self::StartDeletion(..) | Self::EndDeletion(..) => "delete snapshot".to_owned(),
-            Self::StartRestore(_) | Self::EndRestore(_) => "restore_snapshot".to_owned(),
+            Self::StartRestore(_) | Self::EndRestore(_) | Self::TurnOn(_) => "restore_snapshot".to_owned(),
             Self::Policy(name, _) => format!("snapshot_management [{name}]"),
         }
     }
@@ -123,6 +129,13 @@ impl SnapshotCommand {
                 let failed_shards = snapshots.restores.remove(id).and_then(|restore| restore_failures(state, &restore));
                 let failed_shards = failed_shards.ok_or_else(|| not_running(id))?;
                 note(&mut snapshots, Outcome { id: id.clone(), error: None, failed_shards });
+                state.snapshots = Arc::new(snapshots);
+                from_archive::finish(state, facts, id, failed_shards);
+                return Ok(());
+            }
+            Self::TurnOn(switches) => {
+                from_archive::turn_on(state, switches);
+                return Ok(());
             }
         }
         state.snapshots = Arc::new(snapshots);

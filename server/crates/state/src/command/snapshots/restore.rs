@@ -1,6 +1,6 @@
 //! Starts a restore: creates or replaces the indices, whose primaries then recover from the repository like any new shard.
 
-use super::{GlobalState, concurrent, is_being_deleted};
+use super::{FromArchive, GlobalState, concurrent, is_being_deleted};
 use crate::allocation::deciders::attempts_max;
 use crate::allocation::{Scope, allocate};
 use crate::command::replicas;
@@ -30,6 +30,9 @@ pub struct StartRestore {
     pub keep_aliases: bool,
     /// The global state, if it is restored too.
     pub global_state: Option<GlobalState>,
+    /// What a restore from an archive adds. Needs feature level 11.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<Box<FromArchive>>,
 }
 
 impl StartRestore {
@@ -43,6 +46,9 @@ impl StartRestore {
         if let Some(global_state) = &self.global_state {
             global_state.restore(&mut changed, facts)?;
         }
+        if let Some(archive) = &self.archive {
+            archive.prepare(&mut changed)?;
+        }
         let mut restore =
             Restore { repository: self.repository.clone(), snapshot: self.snapshot_uuid.clone(), indices: Default::default() };
         for index in &self.indices {
@@ -52,6 +58,9 @@ impl StartRestore {
         }
         self.indices.iter().try_for_each(|index| self.check_names(&changed, &index.name))?;
         Arc::make_mut(&mut changed.snapshots).restores.insert(self.id.clone(), restore);
+        if let Some(archive) = &self.archive {
+            archive.record(self, &mut changed, facts);
+        }
         allocate(&mut changed, facts, Scope::All);
         *state = changed;
         Ok(())

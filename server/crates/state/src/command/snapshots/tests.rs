@@ -36,7 +36,7 @@ fn shard_failed(snapshot: &str) -> SnapshotCommand {
 fn restore(state: &ClusterState, name: &str) -> SnapshotCommand {
     let mut index = IndexMetadata::clone(&state.indices["a"]);
     let source =
-        SnapshotSource { repository: "r".into(), snapshot: "s".into(), index: "a".into(), record: "k".into(), restore: "id".into() };
+        SnapshotSource { repository: "r".into(), snapshot: "s".into(), index: "a".into(), record: "k".into(), restore: "id".into(), replay: None };
     (index.name, index.uuid, index.state) = (name.into(), IndexUuid("new".into()), IndexState::Open);
     index.origin = IndexOrigin::Snapshot(Box::new(source));
     index.shards.iter_mut().for_each(|shard| shard.in_sync.clear());
@@ -48,6 +48,7 @@ fn restore(state: &ClusterState, name: &str) -> SnapshotCommand {
         indices: vec![index],
         keep_aliases: false,
         global_state: None,
+        archive: None,
     })
 }
 

@@ -38,6 +38,9 @@ impl Command {
                 SnapshotCommand::PutRepository(..) | SnapshotCommand::DeleteRepositories(_) => named("repositories"),
                 SnapshotCommand::Policy(name, PolicyCommand::Put(..) | PolicyCommand::Delete) => Some(format!("snapshot policy [{name}]")),
                 SnapshotCommand::StartRestore(restore) if restore.global_state.is_some() => named("the global state"),
+                SnapshotCommand::StartRestore(restore) if restore.archive.as_ref().is_some_and(|from| !from.definitions.is_empty()) => {
+                    named("definitions")
+                }
                 _ => None,
             },
             _ => None,

@@ -42,7 +42,7 @@ pub(in crate::command) fn take(state: &mut ClusterState, facts: &mut Facts, grou
 }
 
 /// Makes the own administrator independent of all that is carried.
-fn free_own_administrator(document: &mut SecurityDocument) {
+pub(in crate::command) fn free_own_administrator(document: &mut SecurityDocument) {
     document.admits_own_administrator = true;
     if let Some(administrator) = document.users.get_mut(OWN_ADMINISTRATOR) {
         for role in ADMINISTRATOR_ROLES.map(str::to_owned) {

@@ -1,0 +1,113 @@
+//! The restores from an archive, and what stays off in a cluster that was restored as a whole.
+//!
+//! Such a restore is that of a snapshot whose primaries also replay operations, so the routing table shows its progress.
+
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use tandem_common::{IndexUuid, Settings};
+
+/// The latest restores, and what they have left off.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ArchiveRestores {
+    /// The latest restores, oldest first.
+    pub latest: VecDeque<ArchiveRestore>,
+    /// The mark to which the whole cluster was restored.
+    pub restored_from: Option<ArchivePoint>,
+    /// What stays off until the operator turns it on, because the original may be alive.
+    pub off: BTreeSet<Switch>,
+    /// The repositories that a restore has made read-only.
+    pub read_only: BTreeSet<String>,
+    /// The restored settings of connections and consents, which are not in effect yet.
+    pub connections: Settings,
+}
+
+/// A mark of an archive.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ArchivePoint {
+    /// The id of its timeline.
+    pub timeline: String,
+    /// Its number.
+    pub mark: u64,
+    /// Its time, in epoch milliseconds.
+    pub at_millis: i64,
+}
+
+/// What the primaries of a restored index replay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Replay {
+    /// The mark that they reach.
+    pub point: ArchivePoint,
+    /// The UUID of the index in the archive.
+    pub index: IndexUuid,
+}
+
+/// One restore from an archive.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ArchiveRestore {
+    /// Its id.
+    pub id: String,
+    /// The name of the repository.
+    pub repository: String,
+    /// The mark that it restores.
+    pub point: ArchivePoint,
+    /// When it began, in epoch milliseconds.
+    pub start_millis: i64,
+    /// The restored indices, each with its number of shards. Emptied once all of them are whole.
+    pub indices: BTreeMap<IndexUuid, u32>,
+    /// The number of their shards.
+    pub shards: u32,
+    /// The indices that were closed at the mark. They are closed when the restore ends.
+    pub closed: Vec<IndexUuid>,
+}
+
+/// Something by which a restored cluster would act on the world, or delete its own data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Switch {
+    /// Writing to repositories, and so archiving.
+    Repositories,
+    /// Lifecycle policies and snapshot policies.
+    Policies,
+    /// Notifications.
+    Notifications,
+    /// Connections to other clusters.
+    Connections,
+}
+
+impl Switch {
+    /// All switches.
+    pub const ALL: [Switch; 4] = [Switch::Repositories, Switch::Policies, Switch::Notifications, Switch::Connections];
+
+    /// Returns its name in the API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Switch::Repositories => "repositories",
+            Switch::Policies => "policies",
+            Switch::Notifications => "notifications",
+            Switch::Connections => "connections",
+        }
+    }
+}
+
+impl ArchiveRestores {
+    /// Whether this cluster has never restored from an archive.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+impl crate::ClusterState {
+    /// Whether a restore of the whole cluster still keeps something off.
+    pub fn keeps_off(&self, switch: Switch) -> bool {
+        self.snapshots.archive_restores.off.contains(&switch)
+    }
+
+    /// Names an index or a replication group that rules out a restore of the whole cluster. Indices whose names begin with a dot do not,
+    /// since the console makes one by itself.
+    pub fn first_content(&self) -> Option<String> {
+        let index = self.indices.keys().find(|name| !name.starts_with('.')).map(|name| format!("the index [{name}]"));
+        let stream = || self.data_streams.keys().next().map(|name| format!("the data stream [{name}]"));
+        index.or_else(stream).or_else(|| self.groups.keys().next().map(|name| format!("the replication group [{name}]")))
+    }
+}
