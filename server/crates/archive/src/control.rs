@@ -104,7 +104,7 @@ async fn submit(services: &CcrServices, context: &Context, command: ArchiveComma
 fn settings_of(state: &ClusterState, request: &StartRequest, key: KeyText) -> Result<StartArchive> {
     let present = state.archive.config.as_ref();
     let repository = request.repository.as_ref().or(present.map(|config| &config.repository));
-    let restored_from = None;
+    let restored_from = state.snapshots.archive_restores.restored_from.as_ref().map(|point| point.timeline.clone());
     let settings = StartArchive {
         repository: repository.ok_or_else(|| Error::illegal_argument("the body lacks [repository]"))?.clone(),
         interval: request.interval.or(present.map(|config| config.interval)).unwrap_or(DEFAULT_INTERVAL),

@@ -10,6 +10,8 @@
 
 pub mod control;
 pub mod format;
+pub mod read;
+pub mod restore;
 pub mod status;
 pub mod write;
 

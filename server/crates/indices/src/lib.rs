@@ -21,8 +21,8 @@ use parking_lot::Mutex;
 use recovery::progress::RecoveryProgress;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::env::{clock, fs, rng};
@@ -42,6 +42,7 @@ pub struct IndicesService {
     cluster: ClusterService,
     remotes: RemoteClusters,
     repositories: Arc<Repositories>,
+    archive_reader: OnceLock<Box<dyn recovery::restore::ArchiveReader>>,
     tasks: Tasks,
     slots: Mutex<BTreeMap<ShardKey, Slot>>,
     /// Incremented when a slot changes, to wake the reconciler and other waiters.
@@ -136,6 +137,7 @@ impl IndicesService {
             cluster,
             remotes,
             repositories,
+            archive_reader: OnceLock::new(),
             tasks,
             buffer,
             slots: Mutex::default(),

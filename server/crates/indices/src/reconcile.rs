@@ -632,7 +632,7 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
     match &index.origin {
         IndexOrigin::Snapshot(source) if !desired.forced_empty => {
             progress.comes_from(&index.origin);
-            Box::pin(recovery::restore::fill(indices, source, open()?, shard.history.clone(), &progress)).await
+            Box::pin(recovery::restore::fill(indices, source, open()?, shard, &progress)).await
         }
         IndexOrigin::Resize { uuid, .. } if !desired.forced_empty => {
             progress.comes_from(&index.origin);

@@ -112,6 +112,7 @@ impl Node {
         let repositories = Arc::new(tandem_repository::Repositories::new(Arc::clone(&settings)));
         let indices =
             IndicesService::new(data.join("indices"), cluster.clone(), remotes.clone(), tasks.clone(), buffer, Arc::clone(&repositories));
+        tandem_archive::restore::serve_recoveries(&indices);
         tasks.spawn("file-copies", Arc::clone(&indices).follow_file_copies());
         let memory = RequestMemory::new(&settings)?;
         let access = AccessControl { cluster: cluster.clone(), authorizer: Arc::default(), settings: Arc::clone(&settings) };

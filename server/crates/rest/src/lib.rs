@@ -10,6 +10,7 @@
 #![warn(missing_docs)]
 
 mod archive;
+mod archive_restore;
 mod cat;
 mod certificates;
 mod cluster;
@@ -114,6 +115,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
         ("Archive", archive::routes()),
+        ("Restore to a time", archive_restore::routes()),
         ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),
         ("Cat", cat::routes()),

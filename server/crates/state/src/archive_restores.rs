@@ -23,7 +23,7 @@ pub struct ArchiveRestores {
 }
 
 /// A mark of an archive.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ArchivePoint {
     /// The id of its timeline.
     pub timeline: String,
@@ -31,6 +31,10 @@ pub struct ArchivePoint {
     pub mark: u64,
     /// Its time, in epoch milliseconds.
     pub at_millis: i64,
+    /// What tells it from another attempt with that number.
+    pub tag: u32,
+    /// Whether it holds the whole catalogue.
+    pub is_full: bool,
 }
 
 /// What the primaries of a restored index replay.

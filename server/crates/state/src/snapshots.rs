@@ -190,7 +190,7 @@ pub struct SnapshotSource {
     pub record: String,
     /// The id of the restore.
     pub restore: String,
-    /// For an index from an archive, which also names the base of each shard.
+    /// Set for an index from an archive. It has no record then, and `snapshot` is the time that it is restored to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay: Option<Replay>,
 }

@@ -1,7 +1,7 @@
 //! Recovery: building a shard copy from another one.
 //!
 //! - *What it is*: [`bootstrap`] copies from a leader cluster. [`peer`] recovers a replica from its primary, by operations, [`by_delta`]
-//!   or by files. [`source`] is the primary's side. `restore` copies from a snapshot, and [`resize`] from another index.
+//!   or by files. [`source`] is the primary's side. [`restore`] copies from a repository, and [`resize`] from another index.
 //! - *Types to know*: [`progress::RecoveryProgress`].
 //! - **Invariants**: a copy serves nothing before it is complete. Files are identified by length and checksum, never by name alone.
 //! - *How it fails*: transient errors are retried, starting from an empty folder.
@@ -16,5 +16,5 @@ pub mod pace;
 pub mod peer;
 pub mod progress;
 pub mod resize;
-pub(crate) mod restore;
+pub mod restore;
 pub mod source;

@@ -1,28 +1,63 @@
-//! Restores a primary from a snapshot. The shard keeps the snapshot's lineage and forks a new history from it, so that followers can
-//! tell what they still share with it.
+//! Restores a primary from a snapshot or an archive. The shard keeps its lineage and forks a new history from it, so that followers
+//! can tell what they still share with it.
 
 use super::progress::RecoveryProgress;
 use crate::IndicesService;
+use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, fs};
-use tandem_common::{HistoryId, Result, blocking, log};
+use tandem_common::{Error, Result, blocking, log};
+use tandem_repository::Repository;
+use tandem_repository::layout::ShardRecord;
 use tandem_shard::{CommitFile, CopiedCommit, IndexShard, OpenShard};
+use tandem_state::archive_restores::Replay;
 use tandem_state::snapshots::{FileCount, SnapshotSource};
+use tandem_state::{ClusterState, ShardMetadata};
+use tokio::sync::watch;
 
 /// The pause before a failure is reported. The cluster retries at once, and a short outage should not use up all attempts.
 const FAILURE_PAUSE: Duration = Duration::from_millis(250);
+
+/// Rebuilds shards from an archive, whose format this crate does not know.
+#[tandem_common::boxed]
+pub trait ArchiveReader: Send + Sync {
+    /// Builds a shard in the empty folder of `open`, and returns it as an active follower that has exactly the operations up to the mark.
+    async fn rebuild(&self, wanted: ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>>;
+}
+
+/// A shard that an [`ArchiveReader`] is to rebuild.
+pub struct ArchivedShard<'a> {
+    /// The repository of the archive.
+    pub repository: Arc<Repository>,
+    /// The id of the restore.
+    pub restore: &'a str,
+    /// The index and the mark.
+    pub replay: &'a Replay,
+    /// The cluster states, which tell of the other indices of the restore and of its end.
+    pub states: watch::Receiver<Arc<ClusterState>>,
+    /// Where the progress is reported.
+    pub progress: &'a RecoveryProgress,
+}
+
+impl IndicesService {
+    /// Sets the reader of archives. Only the first call counts.
+    pub fn set_archive_reader(&self, reader: Box<dyn ArchiveReader>) {
+        self.archive_reader.get_or_init(|| reader);
+    }
+}
 
 /// Copies a shard from its repository, verifies the checksums and opens it. A shard that a partial snapshot lacks starts empty.
 pub(crate) async fn fill(
     indices: &IndicesService,
     source: &SnapshotSource,
     open: OpenShard,
-    history: HistoryId,
+    metadata: &ShardMetadata,
     progress: &RecoveryProgress,
 ) -> Result<Arc<IndexShard>> {
     let folder = open.path.clone();
-    let restored = attempt(indices, source, open, history, progress).await;
+    let restored = attempt(indices, source, open, metadata, progress).await;
     if restored.is_err() {
         // The next attempt may go to another node.
         if let Err(error) = blocking::run(move || Ok(fs::remove_folder(&folder)?)).await {
@@ -37,24 +72,39 @@ async fn attempt(
     indices: &IndicesService,
     source: &SnapshotSource,
     open: OpenShard,
-    history: HistoryId,
+    metadata: &ShardMetadata,
     progress: &RecoveryProgress,
 ) -> Result<Arc<IndexShard>> {
-    let repository = indices.repositories.get(&indices.cluster.state(), &source.repository).await?;
+    let (repository, history) = (indices.repositories.get(&indices.cluster.state(), &source.repository).await?, metadata.history.clone());
+    if let Some(replay) = &source.replay {
+        let reader = indices.archive_reader.get().ok_or_else(|| Error::internal("this node cannot read an archive"))?;
+        let wanted = ArchivedShard { repository, restore: &source.restore, replay, states: indices.cluster.watch(), progress };
+        let shard = reader.rebuild(wanted, open).await?;
+        shard.open_for_writes(history, metadata.primary_term, &BTreeSet::new()).await?;
+        progress.end();
+        return Ok(shard);
+    }
     let Some(record) = repository.shard_record(&source.record, open.shard.shard).await? else {
         return IndexShard::create(open, history).await;
     };
-    let folder = open.path.join("index");
+    let mut commit = copy_commit(&repository, record, &open.path, progress).await?;
+    commit.lineage.fork(history.clone(), commit.checkpoint);
+    commit.history = history;
+    let shard = IndexShard::create_from_files(open, commit).await?;
+    progress.end();
+    Ok(shard)
+}
+
+/// Copies the files of a commit into the empty folder of a shard copy. [`IndexShard::create_from_files`] verifies and opens them.
+#[tandem_common::boxed]
+pub async fn copy_commit(repository: &Repository, record: ShardRecord, path: &Path, progress: &RecoveryProgress) -> Result<CopiedCommit> {
+    let folder = path.join("index");
     let fresh = folder.clone();
     blocking::run(move || Ok(fs::create_folders(&fresh)?)).await?;
     progress.begin(record.files.len() as u64, record.files.iter().fold(0, |sum, file| file.length.saturating_add(sum)));
     let arrived = |count: FileCount| if count.files == 0 { progress.add_bytes(count.bytes) } else { progress.add_file() };
     repository.fetch_shard(&record, &folder, &arrived).await?;
-    let files = record.files.into_iter().map(|file| CommitFile { name: file.name, length: file.length, crc32: file.crc32 }).collect();
-    let mut lineage = record.lineage;
-    lineage.fork(history.clone(), record.checkpoint);
-    let commit = CopiedCommit { files, checkpoint: record.checkpoint, op_term: record.op_term, history, lineage };
-    let shard = IndexShard::create_from_files(open, commit).await?;
-    progress.end();
-    Ok(shard)
+    let ShardRecord { files, checkpoint, op_term, lineage } = record;
+    let files = files.into_iter().map(|file| CommitFile { name: file.name, length: file.length, crc32: file.crc32 }).collect();
+    Ok(CopiedCommit { files, checkpoint, op_term, history: lineage.history.clone(), lineage })
 }

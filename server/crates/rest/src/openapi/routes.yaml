@@ -117,6 +117,7 @@ bodies:
   "P* /_wlm/workload_group*": WorkloadGroup
   "P* /_snapshot/{repository}": Repository
   "P* /_snapshot/{repository}/{snapshot}": Snapshot?
+  "*/_archive/*/_restore": ArchiveRestore
   "*/_restore": Restore?
   "*/_clone/{target_snapshot}": Snapshot
   "*/_replication/{index}/_start": StartReplication
@@ -148,6 +149,7 @@ bodies:
   "PUT */_group/{name}/_failover": Failover
   "POST */_group/{name}/_rehearsal": Rehearsal?
   "PUT */_group/{name}/_rehearsal/_schedule": RehearsalSchedule
+  "POST */_archive/_turn_on": ArchiveTurnOn?
   "POST */_replication/_autofollow": FollowRule
   "DELETE */_replication/_autofollow": FollowRuleName
   "POST */_replication/_autofollow/*": FollowRuleName
@@ -177,7 +179,7 @@ statuses:
   "405": ["*{*"]
   "406": ["*"]
   "408": ["*/_cluster/health*", "*_by_query", "*/_reindex"]
-  "409": ["P* *", "DELETE *", "* /{index}/_*/{id}", "*termvectors"]
+  "409": ["P* *", "DELETE *", "* /{index}/_*/{id}", "*termvectors", "*/_archive/*/_events"]
   "410": ["*/_changes"]
   "413": ["*"]
   "429": ["*"]

@@ -360,6 +360,22 @@ Rehearsal: {prefix: string, ttl: time, timeout: time}
 RehearsalSchedule: {schedule!: object, prefix: string, ttl: time, timeout: time}
 Failover: {mode: = automatic observe, witnesses: [string], lease: time, max_loss: time, rejoin: boolean}
 PromoteGroup: {at: string|integer, moment: integer, before_deletion_of: index, seq_no: {$name: integer}, indices: Indices, accept_two_leaders: boolean, push_back: boolean, versions: = sequence keep}
+ArchiveRestore:
+  at: string|integer
+  timeline: string
+  mark: integer
+  key: string
+  without_key: boolean
+  indices: Indices
+  definitions: [string]
+  rename_pattern: string
+  rename_replacement: string
+  include_aliases: boolean
+  overwrite: boolean
+  partial: boolean
+  index_settings: object
+  ignore_index_settings: [string]
+ArchiveTurnOn: {parts: [string]}
 BulkReplication: {pattern!: string, leader_alias: string, use_roles: UseRoles, filters: {exclude_index: [string]}}
 
 # Security

@@ -22,7 +22,11 @@ impl Command {
         if matches!(self, Command::NoteContact(_) | Command::NoteReplacements(_)) {
             state.require_feature_level(feature_level::REPLACEMENTS, "the contacts and replacements of followers")?;
         }
-        if matches!(self, Command::Archive(_)) {
+        let is_of_archive = |command: &SnapshotCommand| match command {
+            SnapshotCommand::StartRestore(restore) => restore.archive.is_some(),
+            other => matches!(other, SnapshotCommand::TurnOn(_)),
+        };
+        if matches!(self, Command::Archive(_)) || matches!(self, Command::Snapshot(command) if is_of_archive(command)) {
             state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
         }
         if matches!(self, Command::Rehearsal(_)) {

@@ -125,7 +125,7 @@ impl Definitions {
     }
 
     /// Iterates over the definitions of the known kinds.
-    pub(crate) fn names(&self) -> impl Iterator<Item = (Kind, &String)> {
+    pub fn names(&self) -> impl Iterator<Item = (Kind, &String)> {
         let known = self.0.iter().filter_map(|(kind, texts)| Some((Kind::named(kind)?, texts)));
         known.flat_map(|(kind, texts)| texts.keys().map(move |name| (kind, name)))
     }

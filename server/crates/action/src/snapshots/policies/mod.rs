@@ -117,7 +117,9 @@ pub fn next_time(state: &ClusterState, name: &str, workflow: Workflow) -> Option
 /// Returns the workflows that the cluster manager waits for or runs, each with the name and the sequence number of its policy.
 pub(super) fn active(state: &ClusterState) -> Vec<(String, u64, Workflow)> {
     let mut active = Vec::new();
-    for (name, policy) in state.snapshots.policies.iter().filter(|_| state.followed_standby_group().is_none() && !state.keeps_off(Switch::Policies)) {
+    for (name, policy) in
+        state.snapshots.policies.iter().filter(|_| state.followed_standby_group().is_none() && !state.keeps_off(Switch::Policies))
+    {
         for (workflow, key) in [(Workflow::Creation, "creation"), (Workflow::Deletion, "deletion")] {
             let is_open = state.snapshots.execution(name, workflow).is_some_and(|latest| latest.end_millis.is_none());
             if is_open || (policy.enabled_millis.is_some() && policy.definition.get(key).is_some()) {

@@ -35,8 +35,14 @@ fn shard_failed(snapshot: &str) -> SnapshotCommand {
 
 fn restore(state: &ClusterState, name: &str) -> SnapshotCommand {
     let mut index = IndexMetadata::clone(&state.indices["a"]);
-    let source =
-        SnapshotSource { repository: "r".into(), snapshot: "s".into(), index: "a".into(), record: "k".into(), restore: "id".into(), replay: None };
+    let source = SnapshotSource {
+        repository: "r".into(),
+        snapshot: "s".into(),
+        index: "a".into(),
+        record: "k".into(),
+        restore: "id".into(),
+        replay: None,
+    };
     (index.name, index.uuid, index.state) = (name.into(), IndexUuid("new".into()), IndexState::Open);
     index.origin = IndexOrigin::Snapshot(Box::new(source));
     index.shards.iter_mut().for_each(|shard| shard.in_sync.clear());

@@ -1,0 +1,56 @@
+//! Lists what an operator may want to go back before: deletions, and gaps. It reads full marks, and no pack.
+
+use super::READS_MAX;
+use super::reach::Extent;
+use crate::format::{Event, MarkId, Shelf};
+use std::collections::BTreeMap;
+use tandem_common::{Error, Result, join_in_batches};
+
+/// The events of a timeline.
+#[derive(Clone, Debug, Default)]
+pub struct Events {
+    /// Oldest first.
+    pub events: Vec<Event>,
+    /// The marks that cannot be read. Their events are missing.
+    pub problems: Vec<String>,
+}
+
+/// The events of the marks from a full one to the next, and that first mark.
+type Stretch = (Option<MarkId>, Vec<Event>);
+
+/// Lists the events between two times that can still be undone.
+#[tandem_common::boxed]
+pub async fn between(shelf: &Shelf, extent: Extent, from_millis: i64, to_millis: i64) -> Result<Events> {
+    let mut full = shelf.full_marks().await?;
+    full.retain(|id| *id > extent.oldest && id.at_millis >= from_millis);
+    // A full mark tells of the marks before it, and the first mark after the time may be a full one itself.
+    let end = full.iter().position(|id| id.at_millis > to_millis).map(|after| after + 1).filter(|end| *end < full.len());
+    full.truncate(end.map_or(usize::MAX, |end| end + 1));
+    let reads: Vec<_> = full.iter().map(|id| before_full(shelf, *id)).collect();
+    let mut read = join_in_batches(READS_MAX, reads).await;
+    if end.is_none() {
+        read.push(since_full(shelf, extent.newest).await);
+    }
+    // A full mark that nothing builds on tells of the same stretch as a later one, which replaces it here.
+    let (mut stretches, mut found) = (BTreeMap::new(), Events::default());
+    for stretch in read {
+        match stretch {
+            Ok((first, events)) => drop(stretches.insert(first, events)),
+            Err(error @ Error::Corrupt { .. }) => found.problems.push(error.to_string()),
+            Err(error) => return Err(error),
+        }
+    }
+    stretches.values().flatten().for_each(|event| event.add_to(&mut found.events));
+    found.events.retain(|event| event.before >= extent.oldest && event.at_millis >= from_millis && event.before.at_millis <= to_millis);
+    Ok(found)
+}
+
+async fn before_full(shelf: &Shelf, id: MarkId) -> Result<Stretch> {
+    let mark = shelf.mark(id).await?;
+    Ok((mark.previous_full, mark.earlier_events))
+}
+
+async fn since_full(shelf: &Shelf, newest: MarkId) -> Result<Stretch> {
+    let (mark, catalogue) = shelf.open(newest).await?;
+    Ok((if newest.is_full { Some(newest) } else { mark.previous_full }, catalogue.events))
+}

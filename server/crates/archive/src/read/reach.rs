@@ -1,0 +1,117 @@
+//! Finds the mark of a time in one timeline, or says why there is none.
+
+use super::refusal;
+use crate::format::{MarkId, Shelf, keys};
+use tandem_common::units::iso_time;
+use tandem_common::{Error, Result};
+
+/// For how long after the newest mark a cluster may just have been idle.
+pub(super) const IDLE_MILLIS: i64 = 62_000;
+/// How many marks before a time are tried for one that is a moment.
+const STEPS_BACK_MAX: usize = 3;
+
+/// The marks of a timeline that have not expired.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Extent {
+    /// The first.
+    pub oldest: MarkId,
+    /// The last.
+    pub newest: MarkId,
+}
+
+impl Extent {
+    /// Reads it; `None` if the timeline has no mark.
+    #[tandem_common::boxed]
+    pub async fn of(shelf: &Shelf) -> Result<Option<Extent>> {
+        let Some(mut newest) = shelf.newest().await? else { return Ok(None) };
+        // An hour that has lost its full mark must not make an older mark pass for the newest.
+        while let Some(later) = shelf.marks_of_hour(newest.hour() + 1).await?.pop() {
+            newest = later;
+        }
+        let floor = match shelf.mark(newest).await {
+            Ok(mark) => mark.floor,
+            // Earlier marks may be whole. If one has expired, its restore names what is gone.
+            Err(Error::Corrupt { .. }) => None,
+            Err(error) => return Err(error),
+        };
+        let first = shelf.full_marks().await?.first().copied();
+        Ok(Some(Extent { oldest: floor.or(first).unwrap_or(newest), newest }))
+    }
+
+    /// Whether a time is within it, or so soon after it that the cluster may have been idle.
+    pub(super) fn covers(self, millis: i64) -> bool {
+        (self.oldest.at_millis..=self.newest.at_millis.saturating_add(IDLE_MILLIS)).contains(&millis)
+    }
+
+    /// Describes it for a message.
+    pub fn span(self) -> String {
+        format!("from [{}] to [{}]", iso_time(self.oldest.at_millis), iso_time(self.newest.at_millis))
+    }
+
+    /// Finds the mark that held at a time, and adds to `warnings` what is not certain about it.
+    ///
+    /// # Errors
+    /// The time is outside the timeline or in a gap; a mark beside it is missing or damaged.
+    pub async fn mark_at(self, shelf: &Shelf, millis: i64, warnings: &mut Vec<String>) -> Result<MarkId> {
+        let time = iso_time(millis);
+        if !self.covers(millis) {
+            return Err(refusal(format!("[{time}] cannot be reached: timeline [{}] goes {}", shelf.timeline, self.span())));
+        }
+        let held = match shelf.last_until(millis).await?.filter(|id| id.at_millis == millis) {
+            Some(exact) => exact,
+            None if millis < self.newest.at_millis => self.last_before(shelf, millis).await?,
+            None => {
+                let last = iso_time(self.newest.at_millis);
+                warnings.push(format!("the archive ends at [{last}]; if anything was written between then and [{time}], it is missing"));
+                self.newest
+            }
+        };
+        let mut id = held;
+        for _ in 0..=STEPS_BACK_MAX {
+            let mark = shelf.mark(id).await?;
+            if mark.is_moment {
+                let earlier = || format!("the last instant before [{time}] that all shards share is [{}]", iso_time(id.at_millis));
+                warnings.extend((id != held).then(earlier));
+                return Ok(id);
+            }
+            let Some(previous) = mark.previous.filter(|previous| mark.gap.is_none() && *previous >= self.oldest) else { break };
+            id = previous;
+        }
+        Err(refusal(format!("[{time}] cannot be reached: the archive has no instant then that all shards share")))
+    }
+
+    /// Finds the last mark up to a time by way of the mark after it, which knows of a gap and of marks that the listing lacks.
+    async fn last_before(self, shelf: &Shelf, millis: i64) -> Result<MarkId> {
+        let mut listed = shelf.full_marks().await?;
+        listed.extend(shelf.marks_of_hour(millis.div_euclid(keys::HOUR_MILLIS)).await?);
+        let mut next = listed.into_iter().filter(|id| id.at_millis > millis).min().unwrap_or(self.newest);
+        loop {
+            let mark = shelf.mark(next).await?;
+            let (time, end) = (iso_time(millis), iso_time(next.at_millis));
+            match (mark.previous.filter(|previous| previous.number < next.number), mark.gap) {
+                (Some(previous), _) if previous.at_millis > millis => next = previous,
+                (_, Some(gap)) if gap.from_millis < millis => {
+                    let (from, reason) = (iso_time(gap.from_millis), gap.reason);
+                    return Err(refusal(format!("[{time}] cannot be reached: the archive has a gap from [{from}] to [{end}]: {reason}")));
+                }
+                (Some(previous), _) => return Ok(previous),
+                (None, _) => return Err(refusal(format!("[{time}] cannot be reached: the archive begins at [{end}]"))),
+            }
+        }
+    }
+
+    /// Finds the mark with a number.
+    ///
+    /// # Errors
+    /// It has expired, or was never written.
+    pub async fn mark_numbered(self, shelf: &Shelf, number: u64) -> Result<MarkId> {
+        let mut listed = shelf.full_marks().await?;
+        if let Some(hour) = listed.iter().rfind(|full| full.number <= number).map(|full| full.hour()) {
+            listed.extend(shelf.marks_of_hour(hour).await?);
+        }
+        // Of two with one number, the later one has replaced a failed attempt.
+        let found = listed.into_iter().filter(|id| id.number == number && number >= self.oldest.number).max();
+        let (timeline, first, last) = (&shelf.timeline, self.oldest.number, self.newest.number);
+        found.ok_or_else(|| refusal(format!("timeline [{timeline}] has no mark [{number}]; its marks go from [{first}] to [{last}]")))
+    }
+}

@@ -1,0 +1,225 @@
+//! The timelines of a repository, and which of them a restore follows.
+//!
+//! A timeline that has taken the place of another is followed. Where two clusters have written side by side, only a person knows which is
+//! the real one.
+
+use super::reach::{Extent, IDLE_MILLIS};
+use super::{READS_MAX, refusal};
+use crate::format::{Shelf, Timeline};
+use std::sync::Arc;
+use tandem_common::env::clock;
+use tandem_common::{Error, Result, join_in_batches};
+use tandem_repository::Repository;
+use tandem_state::ClusterState;
+use tandem_state::archive::Succession;
+
+/// How far the clocks of two clusters may differ.
+const SKEW_MILLIS: i64 = 5_000;
+
+/// A timeline as it is now.
+#[derive(Clone, Debug)]
+pub struct Line {
+    /// Its record.
+    pub record: Timeline,
+    /// Its marks; `None` if it has none.
+    pub extent: Option<Extent>,
+    /// Whether its newest mark is so young that its cluster seems to run.
+    pub is_live: bool,
+}
+
+/// All timelines of a repository.
+#[derive(Clone, Debug, Default)]
+pub struct Survey {
+    /// Those that can be read, oldest first.
+    pub lines: Vec<Line>,
+    /// Why the others cannot.
+    pub problems: Vec<String>,
+}
+
+/// Returns the timeline that this cluster writes, or that its leader does.
+pub fn own_timeline(state: &ClusterState) -> Option<&str> {
+    Some(state.archive.config.as_ref()?.timeline.as_ref()?.id.as_str())
+}
+
+impl Line {
+    async fn read(shelf: &Shelf) -> Result<Line> {
+        let (record, extent) = (shelf.describe().await?, Extent::of(shelf).await?);
+        let is_live = extent.is_some_and(|extent| clock::wall_millis().saturating_sub(extent.newest.at_millis) < 2 * IDLE_MILLIS);
+        Ok(Line { record, extent, is_live })
+    }
+
+    /// Describes it for a message.
+    pub fn summary(&self) -> String {
+        let (Timeline { id, cluster_name, .. }, live) = (&self.record, if self.is_live { ", live" } else { "" });
+        format!("[{id}] of cluster [{cluster_name}] ({}{live})", self.extent.map_or_else(|| "without marks".to_owned(), Extent::span))
+    }
+}
+
+impl Survey {
+    /// Reads them.
+    #[tandem_common::boxed]
+    pub async fn of(repository: &Arc<Repository>) -> Result<Survey> {
+        let (shelves, mut survey) = (Shelf::all(repository).await?, Survey::default());
+        let reads: Vec<_> = shelves.iter().map(Line::read).collect();
+        for read in join_in_batches(READS_MAX, reads).await {
+            match read {
+                Ok(line) => survey.lines.push(line),
+                Err(error @ Error::Corrupt { .. }) => survey.problems.push(error.to_string()),
+                Err(error) => return Err(error),
+            }
+        }
+        survey.lines.sort_by_key(|line| line.record.began_millis);
+        Ok(survey)
+    }
+
+    /// Looks up a timeline.
+    pub fn get(&self, id: &str) -> Option<&Line> {
+        self.lines.iter().find(|line| line.record.id == id)
+    }
+
+    /// Iterates over the timelines that have marks.
+    pub fn written(&self) -> impl Iterator<Item = &Line> {
+        self.lines.iter().filter(|line| line.extent.is_some())
+    }
+
+    /// Returns the timeline with marks whose place `line` has taken.
+    fn predecessor<'a>(&'a self, line: &'a Line) -> Option<&'a Line> {
+        let (mut child, mut cause) = (line, Succession::Renewal);
+        for _ in &self.lines {
+            let link = child.record.parent.as_ref()?;
+            if cause != Succession::Copy && link.cause != Succession::Renewal {
+                cause = link.cause;
+            }
+            child = self.get(&link.timeline)?;
+            let Some(extent) = child.extent else { continue };
+            let went_on = extent.newest.at_millis > line.record.began_millis.saturating_add(SKEW_MILLIS);
+            let is_rival = match cause {
+                Succession::Renewal => false,
+                Succession::Failover => child.is_live && went_on,
+                Succession::Copy => child.is_live || went_on,
+            };
+            return (!is_rival).then_some(child);
+        }
+        None
+    }
+
+    /// Goes back from `head` to the timeline that led at a time.
+    fn leader_at<'a>(&'a self, head: &'a Line, millis: i64) -> &'a Line {
+        let family = std::iter::successors(Some(head), |&line| self.predecessor(line)).take(self.lines.len());
+        family.reduce(|later, earlier| if later.record.began_millis <= millis { later } else { earlier }).unwrap_or(head)
+    }
+
+    /// Chooses the timeline for a time or, without one, for the latest state. `own` goes before all others. Pure.
+    ///
+    /// # Errors
+    /// None has the time; `archive_timeline_exception` if the operator has to choose.
+    pub fn choose(&self, at_millis: Option<i64>, own: Option<&str>) -> Result<&Line> {
+        let own = self.written().find(|line| Some(line.record.id.as_str()) == own);
+        let replaced: Vec<&String> = self.written().filter_map(|line| self.predecessor(line)).map(|line| &line.record.id).collect();
+        let heads: Vec<&Line> = match own {
+            Some(own) => vec![own],
+            None => self.written().filter(|line| !replaced.contains(&&line.record.id)).collect(),
+        };
+        let mut found: Vec<&Line> = heads.into_iter().map(|head| at_millis.map_or(head, |millis| self.leader_at(head, millis))).collect();
+        found.sort_by(|one, other| one.record.id.cmp(&other.record.id));
+        found.dedup_by(|one, other| one.record.id == other.record.id);
+        if let Some(millis) = at_millis.filter(|_| found.len() > 1) {
+            found.retain(|line| line.extent.is_some_and(|extent| extent.covers(millis)));
+        }
+        let listed = || self.written().map(Line::summary).chain(self.problems.iter().cloned()).collect::<Vec<_>>().join("; ");
+        let ask = |why: &str| Error::named("archive_timeline_exception", 409, format!("{why}; name one as [timeline]: {}", listed()));
+        match found[..] {
+            _ if own.is_none() && !self.problems.is_empty() => Err(ask("not all timelines can be read")),
+            [only] => Ok(only),
+            [] if self.written().next().is_none() => Err(refusal("the repository holds no archive")),
+            [] => Err(refusal(format!("no timeline has that time: {}", listed()))),
+            _ => Err(ask("more than one cluster has written to this archive")),
+        }
+    }
+
+    /// Opens the timeline that is `named`, or else the one that [`Self::choose`] finds.
+    ///
+    /// # Errors
+    /// As [`Self::choose`]; the timeline has no mark.
+    #[tandem_common::boxed]
+    pub async fn open(
+        &self,
+        repository: Arc<Repository>,
+        named: Option<&str>,
+        at_millis: Option<i64>,
+        own: Option<&str>,
+    ) -> Result<(Shelf, Extent)> {
+        let timeline = match named {
+            Some(id) => id,
+            None => self.choose(at_millis, own)?.record.id.as_str(),
+        };
+        let shelf = Shelf { repository, timeline: timeline.to_owned() };
+        let is_id = !timeline.is_empty() && timeline.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+        let extent = match self.get(timeline) {
+            Some(line) => line.extent,
+            // Its marks do not need its record.
+            None if is_id => Extent::of(&shelf).await?,
+            None => None,
+        };
+        Ok((shelf, extent.ok_or_else(|| refusal(format!("the repository has no mark of timeline [{timeline}]")))?))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::{MarkId, Parent};
+    use Succession::{Copy, Failover, Renewal};
+
+    const MINUTE: i64 = 60_000;
+    const NOW: i64 = 100;
+
+    /// A timeline with marks from one minute to another, or without any if the second is 0.
+    fn line(id: &str, parent: Option<(&str, Succession)>, from: i64, to: i64) -> Line {
+        let mark = |minute: i64| MarkId { number: 1, at_millis: minute * MINUTE, tag: 0, is_full: true };
+        let record = Timeline {
+            id: id.into(),
+            cluster_name: String::new(),
+            cluster_uuid: String::new(),
+            began_millis: from * MINUTE,
+            key_id: String::new(),
+            parent: parent.map(|(timeline, cause)| Parent { timeline: timeline.into(), cause }),
+        };
+        Line { record, extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to) }), is_live: to == NOW }
+    }
+
+    fn chosen(lines: Vec<Line>, minute: Option<i64>, own: Option<&str>) -> String {
+        let survey = Survey { lines, problems: Vec::new() };
+        survey
+            .choose(minute.map(|minute| minute * MINUTE), own)
+            .map_or_else(|error| error.status().to_string(), |line| line.record.id.clone())
+    }
+
+    #[test]
+    fn a_successor_is_followed_and_two_that_ran_side_by_side_need_a_choice() {
+        // `b` begins at minute 50. The answers are for the latest state, and for minutes 20 and 55.
+        for (cause, end_of_a, end_of_b, expected) in [
+            (Renewal, NOW, NOW, ["b", "a", "b"]),
+            (Failover, 49, NOW, ["b", "a", "b"]),
+            (Failover, 60, NOW, ["b", "a", "b"]),
+            (Failover, NOW, NOW, ["409", "a", "409"]),
+            (Copy, 40, NOW, ["b", "a", "b"]),
+            (Copy, 60, NOW, ["409", "a", "409"]),
+            (Copy, NOW, 52, ["409", "a", "a"]),
+            (Failover, 49, 0, ["a", "a", "a"]),
+        ] {
+            let lines = vec![line("a", None, 1, end_of_a), line("b", Some(("a", cause)), 50, end_of_b)];
+            let found = [None, Some(20), Some(55)].map(|minute| chosen(lines.clone(), minute, None));
+            assert_eq!(found, expected, "{cause:?} {end_of_a} {end_of_b}");
+        }
+    }
+
+    #[test]
+    fn a_timeline_without_marks_passes_its_place_on_and_a_cluster_prefers_its_own() {
+        let through = |cause| vec![line("a", None, 1, 60), line("b", Some(("a", cause)), 50, 0), line("c", Some(("b", Renewal)), 51, NOW)];
+        assert_eq!(chosen(through(Failover), None, None), "c");
+        assert_eq!(chosen(through(Copy), None, None), "409");
+        assert_eq!(chosen(through(Copy), None, Some("a")), "a");
+        assert_eq!(chosen(Vec::new(), None, None), "400");
+    }
+}

@@ -1,0 +1,267 @@
+//! The indices of a restore: which, from which mark, and what they become in this cluster.
+
+use super::selection::Selection;
+use super::{At, point_of};
+use crate::format::{Event, EventKind, Lack, MarkId};
+use crate::read::refusal;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tandem_action::admin::create_index::check_version;
+use tandem_action::snapshots::restore::RestoreRequest as SnapshotRequest;
+use tandem_action::snapshots::restore_plan::{Selected, select, settings_of};
+use tandem_analysis::AnalyzerRegistry;
+use tandem_common::settings::catalogue::{INDEX_UUID, SYNCHRONOUS_FOLLOWERS};
+use tandem_common::units::iso_time;
+use tandem_common::{Error, HistoryId, IndexUuid, Result};
+use tandem_script::renaming::Renaming;
+use tandem_state::archive_restores::Replay;
+use tandem_state::lifecycle::ManagedIndex;
+use tandem_state::resolve::{IndexNames, IndicesOptions};
+use tandem_state::snapshots::SnapshotSource;
+use tandem_state::streams::split_backing_name;
+use tandem_state::{IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names, write_aliases};
+
+/// The kind of definition under which an event names a data stream.
+const STREAM: &str = "data_stream";
+
+/// An index in a plan.
+#[derive(Clone, Debug)]
+pub struct PlannedIndex {
+    /// The name that it gets.
+    pub name: String,
+    /// Its name in the archive.
+    pub source: String,
+    /// The time that it is restored to, in epoch milliseconds.
+    pub at_millis: i64,
+    /// The number of its shards.
+    pub shards: u32,
+    /// The size of their bases.
+    pub bytes: u64,
+    /// How many operations they replay.
+    pub operations: u64,
+}
+
+/// An index that is about to be restored.
+pub(super) struct Restored {
+    /// What the command creates.
+    pub(super) index: IndexMetadata,
+    /// The index as the archive has it.
+    pub(super) archived: Arc<IndexMetadata>,
+    /// The mark that it was asked for at.
+    pub(super) asked: MarkId,
+    /// The mark that it is restored to: an earlier one if that lacks it.
+    pub(super) mark: MarkId,
+    pub(super) managed: Option<Arc<ManagedIndex>>,
+}
+
+/// The indices of a restore.
+#[derive(Default)]
+pub(super) struct Indices {
+    pub(super) restored: Vec<Restored>,
+    /// The others that were asked for, each with the reason.
+    pub(super) left_out: Vec<(String, String)>,
+}
+
+/// The indices that can be asked for: the UUID of each name, and the mark to restore it to.
+type Offered = BTreeMap<String, (IndexUuid, MarkId)>;
+
+impl Selection<'_> {
+    /// Plans the indices of the restore with this id.
+    #[tandem_common::boxed]
+    pub(super) async fn indices(&mut self, id: &str, renaming: &Renaming) -> Result<Indices> {
+        let (state, request, mut found) = (self.state, self.request, Indices::default());
+        if request.indices.is_empty() && !request.is_whole() {
+            return Ok(found);
+        }
+        let offered: Offered = if request.at == At::BeforeDeletion {
+            deleted(&self.events, &request.indices)
+        } else {
+            let catalogue = self.catalogue(self.mark).await?;
+            catalogue.indices.values().map(|index| (index.name.clone(), (index.uuid.clone(), self.mark))).collect()
+        };
+        let mut names = BTreeSet::new();
+        for selected in self.select(&offered)? {
+            let (name, (uuid, mark)) = (selected.renamed(renaming)?, &offered[&selected.name]);
+            if !names.insert(name.clone()) {
+                return Err(refusal(format!("more than one index is renamed to [{name}]")));
+            }
+            if request.is_whole() && index_names::exists(state, &name) {
+                found.left_out.push((name, "this cluster has an index of that name already".to_owned()));
+                continue;
+            }
+            self.check_name(&name, &selected.name)?;
+            match self.index(id, name, uuid, *mark).await? {
+                Ok(restored) => found.restored.push(restored),
+                Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
+                Err(reason) => {
+                    let others: String = self.others.iter().map(|other| format!("; there is also timeline {other}")).collect();
+                    let name = selected.name;
+                    return Err(refusal(format!("[{name}] cannot be restored: {reason}. Choose another time, or set [partial]{others}")));
+                }
+            }
+        }
+        self.spare_write_indices(&mut found.restored, &names);
+        Ok(found)
+    }
+
+    /// Lets each alias go on writing where it does now. `replaced` has the names of the restored indices.
+    fn spare_write_indices(&mut self, restored: &mut [Restored], replaced: &BTreeSet<String>) {
+        let (state, request) = (self.state, self.request);
+        let (mut taken, mut holders) = (BTreeSet::new(), BTreeMap::<&String, Vec<Option<bool>>>::new());
+        for index in state.indices.values().filter(|index| !replaced.contains(&index.name)) {
+            taken.extend(write_aliases::of(index));
+            index.aliases.iter().for_each(|(alias, metadata)| holders.entry(alias).or_default().push(metadata.is_write_index));
+        }
+        for Restored { index, .. } in restored.iter_mut().rev() {
+            // An alias of one index writes to it without saying so, and would stop if it had two.
+            for (alias, _) in holders.iter().filter(|(_, flags)| flags[..] == [None] && request.include_aliases.is_none()) {
+                if index.aliases.remove(*alias).is_some() {
+                    self.warnings.push(format!("[{}] does not get its alias [{alias}], which now stands for another index", index.name));
+                }
+            }
+            for (alias, metadata) in index.aliases.iter_mut().filter(|(_, metadata)| metadata.is_write_index == Some(true)) {
+                metadata.is_write_index = Some(taken.insert(alias.clone()));
+            }
+        }
+    }
+
+    fn select(&self, offered: &Offered) -> Result<Vec<Selected>> {
+        let options = IndicesOptions { allow_no_indices: self.request.is_whole(), ..IndicesOptions::default() };
+        match select(&Vec::from_iter(offered.keys()), &IndexNames { names: self.request.indices.clone(), options }) {
+            Err(Error::IndexNotFound { index }) => Err(self.not_found(&format!("index [{index}]"))),
+            selected => selected,
+        }
+    }
+
+    /// Refuses a name that is in use. As in the restore of a snapshot, a closed index may be replaced.
+    fn check_name(&mut self, name: &str, source: &str) -> Result<()> {
+        if name != source {
+            index_names::validate(name)?;
+        }
+        match self.state.indices.get(name).map(|present| present.state) {
+            Some(IndexState::Open) => {
+                Err(refusal(format!("index [{name}] exists and is open. Restore it under another name, or close or delete it first")))
+            }
+            Some(IndexState::Close) => {
+                self.warnings.push(format!("the closed index [{name}] is replaced, and its documents are given up at once"));
+                Ok(())
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Plans one index. The inner error says why the mark lacks it.
+    #[tandem_common::boxed]
+    async fn index(&mut self, id: &str, name: String, uuid: &IndexUuid, asked: MarkId) -> Result<Result<Restored, String>> {
+        let (request, then) = (self.request, self.catalogue(asked).await?);
+        let Some((archived, position)) = then.indices.get(uuid).zip(then.positions.get(uuid)) else {
+            return Ok(Err("it was not in the archive yet".to_owned()));
+        };
+        let mut mark = asked;
+        if let Some(Lack { reason, whole_at }) = &position.lacks {
+            let lacks = format!("the archive lacks it at [{}] ({reason})", iso_time(asked.at_millis));
+            let Some(whole_at) = whole_at else { return Ok(Err(lacks)) };
+            let earlier = iso_time(whole_at.at_millis);
+            if matches!(request.at, At::Time(_)) {
+                return Ok(Err(format!("{lacks}, and last had it at [{earlier}]")));
+            }
+            self.warnings.push(format!("[{}] is restored to [{earlier}]: {lacks}", archived.name));
+            mark = *whole_at;
+        }
+        let catalogue = self.catalogue(mark).await?;
+        let Some((whole, position)) = catalogue.indices.get(uuid).zip(catalogue.positions.get(uuid)) else {
+            return Ok(Err("its last whole mark does not have it".to_owned()));
+        };
+        check_version(&whole.name, &whole.settings)?;
+        let changes = SnapshotRequest {
+            index_settings: request.index_settings.clone(),
+            ignore_index_settings: request.ignore_index_settings.clone(),
+            ..SnapshotRequest::default()
+        };
+        let (mut settings, new_uuid) = (settings_of((*whole.settings).clone(), &changes, &|detail| refusal(detail))?, IndexUuid::random());
+        settings.set(INDEX_UUID.key, new_uuid.as_str());
+        if !request.index_settings.is_empty() || !request.ignore_index_settings.is_empty() {
+            AnalyzerRegistry::new(&settings)?;
+        }
+        let is_renamed = name != archived.name;
+        if is_renamed || request.is_whole() {
+            // Its writes would wait for a follower that it does not have.
+            settings.remove(SYNCHRONOUS_FOLLOWERS.key);
+        }
+        let source = SnapshotSource {
+            repository: request.repository.clone(),
+            snapshot: iso_time(mark.at_millis),
+            index: archived.name.clone(),
+            record: String::new(),
+            restore: id.to_owned(),
+            replay: Some(Replay { point: point_of(&self.shelf.timeline, mark), index: uuid.clone() }),
+        };
+        // The command gives each shard a new history, and a term above this one.
+        let shards = whole.shards.iter().zip(&position.shards).map(|(shard, end)| ShardMetadata {
+            primary_term: shard.primary_term.max(end.op_term),
+            in_sync: BTreeSet::new(),
+            history: HistoryId(String::new()),
+        });
+        let index = IndexMetadata {
+            name,
+            uuid: new_uuid,
+            creation_date: whole.creation_date,
+            state: IndexState::Open,
+            settings: Arc::new(settings),
+            settings_version: 1,
+            mapping: Arc::clone(&whole.mapping),
+            aliases: if request.include_aliases.unwrap_or(!is_renamed) { archived.aliases.clone() } else { BTreeMap::new() },
+            aliases_version: 1,
+            origin: IndexOrigin::Snapshot(Box::new(source)),
+            shards: shards.collect(),
+            rollover_info: archived.rollover_info.clone(),
+            own_filters: Vec::new(),
+            stays_replicated: false,
+        };
+        Ok(Ok(Restored { index, archived: Arc::clone(archived), asked, mark, managed: then.managed.get(uuid).cloned() }))
+    }
+}
+
+/// Returns the latest deletion of each index. A deletion of documents counts only for an index that is `named` without a pattern, and a
+/// deleted data stream brings back only the indices that went with it.
+fn deleted(events: &[Event], named: &[String]) -> Offered {
+    let (mut offered, mut streams) = (Offered::new(), BTreeMap::new());
+    for Event { before, kind, .. } in events {
+        match kind {
+            EventKind::IndexDeleted { name, uuid } => drop(offered.insert(name.clone(), (uuid.clone(), *before))),
+            EventKind::DocumentsDeleted { name, uuid, .. } if named.contains(name) => {
+                offered.insert(name.clone(), (uuid.clone(), *before));
+            }
+            EventKind::DefinitionDeleted { kind, name } if kind == STREAM => {
+                streams.insert(name.as_str(), *before);
+            }
+            _ => {}
+        }
+    }
+    offered.retain(|name, (_, before)| {
+        named.contains(name) || split_backing_name(name).and_then(|(stream, _)| streams.get(stream)).is_none_or(|went| *went <= *before)
+    });
+    offered
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_index_comes_back_from_before_its_latest_deletion() {
+        let index = |name: &str| EventKind::IndexDeleted { name: name.into(), uuid: IndexUuid(name.into()) };
+        let documents = |name: &str| EventKind::DocumentsDeleted { name: name.into(), uuid: IndexUuid(name.into()), count: 1 };
+        let stream = EventKind::DefinitionDeleted { kind: STREAM.into(), name: "s".into() };
+        let events =
+            [(1, index("a")), (2, index(".ds-s-000001")), (3, index("a")), (4, documents("b")), (5, index(".ds-s-000002")), (5, stream)]
+                .map(|(number, kind)| Event { before: MarkId { number, at_millis: 0, tag: 0, is_full: false }, at_millis: 0, kind });
+        for (named, expected) in
+            [("*", ".ds-s-000002:5 a:3"), ("b", ".ds-s-000002:5 a:3 b:4"), (".ds-s-000001", ".ds-s-000001:2 .ds-s-000002:5 a:3")]
+        {
+            let found: Vec<String> =
+                deleted(&events, &[named.into()]).iter().map(|(name, (_, id))| format!("{name}:{}", id.number)).collect();
+            assert_eq!(found.join(" "), expected);
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Reading an archive and restoring from it: `/_plugins/_archive/_repository`, `_restores` and `_turn_on`.
+
+mod render;
+
+use crate::framework::call::CLUSTER_MANAGER;
+use crate::framework::routes::Route;
+use crate::framework::typed::Json;
+use crate::{App, Call};
+use http::Method;
+use render::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, TimelinesJson};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use tandem_archive::format::Key;
+use tandem_archive::read::events;
+use tandem_archive::read::timelines::{Survey, own_timeline};
+use tandem_archive::restore::{self, At, Progress, RestoreRequest};
+use tandem_common::civil::DAY_MILLIS;
+use tandem_common::env::clock;
+use tandem_common::json::{self, ObjectField};
+use tandem_common::settings::split_list;
+use tandem_common::{Action, Error, Result, Settings};
+use tandem_mapping::field_types::{DateFormat, Rounding, parse_date_math};
+use tandem_repository::Repository;
+use tandem_state::archive_restores::Switch;
+
+const READ: Action = Action("cluster:admin/plugins/archive/get");
+const RESTORE: Action = Action("cluster:admin/plugins/archive/restore");
+
+/// Returns the routes of this module.
+pub(crate) fn routes() -> Vec<Route> {
+    vec![
+        Route::typed(&[Method::GET], "/_plugins/_archive/_repository/{repository}", READ, &[], timelines),
+        Route::typed(
+            &[Method::GET],
+            "/_plugins/_archive/_repository/{repository}/_events",
+            READ,
+            &[&["timeline", "from", "to"]],
+            list_events,
+        ),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_archive/_repository/{repository}/_restore",
+            RESTORE,
+            &[CLUSTER_MANAGER, &["dry_run", "wait_for_completion"]],
+            start,
+        ),
+        Route::typed(&[Method::GET], "/_plugins/_archive/_restores", READ, &[], restores),
+        Route::typed(&[Method::GET], "/_plugins/_archive/_restores/{id}", READ, &[], progress),
+        Route::typed(&[Method::POST], "/_plugins/_archive/_turn_on", RESTORE, &[CLUSTER_MANAGER], turn_on),
+    ]
+}
+
+async fn repository(app: &App, call: &Call) -> Result<Arc<Repository>> {
+    app.services.repositories.get(&app.services.cluster.state(), call.value("repository")).await
+}
+
+async fn timelines(app: App, call: Call) -> Result<Json<TimelinesJson>> {
+    let survey = Survey::of(&repository(&app, &call).await?).await?;
+    Json::ok(&TimelinesJson::of(&survey, own_timeline(&app.services.cluster.state())))
+}
+
+async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
+    let (from, to) = (call.params.text("from").map(time).transpose()?, call.params.text("to").map(time).transpose()?);
+    let (repository, state) = (repository(&app, &call).await?, app.services.cluster.state());
+    let survey = Survey::of(&repository).await?;
+    let (shelf, extent) = survey.open(repository, call.params.text("timeline"), to, own_timeline(&state)).await?;
+    let to = to.unwrap_or(i64::MAX).min(extent.newest.at_millis);
+    let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(extent.oldest.at_millis);
+    let found = events::between(&shelf, extent, from, to).await?;
+    Json::ok(&EventsJson::of(shelf.timeline, from, to, found))
+}
+
+async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
+    let (request, waits) = (request_of(&call)?, call.params.bool("wait_for_completion", false)?);
+    if call.params.bool("dry_run", false)? {
+        return Json::ok(&RestoreJson::of(restore::dry_run(&app.services, &call.context, &request).await?, None));
+    }
+    let (id, plan) = restore::start(&app.services, &call.context, &request).await?;
+    let progress = if waits {
+        restore::completion(&app.services, &call.context, &id).await?
+    } else {
+        Progress::of(&app.services.cluster.state(), &id)?
+    };
+    Json::ok(&RestoreJson::of(plan, Some(progress)))
+}
+
+async fn restores(app: App, call: Call) -> Result<Json<RestoresJson>> {
+    Json::ok(&RestoresJson::of(&*app.services.cluster.read_index(&call.context).await?))
+}
+
+async fn progress(app: App, call: Call) -> Result<Json<ProgressJson>> {
+    let state = app.services.cluster.read_index(&call.context).await?;
+    Json::ok(&ProgressJson::of(Progress::of(&state, call.value("id"))?))
+}
+
+async fn turn_on(app: App, call: Call) -> Result<Json<OffJson>> {
+    restore::turn_on(&app.services, &call.context, switches_of(&call)?).await?;
+    Json::ok(&OffJson::of(&app.services.cluster.state()))
+}
+
+/// Parses a date, epoch milliseconds, or date math such as `now-5m`. A date without a zone is in UTC.
+fn time(text: &str) -> Result<i64> {
+    parse_date_math(text, &DateFormat::default(), clock::wall_millis(), Rounding::Down, None)
+}
+
+fn request_of(call: &Call) -> Result<RestoreRequest> {
+    let body = call.required_body()?;
+    let tree = json::parse_tree(&body)?;
+    let mut request = RestoreRequest { repository: call.value("repository").to_owned(), ..RestoreRequest::default() };
+    let (mut at, mut pattern, mut replacement) = (None, None, None);
+    for field in ObjectField::all("restore", &tree)? {
+        let whole_number = || field.node.to_value()?.as_i64().filter(|number| *number >= 0).ok_or_else(|| field.wrong_kind());
+        // An empty list must not turn into a restore of everything.
+        let names = |names: Vec<String>| if names.is_empty() { Err(field.invalid("it must not be empty")) } else { Ok(names) };
+        match field.key {
+            "at" => {
+                at = Some(match field.node.as_str() {
+                    Some("latest") => At::Latest,
+                    Some("before_deletion") => At::BeforeDeletion,
+                    Some(text) => At::Time(time(text)?),
+                    None => At::Time(whole_number()?),
+                });
+            }
+            "timeline" => request.timeline = Some(field.text()?.to_owned()),
+            "mark" => request.mark = Some(whole_number()?.unsigned_abs()),
+            "key" => request.key = Some(Key::parse(field.text()?)?),
+            "without_key" => request.without_key = field.flag()?,
+            "indices" => request.indices = names(field.texts()?.iter().flat_map(|text| split_list(text)).collect())?,
+            "definitions" => request.definitions = names(field.texts()?)?,
+            "rename_pattern" => pattern = Some(field.text()?.to_owned()),
+            "rename_replacement" => replacement = Some(field.text()?.to_owned()),
+            "include_aliases" => request.include_aliases = Some(field.flag()?),
+            "overwrite" => request.overwrite = field.flag()?,
+            "partial" => request.partial = field.flag()?,
+            "index_settings" => request.index_settings = field.object(|node| Settings::from_json(&node.to_value()?))?.with_index_prefix(),
+            "ignore_index_settings" => request.ignore_index_settings = field.texts()?,
+            _ => return Err(field.unknown()),
+        }
+    }
+    if pattern.is_some() != replacement.is_some() {
+        return Err(Error::illegal_argument("[rename_pattern] and [rename_replacement] need each other"));
+    }
+    let at = at.or(request.mark.map(|_| At::Latest));
+    let at = at.ok_or_else(|| Error::illegal_argument("[at] is missing: give a time, [latest] or [before_deletion]"))?;
+    Ok(RestoreRequest { at, rename: pattern.zip(replacement), ..request })
+}
+
+/// Returns the `parts` of the body. The default is all.
+fn switches_of(call: &Call) -> Result<BTreeSet<Switch>> {
+    let mut switches = BTreeSet::from(Switch::ALL);
+    if call.body.is_empty() {
+        return Ok(switches);
+    }
+    let tree = json::parse_tree(&call.body)?;
+    for field in ObjectField::all("turn_on", &tree)? {
+        if field.key != "parts" {
+            return Err(field.unknown());
+        }
+        let unknown = |name: &String| field.invalid(format!("[{name}] is not among [{}]", Switch::ALL.map(Switch::name).join(", ")));
+        let named = |name: &String| Switch::ALL.into_iter().find(|switch| switch.name() == name).ok_or_else(|| unknown(name));
+        switches = field.texts()?.iter().map(named).collect::<Result<_>>()?;
+    }
+    Ok(switches)
+}
