@@ -9,6 +9,7 @@ mod followers;
 mod hung;
 mod policies;
 mod shared;
+mod to_a_time;
 
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};

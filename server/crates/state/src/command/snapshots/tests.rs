@@ -1,6 +1,7 @@
 //! Tests that apply snapshot commands and check the resulting state.
 
 use super::*;
+use crate::archive_restores::ArchivePoint;
 use crate::command::tests::{cluster_with, create, facts, joined_as, start_all};
 use crate::command::{Command, DeleteIndex, SetIndexState};
 use crate::snapshots::{RunningIndex, SnapshotHeader, SnapshotSource};
@@ -114,6 +115,33 @@ fn a_restore_over_a_closed_index_keeps_its_identity_and_forks_its_history() {
     assert_eq!(state.indices["a"].origin, IndexOrigin::Empty);
     apply(&mut state, SnapshotCommand::EndRestore("id".into())).unwrap();
     assert_eq!(state.snapshots.outcome("id").unwrap().failed_shards, 0);
+}
+
+#[test]
+fn a_whole_cluster_is_restored_only_on_empty_nodes_and_each_part_stays_off_until_it_is_turned_on() {
+    let mut state = cluster();
+    let SnapshotCommand::StartRestore(mut whole) = restore(&state, "b") else { unreachable!() };
+    let mut settings = Settings::new();
+    settings.set("cluster.remote.west.seeds", "west:9300").set("cluster.blocks.read_only", "true");
+    let point = ArchivePoint { timeline: "t".into(), mark: 1, at_millis: 0, tag: 0, is_full: true };
+    let cluster = Some(WholeCluster { settings, ..WholeCluster::default() });
+    whole.archive = Some(Box::new(FromArchive { point, definitions: Vec::new(), closed: ["b".to_owned()].into(), cluster }));
+    assert!(apply(&mut state, SnapshotCommand::StartRestore(whole.clone())).is_err());
+    Command::DeleteIndex(DeleteIndex { uuids: vec![IndexUuid("u-a".into())] }).apply(&mut state, &mut facts()).unwrap();
+    apply(&mut state, SnapshotCommand::StartRestore(whole)).unwrap();
+    start_all(&mut state, "b");
+    apply(&mut state, SnapshotCommand::EndRestore("id".into())).unwrap();
+    assert_eq!(state.indices["b"].state, IndexState::Close);
+    let seen = |state: &ClusterState| {
+        (state.snapshots.repositories["r"].settings.get("readonly").is_some(), state.persistent.len(), state.keeps_off(Switch::Policies))
+    };
+    assert_eq!(seen(&state), (true, 0, true));
+    for (switch, expected) in
+        [(Switch::Connections, (true, 1, true)), (Switch::Repositories, (false, 1, true)), (Switch::Policies, (false, 1, false))]
+    {
+        apply(&mut state, SnapshotCommand::TurnOn([switch].into())).unwrap();
+        assert_eq!(seen(&state), expected, "{switch:?}");
+    }
 }
 
 #[test]
