@@ -92,7 +92,7 @@ fn a_whole_cluster_comes_back_as_it_was_and_stays_quiet_beside_its_original() {
         (201, "PUT", "/_plugins/_ism/policies/p", Some(policy)),
         (200, "POST", "/_plugins/_ism/add/books", Some(json!({"policy_id": "p"}))),
         (201, "PUT", USER, Some(json!({"password": PASSWORD, "opendistro_security_roles": ["all_access"]}))),
-        (200, "PUT", "/_cluster/settings", Some(json!({"persistent": {"plugins.replication.standby.allowed_clusters": ["west"]}}))),
+        (200, "PUT", "/_cluster/settings", Some(json!({"persistent": {"plugins.replication.leader.allowed_followers": ["west"]}}))),
     ] {
         original.must(status, method, target, body.as_ref());
     }
@@ -150,7 +150,8 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
     node.must(200, "PUT", "/_ingest/pipeline/p", Some(&json!({"description": "first", "processors": []})));
     let (full, all) = (archived(&node), node.documents("books"));
     delete(&node, "books", 0..390);
-    let (_, few) = (archived(&node), node.documents("books"));
+    let few = node.documents("books");
+    archived(&node);
     refused(&node, 400, &json!({"at": full, "indices": "books"}), "exists and is open");
     node.must(200, "DELETE", "/books", None);
     node.must(200, "DELETE", "/_ingest/pipeline/p", None);
@@ -232,7 +233,8 @@ fn a_restore_outlives_the_cluster_manager_that_began_it() {
     let original = store.node("lost");
     store.register(&original, json!({}));
     index_with_base(&original, "books", 3, 16_000);
-    let (_, documents) = (archived(&original), original.documents("books"));
+    let documents = original.documents("books");
+    archived(&original);
     drop(original);
 
     let settings = store.node_settings();

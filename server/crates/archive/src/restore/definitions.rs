@@ -7,9 +7,10 @@ use crate::read::refusal;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use tandem_common::{Error, Result, Settings, pattern};
+use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
 use tandem_script::renaming::Renaming;
 use tandem_state::definitions::{Change, Definitions, Difference, Kind, Mismatch};
+use tandem_state::lifecycle::ManagedIndex;
 use tandem_state::standby::OWN_ADMINISTRATOR;
 
 /// The kinds whose names mean something, or are part of their contents.
@@ -46,6 +47,8 @@ pub(super) struct Changes {
     pub(super) mark: Option<MarkId>,
     /// The settings that were about the nodes and the connections of the original.
     pub(super) own_settings: Settings,
+    /// The places of indices in their policies that are among the secrets.
+    pub(super) managed: BTreeMap<IndexUuid, Arc<ManagedIndex>>,
 }
 
 impl DefinitionAction {
@@ -87,7 +90,10 @@ impl Selection<'_> {
         }
         let had_security = archived.get(Kind::SignIn, "config").is_some();
         let warning = match (self.request.without_key, had_security, self.state.security.is_some()) {
-            (true, ..) => Some("without the key, users, roles, tokens, repositories, channels and connections are not restored".to_owned()),
+            (true, ..) => Some(
+                "without the key, users, roles, tokens, lifecycle policies, repositories, channels and connections are not restored"
+                    .to_owned(),
+            ),
             (false, true, false) => Some("security is off in this cluster: no user is restored, and anybody can read the data".to_owned()),
             (false, true, true) => Some(format!("the user [{OWN_ADMINISTRATOR}] keeps the password that it has in this cluster")),
             (false, false, _) => None,
@@ -97,7 +103,7 @@ impl Selection<'_> {
             let keys: Vec<&str> = secrets.own_settings.iter().map(|(key, _)| key).collect();
             self.warnings.push(format!("these settings of the original's nodes and connections take no effect: [{}]", keys.join(", ")));
         }
-        Ok(Changes { own_settings: secrets.own_settings, ..found })
+        Ok(Changes { own_settings: secrets.own_settings, managed: secrets.managed, ..found })
     }
 
     /// Plans the definitions that the request names.

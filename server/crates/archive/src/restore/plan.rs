@@ -94,9 +94,8 @@ fn check(state: &ClusterState, request: &RestoreRequest) -> Result<()> {
     let archive = || state.archive.config.as_ref().filter(|config| config.is_on).map(|_| "a running archive".to_owned());
     let Some(content) = state.first_content().or_else(archive) else { return Ok(()) };
     let running = if state.snapshots.restores.is_empty() { "" } else { " A restore is running already." };
-    Err(refusal(format!(
-        "a whole cluster is restored only on empty nodes, and this one has {content}. Name [indices] or [definitions] to restore some.{running}"
-    )))
+    let advice = "Name [indices] or [definitions] to restore some.";
+    Err(refusal(format!("a whole cluster is restored only on empty nodes, and this one has {content}. {advice}{running}")))
 }
 
 /// Follows every shard from its base to its mark. Returns the size of each index, and the estimate.
@@ -146,7 +145,8 @@ fn command(id: String, request: &RestoreRequest, point: ArchivePoint, restored: 
     let is_whole = request.is_whole();
     let closed =
         restored.iter().filter(|one| is_whole && one.archived.state == IndexState::Close).map(|one| one.index.name.clone()).collect();
-    let managed = restored.iter().filter_map(|one| Some((one.index.name.clone(), one.managed.clone()?))).collect();
+    let managed_of = |one: &Restored| one.managed.as_ref().or_else(|| changes.managed.get(&one.archived.uuid)).cloned();
+    let managed = restored.iter().filter_map(|one| Some((one.index.name.clone(), managed_of(one)?))).collect();
     // Single indices get no policy: the one that has deleted them would do so again.
     let cluster = is_whole.then_some(WholeCluster { managed, settings: changes.own_settings });
     StartRestore {
