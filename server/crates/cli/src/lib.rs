@@ -11,6 +11,7 @@
 
 mod answer;
 mod api;
+mod archive;
 mod cat;
 mod certs;
 mod client;
@@ -61,7 +62,7 @@ Exit codes:
   0  done, or nothing is wrong
   1  failed, wholly or in part
   2  the command line is wrong
-  3  status, doctor, replication status, remote test, a dry run or a check of migrate has found something wrong
+  3  status, doctor, replication status, remote test, a dry run, or a check of migrate or archive has found something wrong
   4  the plan was not confirmed, and nothing was changed
 
 To see it all at work: tandem demo";
@@ -121,7 +122,7 @@ pub enum Verb {
     Load(Box<load::Arguments>),
     /// Writes the documents of an index to a file that `load` reads back
     Export(Box<export::Arguments>),
-    /// Makes one cluster the standby of another, and waits until it is ready to take over
+    /// Gives a cluster a standby, an archive or both, and waits until they are ready
     Protect(Box<protect::Arguments>),
     /// Starts, watches and pauses replication, and fails over and back
     Replication(Box<replication::Arguments>),
@@ -131,6 +132,8 @@ pub enum Verb {
     Remote(remote::Arguments),
     /// Takes, lists and restores snapshots
     Snapshot(snapshot::Arguments),
+    /// Writes a cluster to a repository continuously, and restores it to a time
+    Archive(Box<archive::Arguments>),
     /// Makes certificates and join tokens, and shows or renews those in use
     Certs(certs::Arguments),
     /// Imports and exports users and roles, hashes and resets passwords
@@ -192,6 +195,7 @@ impl Arguments {
         let config = || self.config();
         // The futures are boxed, so that this one is not as large as the largest of them.
         let outcome = match verb {
+            Verb::Archive(arguments) => Box::pin(archive::run(arguments, output)).await,
             Verb::Cat(arguments) => Box::pin(cat::run(arguments, output)).await,
             Verb::Certs(arguments) => Box::pin(certs::run(arguments, &config, output)).await,
             Verb::Completions { shell } => Ok(manual::completions(*shell, output)),

@@ -5,6 +5,7 @@ use super::copy_to::{self, Unfilled};
 use super::set_aside::{self, SetAside};
 use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
+use crate::archive;
 use crate::replication::{Overview, ask_readiness};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -48,6 +49,10 @@ pub(super) struct Facts {
     pub(super) votes: Value,
     /// `_lost_writes`.
     pub(super) lost_writes: Value,
+    /// The status of the archive.
+    pub(super) archive: Value,
+    /// Its `_restores`.
+    pub(super) archive_restores: Value,
     pub(super) unfilled: Vec<Unfilled>,
     pub(super) set_aside: Vec<SetAside>,
     /// The requests that failed, with their errors.
@@ -119,11 +124,9 @@ impl Facts {
                 response => self.snapshots.push((name.to_owned(), response)),
             }
         }
-        self.lost_writes = match api.get("/_plugins/_replication/_lost_writes").await {
-            // The cluster is of an earlier release, or is being upgraded.
-            Err(error) if matches!(error.status(), 400 | 404 | 405) => Value::Null,
-            response => self.answer("lost writes", response),
-        };
+        self.lost_writes = self.answer_if_known("lost writes", api.get("/_plugins/_replication/_lost_writes").await);
+        self.archive = self.answer_if_known("archive", api.get(archive::API).await);
+        self.archive_restores = self.answer_if_known("archive", api.get(&format!("{}/_restores", archive::API)).await);
         for failure in items(&self.lost_writes["failures"]) {
             self.missing.insert(format!("lost writes on {}", text(&failure["node"])), failure["error"]["reason"].clone());
         }
@@ -150,6 +153,14 @@ impl Facts {
 
     fn answer(&mut self, name: &str, response: Result<Value>) -> Value {
         response.map_err(|error| self.note(name, &error)).unwrap_or_default()
+    }
+
+    /// As [`Self::answer`], for a route that a cluster lacks if it is of an earlier release, or is being upgraded.
+    fn answer_if_known(&mut self, name: &str, response: Result<Value>) -> Value {
+        match response {
+            Err(error) if matches!(error.status(), 400 | 404 | 405) => Value::Null,
+            response => self.answer(name, response),
+        }
     }
 
     fn note(&mut self, name: &str, error: &Error) {

@@ -2,6 +2,7 @@
 //!
 //! [`facts`] collects data with read-only requests. The checks are pure functions from that data to findings.
 
+mod archive;
 mod cluster;
 mod copies;
 mod copy_to;
@@ -144,6 +145,7 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     regions::check(facts, &mut report);
     copies::check(facts, &mut report);
     lost_writes::check(facts, &mut report);
+    archive::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);
     report.findings
 }

@@ -166,3 +166,26 @@ fn an_index_with_the_tokens_of_an_earlier_release_is_named() {
     let facts = Facts { state, ..Facts::default() };
     assert_finds(&facts, &[&["warning old_tokens", "[shop]", "[kstem, smartcn]"]]);
 }
+
+#[test]
+fn an_archive_is_judged_by_its_newest_time_and_its_last_check() {
+    const DAY: i64 = 86_400_000;
+    let cases: [(Value, &[&[&str]]); 8] = [
+        (json!({}), &[]),
+        (json!({"state": "standby", "last_check": {"problem": "old"}}), &[]),
+        (json!({"state": "stopped"}), &[&["warning archive_stopped", "tandem archive start vault"]]),
+        (json!({"state": "starting"}), &[&["warning archive_behind"]]),
+        (json!({"behind_millis": 180_000}), &[&["problem archive_behind", "3m ago"]]),
+        (json!({"last_check": {"problem": "[x] is missing"}}), &[&["problem archive_check_failed", "[x]", "vault --new-timeline"]]),
+        (json!({"last_check": {"at_millis": DAY}}), &[&["warning archive_unchecked", "9d"]]),
+        (json!({"last_check": null, "restorable_from_millis": 0}), &[&["warning archive_unchecked", "10d"]]),
+    ];
+    for (changes, expected) in cases {
+        let mut archive = json!({"state": "running", "repository": "vault", "check_every": "24h", "last_check": {"at_millis": 9 * DAY}});
+        archive.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+        assert_finds(&Facts { now_millis: 10 * DAY, archive, ..Facts::default() }, expected);
+    }
+    let archive_restores = json!({"off": ["policies"], "restores": [{"state": "failed", "failures": [{"index": "a", "reason": "x"}]}]});
+    let expected: [&[&str]; 2] = [&["warning restored_cluster", "policies", "turn-on"], &["warning archive_restore_failed", "for a: x"]];
+    assert_finds(&Facts { archive_restores, ..Facts::default() }, &expected);
+}

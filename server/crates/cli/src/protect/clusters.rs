@@ -13,11 +13,11 @@ pub(super) struct Clusters {
     /// The URL of a node of the cluster that takes the writes
     #[arg(value_name = "LEADER_URL")]
     leader: String,
-    /// The URL of a node of the cluster that is to stand by
+    /// The URL of a node of the cluster that is to stand by; may be left out with --archive
     #[arg(value_name = "STANDBY_URL")]
-    standby: String,
+    standby: Option<String>,
     /// The URL of a node of a third cluster, whose vote lets the standby take over by itself
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", requires = "standby")]
     witness: Option<String>,
 
     /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, or the system's
@@ -93,12 +93,12 @@ pub(crate) struct Cluster {
 }
 
 impl Clusters {
-    /// Returns the leader, the standby and any witness, in that order.
+    /// Returns the leader, any standby and any witness, in that order.
     ///
     /// # Errors
     /// As [`Target::resolve`].
     pub(super) fn resolve(&self) -> Result<Vec<Cluster>> {
-        let (leader, standby, witness) = (Some(&self.leader), Some(&self.standby), self.witness.as_ref());
+        let (leader, standby, witness) = (Some(&self.leader), self.standby.as_ref(), self.witness.as_ref());
         let each = [
             (leader, &self.leader_data, &self.leader_cacert, &self.leader_user, &self.leader_password_file, &self.leader_seeds),
             (standby, &self.standby_data, &self.standby_cacert, &self.standby_user, &self.standby_password_file, &self.standby_seeds),

@@ -83,6 +83,15 @@ fn path_of(repository: &str, snapshot: &str) -> String {
     format!("/_snapshot/{}/{}", segment(repository), segment(snapshot))
 }
 
+/// Returns the pattern and the replacement that the options `--prefix` and `--rename` stand for.
+pub(crate) fn rename_rule(prefix: Option<&str>, rename: &[String]) -> Option<(String, String)> {
+    match (prefix, rename) {
+        (Some(prefix), _) => Some((".+".to_owned(), format!("{}$0", prefix.replace('\\', r"\\").replace('$', r"\$")))),
+        (None, [pattern, replacement]) => Some((pattern.clone(), replacement.clone())),
+        (None, _) => None,
+    }
+}
+
 fn tone(state: &str) -> Tone {
     match state {
         "FAILED" | "ABORTED" => Tone::Bad,

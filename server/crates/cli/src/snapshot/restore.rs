@@ -1,6 +1,6 @@
 //! `tandem snapshot restore`.
 
-use super::{WORK_WAIT_MAX, path_of};
+use super::{WORK_WAIT_MAX, path_of, rename_rule};
 use crate::answer::{entries, items, number, text, texts};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if};
@@ -82,11 +82,7 @@ impl Restore {
     }
 
     fn rule(&self) -> Option<(String, String)> {
-        match (&self.prefix, self.rename.as_slice()) {
-            (Some(prefix), _) => Some((".+".to_owned(), format!("{}$0", prefix.replace('\\', r"\\").replace('$', r"\$")))),
-            (None, [pattern, replacement]) => Some((pattern.clone(), replacement.clone())),
-            (None, _) => None,
-        }
+        rename_rule(self.prefix.as_deref(), &self.rename)
     }
 
     /// Returns the selected indices of the snapshot, each with its restored name. This mirrors the server's logic.

@@ -45,7 +45,7 @@ impl File {
     }
 
     /// Creates a file that must not exist, and that only its owner may read.
-    pub(super) fn create_secret(path: &Path) -> io::Result<File> {
+    pub fn create_secret(path: &Path) -> io::Result<File> {
         Self::make(path, std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600))
     }
 

@@ -1,0 +1,105 @@
+//! `tandem archive timelines` and `deletions`: what the archive in a repository tells of its past.
+
+use super::{path_of, time};
+use crate::answer::{items, text, texts};
+use crate::api::{Api, segment};
+use crate::output::{Output, Page, Tone, trouble_if};
+use crate::progress;
+use crate::words::{grouped, parse_name, quoted};
+use serde_json::Value;
+use std::io::{IsTerminal as _, Write as _};
+use std::process::ExitCode;
+use tandem_common::{ErrorKind, Result};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Deletions {
+    /// The repository
+    #[arg(value_parser = parse_name)]
+    repository: String,
+    /// The earliest time, such as 2026-05-04T14:00:00Z; default: a day before the latest
+    #[arg(long, value_name = "TIME")]
+    from: Option<String>,
+    /// The latest time; default: the end of the archive
+    #[arg(long, value_name = "TIME")]
+    to: Option<String>,
+    /// The timeline, where several are alive
+    #[arg(long, value_name = "ID", value_parser = parse_name)]
+    timeline: Option<String>,
+}
+
+impl Deletions {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        let given = [("from", &self.from), ("to", &self.to), ("timeline", &self.timeline)];
+        let query: Vec<String> = given.iter().filter_map(|(name, value)| Some(format!("{name}={}", segment(value.as_deref()?)))).collect();
+        let path = format!("{}/_events?{}", path_of(&self.repository), query.join("&"));
+        let found = progress::during("reading the archive", api.get(path.trim_end_matches('?'))).await?;
+        let row = |one: &Value| {
+            let documents = one["documents"].as_u64().map(grouped).unwrap_or_default();
+            // A gap has its reason in place of a name.
+            let [kind, name] = [&one["type"], one.get("reason").unwrap_or(&one["name"])].map(|value| text(value).to_owned());
+            (Tone::Plain, vec![time(&one["at_millis"]), kind, name, documents, time(&one["before_millis"])])
+        };
+        let (rows, mut page): (Vec<_>, _) = (items(&found["events"]).iter().map(row).collect(), Page::default());
+        page.line(&format!("From {} to {}:", time(&found["from_millis"]), time(&found["to_millis"])));
+        page.table(&["TIME", "TYPE", "NAME", ">DOCUMENTS", "RESTORE AT"], &rows);
+        if rows.is_empty() {
+            page.line("The archive lists no deletion.");
+        } else {
+            let words = format!("archive restore {} --at TIME --indices NAME --prefix restored-", quoted(&self.repository));
+            page.gap();
+            page.line(&format!("To bring an index back beside the present one: {}", api.command(&words)));
+        }
+        let problems = texts(&found["problems"]);
+        problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
+        output.print(&found, &page);
+        Ok(trouble_if(!problems.is_empty()))
+    }
+}
+
+pub(super) async fn timelines(api: &Api, repository: &str, output: Output) -> Result<ExitCode> {
+    let found = progress::during("reading the archive", api.get(&path_of(repository))).await?;
+    let (all, mut page) = (items(&found["timelines"]), table(&found));
+    page.gap();
+    page.line(&match found["chosen"].as_str() {
+        Some(chosen) => format!("A restore to the latest time follows {chosen}."),
+        None if all.is_empty() => format!("{repository} holds no archive."),
+        None => "A restore needs --timeline.".to_owned(),
+    });
+    output.print(&found, &page);
+    Ok(trouble_if(all.is_empty() || all.iter().any(|timeline| timeline["problem"].is_string())))
+}
+
+/// Asks which timeline to restore.
+///
+/// # Errors
+/// [`ErrorKind::NotConfirmed`]: the answer names none, or there is no terminal to ask on. The reason then begins with `why`.
+pub(super) async fn ask_for_timeline(api: &Api, repository: &str, why: &str) -> Result<String> {
+    let found = api.get(&path_of(repository)).await?;
+    let listed = table(&found).plain();
+    if !std::io::stdin().is_terminal() {
+        return Err(ErrorKind::NotConfirmed.because(format!("{why}\n{listed}nothing was changed: --timeline chooses one")));
+    }
+    let _ = write!(std::io::stderr(), "{listed}Which timeline? ");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    let chosen = items(&found["timelines"]).iter().map(|timeline| text(&timeline["id"])).find(|id| *id == answer.trim());
+    chosen.map(str::to_owned).ok_or_else(|| ErrorKind::NotConfirmed.because("nothing was changed: the answer is the id of a timeline"))
+}
+
+fn table(found: &Value) -> Page {
+    let row = |timeline: &Value| {
+        let [id, cluster, problem] = ["id", "cluster_name", "problem"].map(|field| text(&timeline[field]).to_owned());
+        let (state, parent) = (if timeline["is_live"] == true { "live" } else { "ended" }, text(&timeline["parent"]["timeline"]));
+        let tone = if problem.is_empty() { Tone::Plain } else { Tone::Bad };
+        (
+            tone,
+            vec![id, cluster, state.to_owned(), time(&timeline["from_millis"]), time(&timeline["to_millis"]), parent.to_owned(), problem],
+        )
+    };
+    let mut page = Page::default();
+    page.table(
+        &["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "AFTER", "PROBLEM"],
+        &items(&found["timelines"]).iter().map(row).collect::<Vec<_>>(),
+    );
+    page
+}

@@ -1,0 +1,159 @@
+//! `tandem archive`: writes a cluster to a repository continuously, and restores it to a time.
+
+mod check;
+mod history;
+mod key;
+mod restore;
+mod start;
+mod status;
+
+pub(crate) use start::{Request as StartRequest, Starting};
+pub(crate) use status::reasons;
+
+use crate::answer::texts;
+use crate::api::{Api, segment};
+use crate::output::Output;
+use crate::plan::{Consent, Plan};
+use crate::target::Target;
+use crate::words::{parse_name, quoted};
+use serde::Serialize;
+use serde_json::Value;
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::units::iso_time;
+use tandem_common::{Error, ErrorKind, Result};
+
+/// The path of the status, below which the other routes are.
+pub(crate) const API: &str = "/_plugins/_archive";
+/// The timeout for a restore or a check. It continues in the cluster after the timeout.
+const WORK_WAIT_MAX: Duration = Duration::from_secs(7 * 24 * 3600);
+/// What stays off in a restored cluster.
+const PARTS: [&str; 4] = ["repositories", "policies", "notifications", "connections"];
+
+#[derive(Debug, clap::Args)]
+pub struct Arguments {
+    #[command(subcommand)]
+    verb: Verb,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Verb {
+    /// Starts the archive or changes its options, and waits until the whole cluster can be restored
+    Start(start::Start),
+    /// Stops the archive; what it has written stays
+    Stop(Consent),
+    /// Shows to which times the cluster can be restored, and the last check
+    Status,
+    /// Restores a sample beside the live shards, and compares them
+    Check(check::Check),
+    /// Lists the timelines in a repository, with the times that each reaches
+    Timelines {
+        /// The repository
+        #[arg(value_parser = parse_name)]
+        repository: String,
+    },
+    /// Lists deletions of indices, of definitions and of many documents, with the time to go back to
+    Deletions(history::Deletions),
+    /// Restores the whole cluster on empty nodes, or some indices and definitions in a running one
+    Restore(Box<restore::Restore>),
+    /// Turns on what stays off in a restored cluster
+    TurnOn {
+        /// Default: all
+        #[arg(value_name = "PART", value_parser = PARTS)]
+        parts: Vec<String>,
+        #[command(flatten)]
+        consent: Consent,
+    },
+}
+
+/// Runs the command.
+pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    let api = arguments.target.api()?;
+    let outcome = match &arguments.verb {
+        Verb::Start(start) => Box::pin(start.run(&api, output)).await,
+        Verb::Stop(consent) => Box::pin(stop(&api, consent, output)).await,
+        Verb::Status => Box::pin(status::run(&api, output)).await,
+        Verb::Check(check) => Box::pin(check.run(&api, output)).await,
+        Verb::Timelines { repository } => Box::pin(history::timelines(&api, repository, output)).await,
+        Verb::Deletions(deletions) => Box::pin(deletions.run(&api, output)).await,
+        Verb::Restore(restore) => Box::pin(restore.run(&api, output)).await,
+        Verb::TurnOn { parts, consent } => Box::pin(turn_on(&api, parts, consent, output)).await,
+    };
+    outcome.map_err(|error| with_way_out(&api, error))
+}
+
+/// Adds what to do to the errors that a first use meets.
+pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
+    let reason = if error.is(ErrorKind::UnknownRoute) {
+        format!("{} is not Tandem 0.11 or newer, and has no archive", api.url())
+    } else if error.type_name() == "repository_missing_exception" {
+        format!("{error}; to register the repository: {}", api.command("snapshot repositories add NAME LOCATION"))
+    } else {
+        return error;
+    };
+    Error::named(error.type_name(), error.status(), reason)
+}
+
+async fn stop(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> {
+    let status = api.get(API).await?;
+    let Some(repository) = status["repository"].as_str() else {
+        return Err(Error::ResourceNotFound { reason: "this cluster has no archive".to_owned() });
+    };
+    let plan = Plan {
+        steps: vec![format!("Stop writing the archive to {repository}. What it has stays there, and no longer expires.")],
+        warnings: vec!["No later time can be restored.".to_owned()],
+        ..Plan::default()
+    };
+    if consent.is_given(&plan, output)? {
+        let again = api.command(&format!("archive start {}", quoted(repository)));
+        output.print_line(&api.call("DELETE", API, None).await?, &format!("The archive is stopped. To go on: {again}"));
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn turn_on(api: &Api, parts: &[String], consent: &Consent, output: Output) -> Result<ExitCode> {
+    #[derive(Serialize)]
+    struct Request<'a> {
+        parts: Vec<&'a str>,
+    }
+    let before = api.get(&format!("{API}/_restores")).await?;
+    let parts: Vec<&str> =
+        texts(&before["off"]).into_iter().filter(|off| parts.is_empty() || parts.iter().any(|part| part == off)).collect();
+    if parts.is_empty() {
+        output.print_line(&before, "Nothing of that is off.");
+        return Ok(ExitCode::SUCCESS);
+    }
+    let plan = Plan {
+        steps: vec![format!("Turn on the {}.", parts.join(", "))],
+        warnings: vec![
+            "They are the original's. If that still runs, this cluster may delete its snapshots, notify its operators and call its peers."
+                .to_owned(),
+        ],
+        ..Plan::default()
+    };
+    if consent.is_given(&plan, output)? {
+        let response = api.call("POST", &format!("{API}/_turn_on"), Some(&json_of(&Request { parts }))).await?;
+        let line = match texts(&response["off"]).as_slice() {
+            [] => format!("All is on. To archive this cluster too: {}", api.command("archive start REPOSITORY")),
+            off => format!("Still off: {}.", off.join(", ")),
+        };
+        output.print_line(&response, &line);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn path_of(repository: &str) -> String {
+    format!("{API}/_repository/{}", segment(repository))
+}
+
+/// Converts a struct of strings, numbers and lists, which cannot fail.
+fn json_of(value: &impl Serialize) -> Value {
+    serde_json::to_value(value).unwrap_or(Value::Null)
+}
+
+/// Formats epoch milliseconds as `--at` takes them. Anything else is empty.
+fn time(millis: &Value) -> String {
+    millis.as_i64().map(iso_time).unwrap_or_default()
+}

@@ -1,0 +1,217 @@
+//! `tandem archive restore`. The cluster makes the plan, and is then asked for the very mark that the plan has shown.
+
+use super::key::{DEFAULT_FILE, KeyFile};
+use super::{API, WORK_WAIT_MAX, history, json_of, path_of, time};
+use crate::answer::{items, number, text, texts};
+use crate::api::Api;
+use crate::output::{Output, Page, Tone, failure_if};
+use crate::plan::{Consent, Plan};
+use crate::progress::{self, POLL_INTERVAL, Progress, Unit};
+use crate::snapshot::rename_rule;
+use crate::words::{counted, grouped, listed, millis, parse_name, parse_setting};
+use serde::Serialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use tandem_common::Result;
+use tandem_common::env::{clock, fs};
+use tandem_common::units::format_bytes;
+
+/// The type of the error by which the cluster asks for a timeline.
+const SEVERAL_TIMELINES: &str = "archive_timeline_exception";
+
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("part").args(["indices", "definitions"]).multiple(true))]
+pub(super) struct Restore {
+    /// The repository
+    #[arg(value_parser = parse_name)]
+    repository: String,
+    /// A time such as 2026-05-04T14:04:59Z, or latest
+    #[arg(long, value_name = "TIME", required_unless_present = "before_deletion")]
+    at: Option<String>,
+    /// Go back to just before these indices or definitions were deleted
+    #[arg(long, conflicts_with = "at", requires = "part")]
+    before_deletion: bool,
+    /// The timeline; asked for where several are alive
+    #[arg(long, value_name = "ID", value_parser = parse_name)]
+    timeline: Option<String>,
+    /// The key of the archive; default for a whole cluster: tandem-archive.key, if it is there
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Restore a whole cluster without its users and other secrets
+    #[arg(long, conflicts_with_all = ["key_file", "part"])]
+    without_key: bool,
+    /// Only these indices, data streams or patterns, with commas between them
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_name)]
+    indices: Vec<String>,
+    /// Only these definitions, such as ingest_pipeline/stamp or 'user/*', with commas between them
+    #[arg(long, value_name = "TYPE/NAME", value_delimiter = ',', value_parser = parse_name)]
+    definitions: Vec<String>,
+    /// A prefix for each name, to restore beside what exists
+    #[arg(long, value_name = "TEXT", conflicts_with = "rename", requires = "part")]
+    prefix: Option<String>,
+    /// Rename by a regular expression; $1 in the replacement is its first group
+    #[arg(long, num_args = 2, value_names = ["PATTERN", "REPLACEMENT"], action = clap::ArgAction::Set, requires = "part")]
+    rename: Vec<String>,
+    /// A setting of the restored indices; may be given many times
+    #[arg(long = "setting", value_name = "KEY=VALUE", value_parser = parse_setting)]
+    settings: Vec<(String, String)>,
+    /// Leave out the aliases
+    #[arg(long)]
+    no_aliases: bool,
+    /// Replace definitions that exist
+    #[arg(long, requires = "definitions")]
+    overwrite: bool,
+    /// Go without the indices that the archive lacks at that time
+    #[arg(long)]
+    partial: bool,
+    /// Return as soon as it has begun
+    #[arg(long)]
+    no_wait: bool,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+/// The body of `_restore`. What is not given is left to the cluster.
+#[derive(Serialize)]
+struct Request<'a> {
+    at: &'a str,
+    timeline: Option<&'a str>,
+    key: Option<&'a str>,
+    without_key: bool,
+    indices: &'a [String],
+    definitions: &'a [String],
+    rename_pattern: Option<String>,
+    rename_replacement: Option<String>,
+    index_settings: BTreeMap<&'a str, &'a str>,
+    include_aliases: Option<bool>,
+    overwrite: bool,
+    partial: bool,
+}
+
+impl Restore {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        let (patient, path, mut body) = (api.within(WORK_WAIT_MAX), format!("{}/_restore", path_of(&self.repository)), self.body()?);
+        let dry_run = format!("{path}?dry_run=true");
+        let first = progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await;
+        let planned = match first {
+            Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
+                body["timeline"] = history::ask_for_timeline(api, &self.repository, &error.to_string()).await?.into();
+                progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await?
+            }
+            planned => planned?,
+        };
+        let planned = &planned["plan"];
+        if !self.consent.is_given(&plan(planned), output)? {
+            return Ok(ExitCode::SUCCESS);
+        }
+        (body["timeline"], body["mark"]) = (planned["timeline"].clone(), planned["mark"].clone());
+        // One request waits for the end, because the restored users may not include the one who has signed in.
+        let restore = format!("{path}?wait_for_completion={}", !self.no_wait);
+        let response = tokio::select! {
+            response = patient.call("POST", &restore, Some(&body)) => response?,
+            never = show_progress(api, planned) => match never {},
+        };
+        let state = text(&response["progress"]["state"]);
+        output.print(&response, &outcome(api, &response));
+        Ok(failure_if(state != "done" && !(self.no_wait && state == "running")))
+    }
+
+    fn body(&self) -> Result<Value> {
+        let is_whole = self.indices.is_empty() && self.definitions.is_empty();
+        let default = Some(Path::new(DEFAULT_FILE)).filter(|file| is_whole && !self.without_key && fs::exists(file));
+        let key = self.key_file.as_deref().or(default).map(KeyFile::read).transpose()?;
+        let (rename_pattern, rename_replacement) = rename_rule(self.prefix.as_deref(), &self.rename).unzip();
+        let mut body = json_of(&Request {
+            at: self.at.as_deref().unwrap_or("before_deletion"),
+            timeline: self.timeline.as_deref(),
+            key: key.as_ref().map(|key| key.text.as_str()),
+            without_key: self.without_key,
+            indices: &self.indices,
+            definitions: &self.definitions,
+            rename_pattern,
+            rename_replacement,
+            index_settings: self.settings.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect(),
+            include_aliases: self.no_aliases.then_some(false),
+            overwrite: self.overwrite,
+            partial: self.partial,
+        });
+        if let Some(fields) = body.as_object_mut() {
+            fields.retain(|_, value| !value.is_null());
+        }
+        Ok(body)
+    }
+}
+
+fn plan(planned: &Value) -> Plan {
+    let mut plan = Plan { fields: planned.clone(), ..Plan::default() };
+    let [from, to, at] = ["from_millis", "to_millis", "at_millis"].map(|field| time(&planned[field]));
+    plan.subject.line(&format!("The timeline {} reaches from {from} to {to}.", text(&planned["timeline"])));
+    let index = |index: &Value| {
+        let [source, name] = ["source", "name"].map(|field| text(&index[field]).to_owned());
+        let [shards, operations] = ["shards", "operations"].map(|field| grouped(number(&index[field])));
+        (Tone::Plain, vec![source, name, shards, format_bytes(number(&index["bytes"])), operations])
+    };
+    let (indices, definitions) = (items(&planned["indices"]), items(&planned["definitions"]));
+    plan.subject.table(&["INDEX", "RESTORED AS", ">SHARDS", ">SIZE", ">OPERATIONS"], &indices.iter().map(index).collect::<Vec<_>>());
+    let definition = |one: &Value| {
+        let tone = if one["action"] == "create" { Tone::Plain } else { Tone::Warning };
+        (tone, ["type", "name", "action"].iter().map(|field| text(&one[*field]).to_owned()).collect::<Vec<_>>())
+    };
+    plan.subject.table(&["DEFINITION", "NAME", "ACTION"], &definitions.iter().map(definition).collect::<Vec<_>>());
+    let what = if planned["whole_cluster"] == true { "the whole cluster" } else { "these" };
+    let (indices, definitions) = (counted(indices.len() as u64, "index"), counted(definitions.len() as u64, "definition"));
+    plan.steps.push(format!("Restore {what} to {at}: {indices} and {definitions}."));
+    let (bytes, operations) = (format_bytes(number(&planned["bytes"])), counted(number(&planned["operations"]), "operation"));
+    plan.steps.push(format!("Copy {bytes} and replay {operations}, in about {}.", millis(number(&planned["estimated_millis"]))));
+    let off = texts(&planned["stays_off"]);
+    if !off.is_empty() {
+        plan.steps.push(format!("Leave these off until you turn them on: {}.", off.join(", ")));
+    }
+    plan.warnings.extend(left_out(planned));
+    plan.warnings.extend(texts(&planned["warnings"]).into_iter().map(str::to_owned));
+    plan
+}
+
+fn left_out(planned: &Value) -> Vec<String> {
+    items(&planned["left_out"]).iter().map(|one| format!("{} is left out: {}", text(&one["name"]), text(&one["reason"]))).collect()
+}
+
+fn outcome(api: &Api, response: &Value) -> Page {
+    let (planned, progress, mut page) = (&response["plan"], &response["progress"], Page::default());
+    match text(&progress["state"]) {
+        "done" => {
+            let names =
+                items(&planned["indices"]).iter().chain(items(&planned["definitions"]).iter().filter(|one| one["action"] != "delete"));
+            let names: Vec<&str> = names.map(|one| text(&one["name"])).collect();
+            page.toned(Tone::Good, &format!("Restored to {}: {}", time(&planned["at_millis"]), listed(&names)));
+            left_out(planned).iter().for_each(|line| page.toned(Tone::Warning, line));
+        }
+        "running" => page.line(&format!("The restore goes on. To see how far it is: {}", api.command("archive status"))),
+        _ => page.toned(Tone::Bad, "The restore has failed."),
+    }
+    for failure in items(&progress["failures"]) {
+        page.line(&format!("  {}: {}", text(&failure["index"]), text(&failure["reason"])));
+    }
+    if !items(&planned["stays_off"]).is_empty() {
+        page.line(&format!("Once the original is gone for good, turn on what has stayed off: {}", api.command("archive turn-on")));
+    }
+    page
+}
+
+/// Shows the shards that are done, until the future is dropped. A refusal ends the asking, so that failed sign-ins lock nobody out.
+async fn show_progress(api: &Api, planned: &Value) -> Infallible {
+    let (mut progress, path, mut may_ask) = (Progress::new("restoring"), format!("{API}/_restores"), true);
+    loop {
+        clock::sleep(POLL_INTERVAL).await;
+        let answer = if may_ask { api.get(&path).await } else { Ok(Value::Null) };
+        may_ask = may_ask && !answer.as_ref().is_err_and(|error| matches!(error.status(), 401 | 403));
+        let answer = answer.unwrap_or_default();
+        match items(&answer["restores"]).iter().rfind(|one| one["state"] == "running" && one["mark"] == planned["mark"]) {
+            Some(own) => progress.update(Unit::Things("shards"), number(&own["shards_done"]), number(&own["shards"])),
+            None => progress.tick(),
+        }
+    }
+}

@@ -1,0 +1,226 @@
+//! `tandem archive start`, which `tandem protect` runs too.
+
+use super::key::{DEFAULT_FILE, KeyFile};
+use super::{API, json_of, status};
+use crate::answer::{items, number, text};
+use crate::api::Api;
+use crate::output::{Output, Page, Tone, failure_if};
+use crate::plan::{Consent, Plan};
+use crate::progress::{self, POLL_INTERVAL, Progress};
+use crate::words::{counted, parse_name, parse_time};
+use serde::Serialize;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_common::Result;
+use tandem_common::env::clock;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Start {
+    #[command(flatten)]
+    request: Request,
+    /// The key for users and other secrets; made if the file is missing. Default: the cluster's present key, or tandem-archive.key
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// How long to wait until the whole cluster can be restored; the archive goes on after that
+    #[arg(long, default_value = "10m", value_name = "TIME", value_parser = parse_time)]
+    timeout: Duration,
+    /// Return as soon as it has begun
+    #[arg(long, conflicts_with = "timeout")]
+    no_wait: bool,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+/// The options that the cluster gets. It keeps the present value of one that is not given.
+#[derive(Clone, Debug, Default, Serialize, clap::Args)]
+pub(crate) struct Request {
+    /// A registered repository
+    #[arg(value_parser = parse_name)]
+    repository: String,
+    /// The time between two restorable states; at first 1s
+    #[arg(long, value_name = "TIME", value_parser = valid_time)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    interval: Option<String>,
+    /// How far back a restore can go; at first 7d
+    #[arg(long, value_name = "TIME", value_parser = valid_time)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retention: Option<String>,
+    /// The time between two checks, or never; at first 24h
+    #[arg(long, value_name = "TIME", value_parser = valid_time_or_never)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    check_every: Option<String>,
+    /// Store every shard anew, as after a check that has found damage
+    #[arg(long)]
+    new_timeline: bool,
+}
+
+impl Request {
+    pub(crate) fn of(repository: &str) -> Self {
+        Self { repository: repository.to_owned(), ..Self::default() }
+    }
+}
+
+fn valid_time(text: &str) -> Result<String, String> {
+    parse_time(text).map(|_| text.to_owned())
+}
+
+fn valid_time_or_never(text: &str) -> Result<String, String> {
+    if text == "never" { Ok("-1".to_owned()) } else { valid_time(text) }
+}
+
+impl Start {
+    pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        let starting = Box::pin(Starting::prepare(api, self.request.clone(), self.key_file.as_deref())).await?;
+        Box::pin(starting.run(&self.consent, (!self.no_wait).then_some(self.timeout), output)).await
+    }
+}
+
+/// A start that the cluster has found possible.
+pub(crate) struct Starting {
+    api: Api,
+    request: Request,
+    key: Option<KeyFile>,
+    /// The status before the start.
+    before: Value,
+    /// The answer to the dry run.
+    after: Value,
+}
+
+impl Starting {
+    /// Asks for a dry run. Changes nothing, and writes no file.
+    pub(crate) async fn prepare(api: &Api, request: Request, key_file: Option<&Path>) -> Result<Self> {
+        let before = api.get(API).await?;
+        let key_file = key_file.or_else(|| before["key_id"].is_null().then(|| Path::new(DEFAULT_FILE)));
+        let key = key_file.map(KeyFile::read_or_make).transpose()?;
+        let mut starting = Self { api: api.clone(), request, key, before, after: Value::Null };
+        let mut body = starting.body();
+        body["dry_run"] = true.into();
+        starting.after = progress::during("verifying the repository", api.call("PUT", API, Some(&body))).await?;
+        Ok(starting)
+    }
+
+    /// Asks if the plan has a warning, starts, waits for at most `limit`, and prints the status. Without a limit it does not wait.
+    pub(crate) async fn run(&self, consent: &Consent, limit: Option<Duration>, output: Output) -> Result<ExitCode> {
+        let plan = self.plan();
+        if (consent.dry_run || !plan.warnings.is_empty()) && !consent.is_given(&plan, output)? {
+            return Ok(ExitCode::SUCCESS);
+        }
+        self.begin().await?;
+        let mut status = self.wait(limit.unwrap_or_default()).await?;
+        let mut page = Page::default();
+        if limit.is_none() {
+            page.line(&format!("The archive has begun. To see how far it is: {}", self.api.command("archive status")));
+        } else {
+            self.add_outcome(&status, &mut page);
+        }
+        if let Some(key) = &self.key {
+            status["key_file"] = key.path.display().to_string().into();
+        }
+        output.print(&status, &page);
+        Ok(failure_if(limit.is_some() && !self.problems(&status).is_empty()))
+    }
+
+    pub(crate) fn plan(&self) -> Plan {
+        let [repository, interval, retention] = ["repository", "interval", "retention"].map(|field| text(&self.after[field]));
+        let mut plan = Plan { fields: self.after.clone(), warnings: warnings(&self.before, &self.after), ..Plan::default() };
+        if number(&self.after["timelines"]) > 0 {
+            let others = if items(&self.after["other_key_ids"]).is_empty() { "" } else { " Some need another key." };
+            plan.subject.line(&format!("{repository} has {} already.{others}", counted(number(&self.after["timelines"]), "timeline")));
+        }
+        plan.steps.extend(self.key.iter().map(|key| {
+            format!(
+                "{} {}. Keep it outside the cluster.",
+                if key.is_new { "Write a new key to" } else { "Take the key in" },
+                key.path.display()
+            )
+        }));
+        plan.steps.push(format!("Archive the cluster to {repository} every {interval}, and keep {retention} of that."));
+        plan
+    }
+
+    /// Saves the key first, so that no archive has a key that nobody holds.
+    pub(crate) async fn begin(&self) -> Result<()> {
+        if let Some(key) = &self.key {
+            key.save()?;
+        }
+        progress::during("starting the archive", self.api.call("PUT", API, Some(&self.body()))).await?;
+        // At once and on standard error, because the wait may be interrupted, and JSON has no place for advice.
+        let place = self.key.as_ref().map_or_else(|| "the one that the archive had".to_owned(), |key| format!("in {}", key.path.display()));
+        crate::complain(&format!("the key is {place}. Keep it outside the cluster: without it, a restore brings back no users or secrets"));
+        Ok(())
+    }
+
+    /// Waits until the whole cluster can be restored, or the time is up. Returns the status.
+    pub(crate) async fn wait(&self, limit: Duration) -> Result<Value> {
+        let (deadline, mut progress) = (clock::now() + limit, Progress::new(""));
+        loop {
+            let status = self.api.poll(API).await?;
+            let problems = self.problems(&status);
+            let goes_on = clock::now() < deadline && !matches!(text(&status["state"]), "off" | "stopped" | "standby");
+            let Some(first) = problems.first().filter(|_| goes_on) else { return Ok(status) };
+            progress.rename(first);
+            progress.tick();
+            clock::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns why a status does not show what was asked for.
+    pub(crate) fn problems(&self, status: &Value) -> Vec<String> {
+        let has_changed = |field: &str| self.before[field] != self.after[field];
+        let needs_new_timeline = self.request.new_timeline || has_changed("key_id") || has_changed("repository");
+        if needs_new_timeline && status["timeline"].is_string() && status["timeline"] == self.before["timeline"] {
+            return vec!["the new timeline has not begun".to_owned()];
+        }
+        status::reasons(status)
+    }
+
+    pub(crate) fn add_outcome(&self, status: &Value, page: &mut Page) {
+        let (repository, problems) = (&self.request.repository, self.problems(status));
+        if problems.is_empty() {
+            page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", text(&status["interval"])));
+            page.line(&status::reach(status));
+        } else {
+            page.toned(Tone::Bad, &format!("The cluster cannot be restored from {repository} yet."));
+            problems.iter().for_each(|problem| page.line(&format!("  {problem}")));
+            page.line(&format!("To see how it goes on: {}", self.api.command("archive status")));
+        }
+    }
+
+    fn body(&self) -> Value {
+        let mut body = json_of(&self.request);
+        if let Some(key) = &self.key {
+            body["key"] = key.text.as_str().into();
+        }
+        body
+    }
+}
+
+/// Returns what the operator gives up when the archive of the status `before` gets the options `after`.
+fn warnings(before: &Value, after: &Value) -> Vec<String> {
+    let former = |field: &str| before[field].as_str().filter(|_| before[field] != after[field]);
+    let is_longer = |retention: &&str| parse_time(retention).ok() > parse_time(text(&after["retention"])).ok();
+    let key = former("key_id").map(|id| format!("The key changes. Keep the former one, {id}: the times until now need it."));
+    let repository = former("repository").map(|name| format!("The archive leaves {name}. What it has there stays, and no longer expires."));
+    let retention = former("retention").filter(is_longer).map(|longer| format!("The retention was {longer}. Older times will be deleted."));
+    [key, repository, retention].into_iter().flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_a_start_that_gives_something_up_asks() {
+        let with = |repository: &str, key: &str, retention: &str| json!({"repository": repository, "key_id": key, "retention": retention});
+        let before = with("a", "1", "7d");
+        assert!(warnings(&json!({"state": "off"}), &before).is_empty());
+        for (after, count) in
+            [(with("a", "1", "168h"), 0), (with("a", "1", "30d"), 0), (with("a", "1", "1d"), 1), (with("b", "2", "7d"), 2)]
+        {
+            assert_eq!(warnings(&before, &after).len(), count, "{after}");
+        }
+    }
+}

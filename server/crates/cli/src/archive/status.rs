@@ -1,0 +1,121 @@
+//! `tandem archive status`.
+
+use super::{API, time};
+use crate::answer::{items, number, text, texts};
+use crate::api::Api;
+use crate::output::{Output, Page, Tone, trouble_if};
+use crate::words::{counted, millis};
+use serde_json::Value;
+use std::process::ExitCode;
+use tandem_common::Result;
+use tandem_common::units::format_bytes;
+
+/// How much older than two intervals the newest restorable time may be.
+const DELAY_MAX_MILLIS: u64 = 60_000;
+
+pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
+    let mut status = api.get(API).await?;
+    // A user who may see the status may still lack the permission for this.
+    let restores = api.get(&format!("{API}/_restores")).await.unwrap_or_default();
+    let problems = if status["state"] == "standby" { Vec::new() } else { reasons(&status) };
+    let mut page = Page::default();
+    if let Some(repository) = status["repository"].as_str() {
+        let [state, interval, retention, key] = ["state", "interval", "retention", "key_id"].map(|field| text(&status[field]));
+        page.toned(Tone::Heading, &format!("Archive in {repository}: {state}; interval {interval}, retention {retention}, key {key}"));
+    }
+    problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
+    match text(&status["state"]) {
+        "off" | "stopped" => page.line(&format!("To start it: {}", api.command("archive start REPOSITORY"))),
+        "standby" => page.line("The leader writes it. This cluster goes on when it takes over."),
+        _ => add_progress(&status, &mut page),
+    }
+    add_restores(api, &restores, &mut page);
+    let is_wrong = !problems.is_empty() || (status["state"] != "standby" && status["last_check"]["problem"].is_string());
+    for field in ["restores", "off"].into_iter().filter(|field| restores[*field].is_array()) {
+        status[field] = restores[field].clone();
+    }
+    output.print(&status, &page);
+    Ok(trouble_if(is_wrong))
+}
+
+/// Returns why the whole cluster cannot be restored to about the present. Nothing only if the status says that it can.
+pub(crate) fn reasons(status: &Value) -> Vec<String> {
+    let lack = |one: &Value| format!("the archive lacks {}: {}", text(&one["index"]), text(&one["reason"]));
+    let mut reasons: Vec<String> =
+        status["error"].as_str().map(|error| format!("the archive is not written: {error}")).into_iter().collect();
+    reasons.extend(items(&status["lacking"]).iter().map(lack));
+    let behind = number(&status["behind_millis"]);
+    if behind > number(&status["interval_millis"]).saturating_mul(2).saturating_add(DELAY_MAX_MILLIS) {
+        reasons.push(format!("the newest time to which the whole cluster can be restored is {} ago", millis(behind)));
+    }
+    if reasons.is_empty() && status["state"] != "running" {
+        reasons.push(format!("the archive is {}", text(&status["state"])));
+    }
+    reasons
+}
+
+/// Returns a sentence on the times that can be restored.
+pub(super) fn reach(status: &Value) -> String {
+    if status["restorable_to_millis"].is_null() {
+        return "No time is known to be restorable.".to_owned();
+    }
+    let (from, to) = (time(&status["restorable_from_millis"]), time(&status["restorable_to_millis"]));
+    format!("It can be restored from {from} to {to}, {} ago.", millis(number(&status["behind_millis"])))
+}
+
+fn add_progress(status: &Value, page: &mut Page) {
+    page.line(&reach(status));
+    let (bytes, operations) = (number(&status["bases"]["size_in_bytes"]), number(&status["bases"]["replay_operations"]));
+    page.line(&format!("A restore copies {} and replays {}.", format_bytes(bytes), counted(operations, "operation")));
+    if let Some(warning) = status["warning"].as_str() {
+        page.toned(Tone::Warning, warning);
+    }
+    let check = &status["last_check"];
+    match check["problem"].as_str() {
+        Some(problem) => page.toned(Tone::Bad, &format!("The check at {} has failed: {problem}", time(&check["at_millis"]))),
+        None if check.is_null() => page.line("It has not been checked yet."),
+        None => {
+            page.line(&format!("The check at {} found {} equal.", time(&check["at_millis"]), counted(number(&check["shards"]), "shard")))
+        }
+    }
+    let gap = |gap: &Value| (Tone::Warning, vec![time(&gap["from_millis"]), time(&gap["to_millis"]), text(&gap["reason"]).to_owned()]);
+    page.table(&["GAP FROM", "TO", "REASON"], &items(&status["gaps"]).iter().map(gap).collect::<Vec<_>>());
+}
+
+fn add_restores(api: &Api, restores: &Value, page: &mut Page) {
+    let row = |restore: &Value| {
+        let shards = format!("{}/{}", number(&restore["shards_done"]), number(&restore["shards"]));
+        let (state, reason) = (text(&restore["state"]), text(&restore["failures"][0]["reason"]));
+        let cells = vec![time(&restore["start_millis"]), time(&restore["at_millis"]), state.to_owned(), shards, reason.to_owned()];
+        (if state == "failed" { Tone::Bad } else { Tone::Plain }, cells)
+    };
+    page.table(&["RESTORE BEGUN", "TO", "STATE", ">SHARDS", "REASON"], &items(&restores["restores"]).iter().map(row).collect::<Vec<_>>());
+    let off = texts(&restores["off"]);
+    if !off.is_empty() {
+        page.gap();
+        page.toned(
+            Tone::Warning,
+            &format!("Off since the restore: {}. To turn them on: {}", off.join(", "), api.command("archive turn-on")),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_a_running_archive_that_is_up_to_date_has_nothing_against_it() {
+        assert!(reasons(&json!({"state": "running", "interval_millis": 300_000, "behind_millis": 600_000})).is_empty());
+        for (status, reason) in [
+            (json!({"state": "running", "interval_millis": 1_000, "behind_millis": 120_000}), "is 2m ago"),
+            (json!({"state": "failing", "error": "no route"}), "not written: no route"),
+            (json!({"state": "incomplete", "lacking": [{"index": "a", "reason": "no primary"}]}), "lacks a: no primary"),
+            (json!({"state": "stopped"}), "is stopped"),
+            (json!({}), "the archive is"),
+        ] {
+            assert!(matches!(reasons(&status).as_slice(), [only] if only.contains(reason)), "{status}");
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The checks of the archive, and of a cluster that was restored from one. A cluster without an archive has no finding.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use crate::answer::{items, number, text, texts};
+use crate::archive::reasons;
+use crate::words::{listed, millis, parse_time, quoted};
+
+/// How long a first check, or one that is due, may take to end.
+const CHECK_GRACE_MILLIS: u64 = 3_600_000;
+/// How old the last check may be where none is scheduled.
+const UNSCHEDULED_MAX_MILLIS: u64 = 30 * 24 * 3_600_000;
+
+pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+    restores(facts, report);
+    let (status, state) = (&facts.archive, text(&facts.archive["state"]));
+    let start = format!("archive start {}", quoted(text(&status["repository"])));
+    if state == "stopped" {
+        report.add(Warning, "archive_stopped", "the archive is stopped, so no later time can be restored".to_owned()).command(&start);
+    }
+    if !matches!(state, "starting" | "running" | "incomplete" | "failing") {
+        return;
+    }
+    let reasons = reasons(status);
+    if !reasons.is_empty() {
+        // An index that has just appeared is lacking until its base is stored.
+        let is_closing = state == "starting" || (state == "incomplete" && number(&status["bases"]["running"]) > 0);
+        let message = listed(&reasons.iter().map(String::as_str).collect::<Vec<_>>());
+        report.add(if is_closing { Warning } else { Problem }, "archive_behind", message);
+        report
+            .advise("Writes go on. The archive catches up by itself once its repository and all primaries work.")
+            .command("archive status");
+    }
+    if let Some(warning) = status["warning"].as_str() {
+        report.add(Warning, "archive_upkeep", format!("the archive cannot store a base or remove what has expired: {warning}"));
+        report.advise("Restores get slower, or the repository grows. The archive tries again by itself.");
+    }
+    let (last, age) = (&status["last_check"], |then: i64| u64::try_from(facts.now_millis.saturating_sub(then)).unwrap_or(0));
+    let period = parse_time(text(&status["check_every"])).map_or(UNSCHEDULED_MAX_MILLIS, |period| period.as_millis() as u64);
+    let unchecked = last["at_millis"].as_i64().or_else(|| status["restorable_from_millis"].as_i64()).map_or(0, age);
+    if let Some(problem) = last["problem"].as_str() {
+        report.add(Problem, "archive_check_failed", format!("the last check of the archive has failed: {problem}"));
+        report.advise("If an object is damaged or missing, store every shard anew. Then check again.");
+        report.command(&format!("{start} --new-timeline")).command("archive check");
+    } else if unchecked > CHECK_GRACE_MILLIS + 2 * period {
+        report.add(Warning, "archive_unchecked", format!("the archive has not been checked for {}", millis(unchecked)));
+        report.command("archive check");
+    }
+}
+
+fn restores(facts: &Facts, report: &mut Report<'_>) {
+    let off = texts(&facts.archive_restores["off"]);
+    if !off.is_empty() {
+        report.add(
+            Warning,
+            "restored_cluster",
+            format!("this cluster was restored from an archive, and these are off: {}", off.join(", ")),
+        );
+        report.advise("That is right for a test. If it takes the original's place, turn them on and start its archive.");
+        report.command("archive turn-on");
+    }
+    if let Some(failed) = items(&facts.archive_restores["restores"]).last().filter(|restore| restore["state"] == "failed") {
+        let [index, reason] = ["index", "reason"].map(|field| text(&failed["failures"][0][field]));
+        report.add(Warning, "archive_restore_failed", format!("the last restore from the archive has failed for {index}: {reason}"));
+        report.advise("Delete that index, and restore it to another time.");
+    }
+}
