@@ -4,6 +4,7 @@ import "./styles/tokens.css";
 import "./styles/base.css";
 import "./styles/components.css";
 import { render } from "preact";
+import archive from "./archive/page.jsx";
 import cluster from "./cluster/page.jsx";
 import devtools from "./devtools/page.jsx";
 import doctor from "./doctor/page.jsx";
@@ -20,6 +21,6 @@ followTheme();
 const fleet = new Fleet(location.origin);
 fleet.start();
 render(
-  <App fleet={fleet} pages={[replication, cluster, search, devtools, load, migrate, indices, doctor]} />,
+  <App fleet={fleet} pages={[replication, cluster, search, devtools, load, migrate, indices, doctor, archive]} />,
   document.getElementById("app"),
 );

@@ -24,6 +24,7 @@ const ICONS = {
   migrate: "arrow",
   indices: "stack",
   doctor: "pulse",
+  archive: "clock",
 };
 /** Stands in until it is known which page the console opens on. */
 const UNDECIDED = { id: "", title: "Console", showsAllClusters: true, Page: () => <Empty title="Connecting…" /> };

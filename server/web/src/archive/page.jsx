@@ -1,0 +1,186 @@
+// @ts-check
+// The Archive page: to which times one cluster can be restored, and the restores from an archive or a snapshot.
+
+import "./archive.css";
+import { useRef, useState } from "preact/hooks";
+import { Refusal } from "../cluster/common.jsx";
+import { path } from "../lib/api.js";
+import { failure as inWords, plural } from "../lib/format.js";
+import { useAction, useCurrent } from "../lib/hooks.js";
+import { Badge, Button, Empty, ErrorNote, Field, Icon, Meter, Note, Panel } from "../ui/index.js";
+import { RestoreDialog, SnapshotDialog } from "./dialogs.jsx";
+import { API, iso, pathOf, verdictOf } from "./model.js";
+import { TimeLine } from "./timeline.jsx";
+
+/** @import { Member } from "../indices/types.js" */
+/** @import { Form, Restore, Snapshot, Status, Timeline } from "./types.js" */
+
+const POLL_MILLIS = 2000;
+/** For what is read from the repository, which may charge for each request. */
+const SLOW_POLL_MILLIS = 60_000;
+const PAGE_ROWS = 10;
+
+/**
+ * @param {Member} cluster
+ * @param {string} target
+ * @param {number} every
+ * @param {number} [round] a change asks again
+ */
+function useAnswer(cluster, target, every, round) {
+  return useCurrent((signal) => cluster.get(target, { signal }), [target, round], every);
+}
+
+/** @param {{cluster: Member}} props */
+function Page({ cluster }) {
+  const status = useAnswer(cluster, API, POLL_MILLIS);
+  const restores = useAnswer(cluster, `${API}/_restores`, POLL_MILLIS);
+  const repositories = useAnswer(cluster, "/_snapshot", SLOW_POLL_MILLIS);
+  const [picked, setPicked] = useState("");
+  const check = useAction(() => cluster.post(`${API}/_check`, {}, { timeout: 0 }).then(status.reload));
+  /** @type {Status | undefined} */
+  const archive = status.data;
+  const { tone, title, detail } = verdictOf(cluster.title, archive);
+  const names = Object.keys(repositories.data ?? {});
+  // It is decided once, so that an open dialog stays while the status is asked again.
+  const first = useRef(/** @type {string | undefined} */ (undefined));
+  if (archive || status.error) first.current ??= archive?.repository ?? names[0];
+  const repository = picked || first.current;
+  return (
+    <div class="archive">
+      <section class={`headline ${tone}`} aria-label="Summary">
+        <span class="sign">
+          <Icon name={tone === "ok" ? "check" : tone === "info" ? "clock" : "alert"} />
+        </span>
+        <div class="grow">
+          <h2>{title}</h2>
+          <p>{inWords(detail)}</p>
+        </div>
+        {archive?.timeline && (
+          <Button icon="check" busy={check.busy} onClick={check.run}>
+            Check now
+          </Button>
+        )}
+      </section>
+      <Refusal error={status.error ?? check.error ?? repositories.error} />
+      {archive?.warning && <Note tone="warn">{archive.warning}</Note>}
+      {restores.data?.off.length > 0 && (
+        <Note tone="warn">
+          This cluster was restored, and these are off: {restores.data.off.join(", ")}. If it takes the original's place, run{" "}
+          <code>tandem archive turn-on</code>.
+        </Note>
+      )}
+      {restores.data?.restores.length > 0 && <Restores restores={restores.data.restores} />}
+      {names.length > 1 && (
+        <Field label="Repository">
+          <select value={repository} onChange={(event) => setPicked(event.currentTarget.value)}>
+            {names.map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+        </Field>
+      )}
+      {repository && <Repository key={repository} cluster={cluster} repository={repository} onBegun={restores.reload} />}
+      {repositories.data && !names.length && (
+        <Empty title="No repositories">
+          <code>tandem snapshot repositories add NAME LOCATION</code>
+        </Empty>
+      )}
+    </div>
+  );
+}
+
+/** @param {{cluster: Member, repository: string, onBegun: () => void}} props */
+function Repository({ cluster, repository, onBegun }) {
+  const [round, setRound] = useState(0);
+  const found = useAnswer(cluster, pathOf(repository), SLOW_POLL_MILLIS, round);
+  const listed = useAnswer(cluster, path`/_snapshot/${repository}/_all`, SLOW_POLL_MILLIS, round);
+  const [picked, setPicked] = useState("");
+  const [asked, setAsked] = useState(/** @type {{first: Form, timeline?: string} | undefined} */ (undefined));
+  const [snapshot, setSnapshot] = useState("");
+  const [limit, setLimit] = useState(PAGE_ROWS);
+  /** @type {Timeline[]} */
+  const timelines = found.data?.timelines ?? [];
+  /** @type {Snapshot[]} */
+  const snapshots = (listed.data?.snapshots ?? []).toReversed();
+  const shown = timelines.find(({ id }) => id === (picked || found.data.chosen));
+  const actions = (
+    <>
+      {timelines.length > 1 && (
+        <select aria-label="Timeline" value={shown?.id ?? ""} onChange={(event) => setPicked(event.currentTarget.value)}>
+          {!shown && <option value="">Choose a timeline</option>}
+          {timelines.map(({ id, cluster_name, is_live }) => (
+            <option key={id} value={id}>
+              {cluster_name}, {is_live ? "live" : "ended"}: {id}
+            </option>
+          ))}
+        </select>
+      )}
+      <Button kind="quiet" icon="refresh" label="Read the repository again" busy={found.loading} onClick={() => setRound(round + 1)} />
+    </>
+  );
+  return (
+    <>
+      <Panel title={`Time line in ${repository}`} actions={actions}>
+        <ErrorNote error={found.error ?? shown?.problem} />
+        {shown?.from_millis != null && shown.to_millis != null ? (
+          <TimeLine
+            key={shown.id}
+            {...{ cluster, repository, snapshots, round, id: shown.id, from: shown.from_millis, to: shown.to_millis }}
+            onRestore={(first) => setAsked({ first, timeline: shown.id })}
+          />
+        ) : (
+          found.data && <Empty title={timelines.length > 1 && !shown ? "Choose a timeline" : "No time can be restored from here"} />
+        )}
+      </Panel>
+      <Panel title="Snapshots">
+        <ErrorNote error={listed.error} />
+        {listed.data && !snapshots.length && <Empty title="No snapshots">The archive needs none.</Empty>}
+        <ul class="entries">
+          {snapshots.slice(0, limit).map(({ snapshot: name, state, indices, start_time_in_millis: start }) => (
+            <li key={name}>
+              <div class="grow">
+                {name} <Badge tone={state === "SUCCESS" ? "ok" : "warn"}>{state.toLowerCase().replace("_", " ")}</Badge>
+                <small class="below">
+                  {iso(start)}, {plural(indices.length, "index", "indices")}
+                </small>
+              </div>
+              <Button small label={`Restore from ${name}`} onClick={() => setSnapshot(name)}>
+                Restore…
+              </Button>
+            </li>
+          ))}
+        </ul>
+        {snapshots.length > limit && (
+          <div class="pad">
+            <Button onClick={() => setLimit(limit + PAGE_ROWS)}>Show earlier snapshots</Button>
+          </div>
+        )}
+      </Panel>
+      {asked && <RestoreDialog {...{ cluster, repository, onBegun, ...asked }} onClose={() => setAsked(undefined)} />}
+      {snapshot && <SnapshotDialog {...{ cluster, repository, snapshot }} onClose={() => setSnapshot("")} />}
+    </>
+  );
+}
+
+/** @param {{restores: Restore[]}} props */
+function Restores({ restores }) {
+  return (
+    <Panel title="Restores">
+      <ul class="entries">
+        {restores.toReversed().map(({ id, at_millis, state, shards, shards_done, failures }) => (
+          <li key={id}>
+            <div class="grow">
+              To {iso(at_millis)} <Badge tone={state === "done" ? "ok" : state === "failed" ? "bad" : "info"}>{state}</Badge>
+              <small class="below">
+                {failures.length > 0 ? `${failures[0].index}: ${failures[0].reason}` : `${shards_done} of ${plural(shards, "shard")}`}
+              </small>
+            </div>
+            {state === "running" && <Meter percent={(100 * shards_done) / shards} />}
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+export default { id: "archive", title: "Archive", Page };

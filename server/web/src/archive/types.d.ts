@@ -1,0 +1,51 @@
+// The answers of the archive's routes, as far as the page reads them. Times are epoch milliseconds.
+
+export type Check = { at_millis: number; shards: number; documents: number; problem?: string };
+
+export type Status = {
+  state: "off" | "stopped" | "standby" | "starting" | "running" | "incomplete" | "failing";
+  repository?: string;
+  interval?: string;
+  interval_millis?: number;
+  retention?: string;
+  timeline?: string;
+  behind_millis?: number;
+  lacking?: { index: string; reason: string }[];
+  error?: string;
+  warning?: string;
+  last_check?: Check;
+};
+
+export type Timeline = { id: string; cluster_name: string; is_live: boolean; from_millis?: number; to_millis?: number; problem?: string };
+
+/** A deletion or a gap. `before_millis` is the time to go back to. */
+export type Event = { type: string; name?: string; reason?: string; documents?: number; at_millis: number; before_millis: number };
+
+export type Snapshot = { snapshot: string; state: string; indices: string[]; start_time_in_millis: number };
+
+export type Plan = {
+  timeline: string;
+  mark: number;
+  at_millis: number;
+  whole_cluster: boolean;
+  indices: { name: string; source: string }[];
+  definitions: { type: string; name: string; action: string }[];
+  left_out: { name: string; reason: string }[];
+  bytes: number;
+  operations: number;
+  estimated_millis: number;
+  stays_off: string[];
+  warnings: string[];
+};
+
+export type Restore = {
+  id: string;
+  at_millis: number;
+  state: "running" | "done" | "failed";
+  shards: number;
+  shards_done: number;
+  failures: { index: string; reason: string }[];
+};
+
+/** The fields of the restore dialog. */
+export type Form = { at: string; indices: string; definitions: string; prefix: string; key: string; overwrite: boolean };
