@@ -81,7 +81,9 @@ export const renaming = (prefix) => (prefix ? { rename_pattern: ".+", rename_rep
  * @param {string} [timeline] left to the cluster if there is none
  */
 export function bodyOf({ at, indices, definitions, prefix, key, overwrite }, timeline) {
-  const parts = { indices: listOf(indices), definitions: listOf(definitions), overwrite };
+  /** @param {string} text the cluster refuses an empty list */
+  const some = (text) => (text.trim() ? listOf(text) : undefined);
+  const parts = { indices: some(indices), definitions: some(definitions), overwrite };
   return { at: at.trim(), timeline, key: key.trim() || undefined, ...parts, ...renaming(prefix) };
 }
 

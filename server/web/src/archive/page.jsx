@@ -121,7 +121,7 @@ function Repository({ cluster, repository, onBegun }) {
   return (
     <>
       <Panel title={`Time line in ${repository}`} actions={actions}>
-        <ErrorNote error={found.error ?? shown?.problem} />
+        <ErrorNote error={found.error ?? found.data?.problems[0]} />
         {shown?.from_millis != null && shown.to_millis != null ? (
           <TimeLine
             key={shown.id}

@@ -16,7 +16,7 @@ export type Status = {
   last_check?: Check;
 };
 
-export type Timeline = { id: string; cluster_name: string; is_live: boolean; from_millis?: number; to_millis?: number; problem?: string };
+export type Timeline = { id: string; cluster_name: string; is_live: boolean; from_millis?: number; to_millis?: number };
 
 /** A deletion or a gap. `before_millis` is the time to go back to. */
 export type Event = { type: string; name?: string; reason?: string; documents?: number; at_millis: number; before_millis: number };

@@ -62,11 +62,11 @@ pub(super) async fn timelines(api: &Api, repository: &str, output: Output) -> Re
     page.gap();
     page.line(&match found["chosen"].as_str() {
         Some(chosen) => format!("A restore to the latest time follows {chosen}."),
-        None if all.is_empty() => format!("{repository} holds no archive."),
+        None if all.is_empty() => format!("{repository} holds no archive that can be read."),
         None => "A restore needs --timeline.".to_owned(),
     });
     output.print(&found, &page);
-    Ok(trouble_if(all.is_empty() || all.iter().any(|timeline| timeline["problem"].is_string())))
+    Ok(trouble_if(all.is_empty() || !items(&found["problems"]).is_empty()))
 }
 
 /// Asks which timeline to restore.
@@ -88,18 +88,14 @@ pub(super) async fn ask_for_timeline(api: &Api, repository: &str, why: &str) -> 
 
 fn table(found: &Value) -> Page {
     let row = |timeline: &Value| {
-        let [id, cluster, problem] = ["id", "cluster_name", "problem"].map(|field| text(&timeline[field]).to_owned());
-        let (state, parent) = (if timeline["is_live"] == true { "live" } else { "ended" }, text(&timeline["parent"]["timeline"]));
-        let tone = if problem.is_empty() { Tone::Plain } else { Tone::Bad };
-        (
-            tone,
-            vec![id, cluster, state.to_owned(), time(&timeline["from_millis"]), time(&timeline["to_millis"]), parent.to_owned(), problem],
-        )
+        let [id, cluster, key] = ["id", "cluster_name", "key_id"].map(|field| text(&timeline[field]).to_owned());
+        let [from, to] = ["from_millis", "to_millis"].map(|field| time(&timeline[field]));
+        let [parent, cause] = ["timeline", "cause"].map(|field| text(&timeline["parent"][field]).to_owned());
+        let state = if timeline["is_live"] == true { "live" } else { "ended" };
+        (Tone::Plain, vec![id, cluster, state.to_owned(), from, to, key, parent, cause])
     };
-    let mut page = Page::default();
-    page.table(
-        &["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "AFTER", "PROBLEM"],
-        &items(&found["timelines"]).iter().map(row).collect::<Vec<_>>(),
-    );
+    let (rows, mut page): (Vec<_>, _) = (items(&found["timelines"]).iter().map(row).collect(), Page::default());
+    page.table(&["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "KEY", "AFTER", "BY"], &rows);
+    texts(&found["problems"]).iter().for_each(|problem| page.toned(Tone::Bad, problem));
     page
 }

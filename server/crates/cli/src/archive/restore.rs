@@ -43,7 +43,7 @@ pub(super) struct Restore {
     /// Restore a whole cluster without its users and other secrets
     #[arg(long, conflicts_with_all = ["key_file", "part"])]
     without_key: bool,
-    /// Only these indices, data streams or patterns, with commas between them
+    /// Only these indices, data streams, patterns and -exclusions, with commas between them
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_name)]
     indices: Vec<String>,
     /// Only these definitions, such as ingest_pipeline/stamp or 'user/*', with commas between them
@@ -58,7 +58,10 @@ pub(super) struct Restore {
     /// A setting of the restored indices; may be given many times
     #[arg(long = "setting", value_name = "KEY=VALUE", value_parser = parse_setting)]
     settings: Vec<(String, String)>,
-    /// Leave out the aliases
+    /// A key or pattern of index settings that are not restored; may be given many times
+    #[arg(long = "ignore-setting", value_name = "KEY")]
+    ignored_settings: Vec<String>,
+    /// Leave out the aliases; renamed indices never get them
     #[arg(long)]
     no_aliases: bool,
     /// Replace definitions that exist
@@ -83,6 +86,7 @@ struct Request<'a> {
     without_key: bool,
     indices: &'a [String],
     definitions: &'a [String],
+    ignore_index_settings: &'a [String],
     rename_pattern: Option<String>,
     rename_replacement: Option<String>,
     index_settings: BTreeMap<&'a str, &'a str>,
@@ -131,6 +135,7 @@ impl Restore {
             without_key: self.without_key,
             indices: &self.indices,
             definitions: &self.definitions,
+            ignore_index_settings: &self.ignored_settings,
             rename_pattern,
             rename_replacement,
             index_settings: self.settings.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect(),
@@ -139,7 +144,7 @@ impl Restore {
             partial: self.partial,
         });
         if let Some(fields) = body.as_object_mut() {
-            fields.retain(|_, value| !value.is_null());
+            fields.retain(|_, value| !value.is_null() && !value.as_array().is_some_and(Vec::is_empty));
         }
         Ok(body)
     }
@@ -152,10 +157,10 @@ fn plan(planned: &Value) -> Plan {
     let index = |index: &Value| {
         let [source, name] = ["source", "name"].map(|field| text(&index[field]).to_owned());
         let [shards, operations] = ["shards", "operations"].map(|field| grouped(number(&index[field])));
-        (Tone::Plain, vec![source, name, shards, format_bytes(number(&index["bytes"])), operations])
+        (Tone::Plain, vec![source, name, time(&index["at_millis"]), shards, format_bytes(number(&index["bytes"])), operations])
     };
     let (indices, definitions) = (items(&planned["indices"]), items(&planned["definitions"]));
-    plan.subject.table(&["INDEX", "RESTORED AS", ">SHARDS", ">SIZE", ">OPERATIONS"], &indices.iter().map(index).collect::<Vec<_>>());
+    plan.subject.table(&["INDEX", "RESTORED AS", "AS OF", ">SHARDS", ">SIZE", ">OPERATIONS"], &indices.iter().map(index).collect::<Vec<_>>());
     let definition = |one: &Value| {
         let tone = if one["action"] == "create" { Tone::Plain } else { Tone::Warning };
         (tone, ["type", "name", "action"].iter().map(|field| text(&one[*field]).to_owned()).collect::<Vec<_>>())

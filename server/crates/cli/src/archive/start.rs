@@ -200,10 +200,10 @@ impl Starting {
 /// Returns what the operator gives up when the archive of the status `before` gets the options `after`.
 fn warnings(before: &Value, after: &Value) -> Vec<String> {
     let former = |field: &str| before[field].as_str().filter(|_| before[field] != after[field]);
-    let is_longer = |retention: &&str| parse_time(retention).ok() > parse_time(text(&after["retention"])).ok();
+    let is_shorter = number(&after["retention_millis"]) < number(&before["retention_millis"]);
     let key = former("key_id").map(|id| format!("The key changes. Keep the former one, {id}: the times until now need it."));
     let repository = former("repository").map(|name| format!("The archive leaves {name}. What it has there stays, and no longer expires."));
-    let retention = former("retention").filter(is_longer).map(|longer| format!("The retention was {longer}. Older times will be deleted."));
+    let retention = before["retention"].as_str().filter(|_| is_shorter).map(|longer| format!("The retention was {longer}. Older times will be deleted."));
     [key, repository, retention].into_iter().flatten().collect()
 }
 
@@ -214,12 +214,12 @@ mod tests {
 
     #[test]
     fn only_a_start_that_gives_something_up_asks() {
-        let with = |repository: &str, key: &str, retention: &str| json!({"repository": repository, "key_id": key, "retention": retention});
-        let before = with("a", "1", "7d");
+        let with = |repository: &str, key: &str, millis: u64| {
+            json!({"repository": repository, "key_id": key, "retention": format!("{millis}ms"), "retention_millis": millis})
+        };
+        let before = with("a", "1", 7);
         assert!(warnings(&json!({"state": "off"}), &before).is_empty());
-        for (after, count) in
-            [(with("a", "1", "168h"), 0), (with("a", "1", "30d"), 0), (with("a", "1", "1d"), 1), (with("b", "2", "7d"), 2)]
-        {
+        for (after, count) in [(with("a", "1", 7), 0), (with("a", "1", 30), 0), (with("a", "1", 1), 1), (with("b", "2", 7), 2)] {
             assert_eq!(warnings(&before, &after).len(), count, "{after}");
         }
     }

@@ -7,16 +7,18 @@ use crate::output::{Output, Page, Tone, trouble_if};
 use crate::words::{counted, millis};
 use serde_json::Value;
 use std::process::ExitCode;
+use std::time::Duration;
 use tandem_common::Result;
 use tandem_common::units::format_bytes;
 
 /// How much older than two intervals the newest restorable time may be.
 const DELAY_MAX_MILLIS: u64 = 60_000;
+const RESTORES_WAIT: Duration = Duration::from_secs(5);
 
 pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
     let mut status = api.get(API).await?;
-    // A user who may see the status may still lack the permission for this.
-    let restores = api.get(&format!("{API}/_restores")).await.unwrap_or_default();
+    // Unlike the status, this needs a cluster manager, and more than the permission to monitor.
+    let restores = api.within(RESTORES_WAIT).get(&format!("{API}/_restores")).await.unwrap_or_default();
     let problems = if status["state"] == "standby" { Vec::new() } else { reasons(&status) };
     let mut page = Page::default();
     if let Some(repository) = status["repository"].as_str() {

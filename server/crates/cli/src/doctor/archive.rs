@@ -4,7 +4,7 @@ use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::answer::{items, number, text, texts};
 use crate::archive::reasons;
-use crate::words::{listed, millis, parse_time, quoted};
+use crate::words::{listed, millis, quoted};
 
 /// How long a first check, or one that is due, may take to end.
 const CHECK_GRACE_MILLIS: u64 = 3_600_000;
@@ -32,17 +32,17 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             .command("archive status");
     }
     if let Some(warning) = status["warning"].as_str() {
-        report.add(Warning, "archive_upkeep", format!("the archive cannot store a base or remove what has expired: {warning}"));
-        report.advise("Restores get slower, or the repository grows. The archive tries again by itself.");
+        report.add(Warning, "archive_upkeep", format!("the archive has trouble: {warning}"));
+        report.advise("It tries again by itself. Meanwhile it may fall behind, restores get slower, or the repository grows.");
     }
     let (last, age) = (&status["last_check"], |then: i64| u64::try_from(facts.now_millis.saturating_sub(then)).unwrap_or(0));
-    let period = parse_time(text(&status["check_every"])).map_or(UNSCHEDULED_MAX_MILLIS, |period| period.as_millis() as u64);
+    let age_max = status["check_every_millis"].as_u64().map_or(UNSCHEDULED_MAX_MILLIS, |period| period.saturating_mul(2));
     let unchecked = last["at_millis"].as_i64().or_else(|| status["restorable_from_millis"].as_i64()).map_or(0, age);
     if let Some(problem) = last["problem"].as_str() {
         report.add(Problem, "archive_check_failed", format!("the last check of the archive has failed: {problem}"));
         report.advise("If an object is damaged or missing, store every shard anew. Then check again.");
         report.command(&format!("{start} --new-timeline")).command("archive check");
-    } else if unchecked > CHECK_GRACE_MILLIS + 2 * period {
+    } else if unchecked > age_max.saturating_add(CHECK_GRACE_MILLIS) {
         report.add(Warning, "archive_unchecked", format!("the archive has not been checked for {}", millis(unchecked)));
         report.command("archive check");
     }

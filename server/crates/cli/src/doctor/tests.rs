@@ -181,7 +181,7 @@ fn an_archive_is_judged_by_its_newest_time_and_its_last_check() {
         (json!({"last_check": null, "restorable_from_millis": 0}), &[&["warning archive_unchecked", "10d"]]),
     ];
     for (changes, expected) in cases {
-        let mut archive = json!({"state": "running", "repository": "vault", "check_every": "24h", "last_check": {"at_millis": 9 * DAY}});
+        let mut archive = json!({"state": "running", "repository": "vault", "check_every_millis": DAY, "last_check": {"at_millis": 9 * DAY}});
         archive.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
         assert_finds(&Facts { now_millis: 10 * DAY, archive, ..Facts::default() }, expected);
     }
