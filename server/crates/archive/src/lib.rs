@@ -9,6 +9,7 @@
 //! - *How it is tested*: the format and the decisions by tables, the whole with real clusters in `cluster-tests`.
 #![warn(missing_docs)]
 
+pub mod check;
 pub mod control;
 pub mod format;
 pub mod read;
@@ -20,9 +21,10 @@ use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.
-pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS, write::requests::HANDLERS];
+pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS, write::requests::HANDLERS, check::HANDLERS];
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
     write::start(services);
+    check::start(services);
 }

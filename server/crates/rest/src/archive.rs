@@ -60,6 +60,7 @@ async fn start(app: App, call: Call) -> Result<Json<ArchiveStartedJson>> {
         repository: settings.repository,
         interval: format_time(settings.interval),
         retention: format_time(settings.retention),
+        retention_millis: settings.retention.as_millis() as u64,
         check_every: period(settings.check_every),
         key_id,
         key: made_key.map(|key| key.0),
@@ -77,6 +78,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
     let Status { phase, config, key_id, progress, last_check } = status::get(&app.services, &call.context).await;
     // The permission to monitor shows no index that the caller may not see.
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
+    let sees_all = tandem_security::access::sees_all(&app.services.access, &call.context);
     let lacking = progress.lacking.into_iter().filter(|(index, _)| sees(index));
     let gap = |(from_millis, to_millis, reason): (i64, i64, String)| ArchiveGapJson {
         from: iso_time(from_millis),
@@ -92,7 +94,9 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         interval: config.map(|config| format_time(config.interval)),
         interval_millis: config.map(|config| config.interval.as_millis() as u64),
         retention: config.map(|config| format_time(config.retention)),
+        retention_millis: config.map(|config| config.retention.as_millis() as u64),
         check_every: config.map(|config| period(config.check_every)),
+        check_every_millis: config.and_then(|config| config.check_every).map(|time| time.as_millis() as u64),
         key_id,
         timeline: progress.timeline.or_else(|| Some(config?.timeline.as_ref()?.id.clone())),
         mark: progress.mark,
@@ -110,7 +114,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
             size_in_bytes: progress.base_bytes,
             replay_operations: progress.replay_operations,
         },
-        last_check: last_check.map(ArchiveLastCheckJson::of),
+        last_check: last_check.map(|check| ArchiveLastCheckJson::of(check, sees_all)),
     })
 }
 
@@ -125,6 +129,7 @@ struct ArchiveStartedJson {
     repository: String,
     interval: String,
     retention: String,
+    retention_millis: u64,
     check_every: String,
     key_id: Option<String>,
     /// Only if this request has made it. Keep it outside the cluster: no user or secret can be restored without it.
@@ -142,7 +147,9 @@ struct ArchiveStatusJson {
     interval: Option<String>,
     interval_millis: Option<u64>,
     retention: Option<String>,
+    retention_millis: Option<u64>,
     check_every: Option<String>,
+    check_every_millis: Option<u64>,
     key_id: Option<String>,
     timeline: Option<String>,
     mark: Option<u64>,
@@ -195,7 +202,8 @@ struct ArchiveLastCheckJson {
 }
 
 impl ArchiveLastCheckJson {
-    fn of(Check { at_millis, mark, shards, documents, took_millis, problem }: Check) -> Self {
+    fn of(Check { at_millis, mark, shards, documents, took_millis, problem, .. }: Check, may_know_why: bool) -> Self {
+        let problem = problem.map(|problem| if may_know_why { problem } else { "a user who may see every index is told why".to_owned() });
         Self { at: iso_time(at_millis), at_millis, mark, shards, documents, took_millis, problem }
     }
 }

@@ -10,6 +10,7 @@
 #![warn(missing_docs)]
 
 mod archive;
+mod archive_check;
 mod archive_restore;
 mod cat;
 mod certificates;
@@ -114,7 +115,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Index state management", lifecycle::routes()),
         ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
-        ("Archive", archive::routes()),
+        ("Archive", [archive::routes(), archive_check::routes()].concat()),
         ("Restore to a time", archive_restore::routes()),
         ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),

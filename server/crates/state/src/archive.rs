@@ -83,6 +83,8 @@ pub struct Check {
     pub took_millis: u64,
     /// Why it failed.
     pub problem: Option<String>,
+    /// The shards that have not passed. The next check takes them again.
+    pub failed: Vec<(IndexUuid, u32)>,
 }
 
 impl Archive {

@@ -149,6 +149,8 @@ bodies:
   "PUT */_group/{name}/_failover": Failover
   "POST */_group/{name}/_rehearsal": Rehearsal?
   "PUT */_group/{name}/_rehearsal/_schedule": RehearsalSchedule
+  "PUT */_archive": ArchiveStart
+  "POST */_archive/_check": ArchiveCheck?
   "POST */_archive/_turn_on": ArchiveTurnOn?
   "POST */_replication/_autofollow": FollowRule
   "DELETE */_replication/_autofollow": FollowRuleName

@@ -375,6 +375,8 @@ ArchiveRestore:
   partial: boolean
   index_settings: object
   ignore_index_settings: [string]
+ArchiveStart: {repository: string, interval: time, retention: time, check_every: time, key: string, new_timeline: boolean, dry_run: boolean}
+ArchiveCheck: {indices: Indices}
 ArchiveTurnOn: {parts: [string]}
 BulkReplication: {pattern!: string, leader_alias: string, use_roles: UseRoles, filters: {exclude_index: [string]}}
 

@@ -1,0 +1,71 @@
+//! Reads the newest mark of this cluster's timeline, and later ones while the reader objects to it.
+
+use crate::format::{Catalogue, MarkId, Shelf};
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Error, Result};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::archive::ArchiveConfig;
+
+/// How long a change may take to reach a mark, besides two intervals.
+const DELAY_MAX: Duration = Duration::from_secs(60);
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The marks that appear within a bounded time.
+pub(super) struct Marks {
+    services: CcrServices,
+    deadline: Instant,
+    seen: Option<MarkId>,
+    /// Why no mark has done so far.
+    objection: String,
+}
+
+pub(super) fn config_of(state: &ClusterState) -> Result<&ArchiveConfig> {
+    state
+        .written_archive()
+        .ok_or_else(|| Error::illegal_argument("this cluster writes no archive: it is not started, or this is a standby"))
+}
+
+impl Marks {
+    pub(super) fn new(services: &CcrServices) -> Result<Self> {
+        let deadline = clock::now() + 2 * config_of(&services.cluster.state())?.interval + DELAY_MAX;
+        Ok(Self { services: services.clone(), deadline, seen: None, objection: "the repository has no mark of this cluster".to_owned() })
+    }
+
+    /// Notes why the last mark does not do.
+    pub(super) fn object(&mut self, reason: String) {
+        self.objection = reason;
+    }
+
+    /// Waits for a mark that it has not returned yet.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] with the last objection; the mark cannot be read.
+    #[tandem_common::boxed]
+    pub(super) async fn next(&mut self) -> Result<(Shelf, MarkId, Catalogue)> {
+        while clock::now() < self.deadline {
+            if let Some(shelf) = self.shelf().await?
+                && let Some(id) = shelf.newest().await?.filter(|id| Some(*id) != self.seen)
+            {
+                self.seen = Some(id);
+                let (_, catalogue) = shelf.open(id).await?;
+                return Ok((shelf, id, catalogue));
+            }
+            clock::sleep(LOOK_INTERVAL).await;
+        }
+        Err(Error::Timeout { reason: self.objection.clone() })
+    }
+
+    /// Returns `None` until the timeline of this cluster has begun.
+    async fn shelf(&self) -> Result<Option<Shelf>> {
+        let state = self.services.cluster.state();
+        let config = config_of(&state)?;
+        let own = config.timeline.as_ref().filter(|timeline| timeline.ended.is_none() && timeline.cluster_uuid == state.cluster_uuid);
+        let Some(timeline) = own.map(|timeline| timeline.id.clone()) else { return Ok(None) };
+        let shelf = Shelf { repository: self.services.repositories.get(&state, &config.repository).await?, timeline };
+        // A restore begins with this record.
+        shelf.describe().await?;
+        Ok(Some(shelf))
+    }
+}

@@ -1,0 +1,164 @@
+//! Compares one shard, on the node of its primary and while it takes writes.
+//!
+//! The digest of the primary is that of one checkpoint. The shard is then rebuilt in a scratch folder, as a restore does, up to that very
+//! operation.
+
+use super::newest::Marks;
+use super::{STEP_LIMIT, detached, timed_out};
+use crate::format::{Catalogue, MarkId, Shelf};
+use crate::read::logs::Logs;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use tandem_common::env::{clock, fs};
+use tandem_common::units::format_bytes;
+use tandem_common::{Error, HistoryId, IndexUuid, Result, SeqNo, blocking};
+use tandem_following::CcrServices;
+use tandem_indices::ShardKey;
+use tandem_indices::history::digests;
+use tandem_indices::recovery::progress::RecoveryProgress;
+use tandem_shard::delta::Digest;
+use tandem_shard::{IndexBuffer, IndexShard, OpenShard};
+use tokio::sync::Mutex;
+
+/// The scratch folder is that of an index with this UUID. So a node that starts removes it, with the data of deleted indices.
+const SCRATCH: &str = "archive-check";
+/// The rebuilt shard has an indexing buffer of its own, so that it holds back no write.
+const BUFFER_BYTES: usize = 64 << 20;
+/// The free space must be this many times the size of the shard.
+const SPACE_FACTOR: u64 = 4;
+
+/// The digests of a shard at one operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Compared {
+    /// That operation.
+    pub checkpoint: SeqNo,
+    /// The digest of the primary.
+    pub live: Digest,
+    /// The digest of what the archive gives.
+    pub restored: Digest,
+}
+
+impl Compared {
+    /// Describes how the two differ, if they do.
+    pub fn difference(&self) -> Option<String> {
+        let (at, live, restored) = (self.checkpoint, self.live.documents, self.restored.documents);
+        (self.live != self.restored)
+            .then(|| format!("at operation [{at}] the [{restored}] documents of the archive are not the [{live}] of the shard"))
+    }
+}
+
+/// Held while the scratch folder is in use.
+#[derive(Default)]
+struct Scratch(Arc<Mutex<()>>);
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// Rebuilds a shard from the archive, and compares it with its primary on this node.
+    CompareShard(key: ShardKey) -> Compared, "Archive/CompareShard" => "Archive/Compared" { in_scratch(services, key).await }
+}
+
+#[tandem_common::boxed]
+async fn in_scratch(services: &CcrServices, key: ShardKey) -> Result<Compared> {
+    let turn = Arc::clone(&services.memory::<Scratch>().0).lock_owned().await;
+    let owned = services.clone();
+    detached(services, async move {
+        let (_turn, mut folder) = (turn, owned.indices.shard_folder(&(IndexUuid(SCRATCH.to_owned()), 0)));
+        folder.pop();
+        remove(folder.clone()).await?;
+        let compared = clock::timeout(STEP_LIMIT, compare(&owned, &key, &folder)).await;
+        let removed = remove(folder).await;
+        compared.unwrap_or_else(|| Err(timed_out())).and_then(|compared| removed.map(|()| compared))
+    })
+    .await
+}
+
+async fn remove(folder: PathBuf) -> Result<()> {
+    blocking::run(move || Ok(fs::remove_folder(&folder)?)).await
+}
+
+#[tandem_common::boxed]
+async fn compare(services: &CcrServices, key: &ShardKey, folder: &Path) -> Result<Compared> {
+    let primary = services.primary_here(&key.0, key.1).await?;
+    check_space(services.indices.shard_folder(key), primary.stats().store_bytes).await?;
+    primary.refresh().await?;
+    let (searcher, history) = (primary.searcher(), primary.history().history);
+    drop(primary);
+    let checkpoint = searcher.checkpoint;
+    // The mark comes first: while a large shard is read, it may get a base above the checkpoint.
+    let (shelf, id, catalogue) = covering(services, key, &history, checkpoint).await?;
+    let live = digests::of_range(searcher, SeqNo(0), SeqNo(i64::MAX)).await?;
+    let logs = Logs::read(&shelf, id, &catalogue, &BTreeSet::from([key.0.clone()])).await?;
+    let open = parameters(services, &catalogue, key, folder).await?;
+    let rebuilt = logs.rebuild(key, Some(checkpoint), open, &RecoveryProgress::default()).await?;
+    let restored = digest_at(&rebuilt, checkpoint).await;
+    let closed = rebuilt.close().await;
+    restored.and_then(|restored| closed.map(|()| Compared { checkpoint, live, restored }))
+}
+
+async fn check_space(disk: PathBuf, bytes: u64) -> Result<()> {
+    let (available, needed) = (blocking::run(move || Ok(fs::disk_space(&disk)?)).await?.available, bytes.saturating_mul(SPACE_FACTOR));
+    if available < needed {
+        let reason =
+            format!("its check needs [{}] of free disk space, and its node has [{}]", format_bytes(needed), format_bytes(available));
+        return Err(Error::IllegalState { reason });
+    }
+    Ok(())
+}
+
+/// Waits for a mark that has a shard up to `checkpoint` in `history`.
+#[tandem_common::boxed]
+async fn covering(services: &CcrServices, key: &ShardKey, history: &HistoryId, checkpoint: SeqNo) -> Result<(Shelf, MarkId, Catalogue)> {
+    let mut marks = Marks::new(services)?;
+    loop {
+        let (shelf, id, catalogue) = marks.next().await?;
+        let (Some(position), Some(logs)) = (catalogue.positions.get(&key.0), catalogue.logs.get(&key.0)) else {
+            return Err(Error::IllegalState { reason: "the newest mark does not have the index".into() });
+        };
+        let is_in_history = logs.get(key.1 as usize).is_some_and(|log| log.history == *history);
+        let reaches = position.shards.get(key.1 as usize).is_some_and(|last| last.seq_no >= checkpoint);
+        match position.lacks.as_ref().map(|lack| lack.reason.clone()) {
+            None if is_in_history && reaches => return Ok((shelf, id, catalogue)),
+            lack => marks.object(lack.unwrap_or_else(|| format!("the newest mark does not have operation [{checkpoint}]"))),
+        }
+    }
+}
+
+/// Returns the parameters of a shard in `folder`, with the mapping and the settings that the archive has.
+#[tandem_common::boxed]
+async fn parameters(services: &CcrServices, catalogue: &Catalogue, key: &ShardKey, folder: &Path) -> Result<OpenShard> {
+    let index = catalogue.indices.get(&key.0).ok_or_else(|| Error::internal("a mark has a shard without its index"))?;
+    let (indices, of) = (Arc::clone(&services.indices), Arc::clone(index));
+    let analysis = blocking::run(move || indices.analyzers_of(&of)).await?;
+    Ok(OpenShard {
+        shard: index.shard_id(key.1),
+        path: folder.join(key.1.to_string()),
+        mapping: Arc::clone(&index.mapping),
+        analysis,
+        settings: Arc::clone(&index.settings),
+        tasks: services.tasks.clone(),
+        buffer: IndexBuffer::new(BUFFER_BYTES),
+        ceiling: None,
+    })
+}
+
+async fn digest_at(shard: &IndexShard, checkpoint: SeqNo) -> Result<Digest> {
+    shard.refresh_at(checkpoint, clock::now() + STEP_LIMIT).await?;
+    digests::of_range(shard.searcher(), SeqNo(0), SeqNo(i64::MAX)).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn as_many_documents_with_other_contents_are_a_difference() {
+        let live = Digest { documents: 2, sum: u128::MAX };
+        let same = Compared { checkpoint: SeqNo(7), live, restored: live };
+        assert_eq!(same.difference(), None);
+        assert!(Compared { restored: Digest { sum: 1, ..live }, ..same }.difference().unwrap().contains("operation [7]"));
+        assert_eq!(serde_json::from_str::<Compared>(&serde_json::to_string(&same).unwrap()).unwrap(), same);
+    }
+}
