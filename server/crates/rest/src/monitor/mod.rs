@@ -4,6 +4,7 @@
 //! about a feature that Tandem lacks, has its type in `absent`.
 
 pub(crate) mod absent;
+pub(crate) mod archive_metrics;
 pub(crate) mod cluster_metrics;
 pub(crate) mod cluster_stats;
 pub(crate) mod index_features;

@@ -62,16 +62,17 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
     let remotes = readiness::remotes_as_last_seen(services).await;
-    let (leaders, followers, rules, kept, ready, pushes, general) = tokio::join!(
+    let (leaders, followers, rules, kept, ready, pushes, archive, general) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
         stats::rule_stats(services, context),
         followers::all(services, context),
         readiness::of_cluster_as_last_heard(services, context),
         push::overview(services, context),
+        crate::monitor::archive_metrics::render(services, context),
         crate::monitor::cluster_metrics::render(services, context)
     );
-    let mut text = Text(general?);
+    let mut text = Text(general? + &archive);
     text.followers(&followers);
     text.reachable(&followers, &remotes, |alias| services.source(alias).keeps_connection());
     text.leaders(&leaders);

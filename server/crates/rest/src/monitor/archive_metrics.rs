@@ -1,0 +1,40 @@
+//! The Prometheus series of the archive. A scrape reads no repository.
+
+use super::prometheus::{labels, write_series};
+use std::time::Duration;
+use tandem_archive::status::{self, Phase};
+use tandem_common::Context;
+use tandem_common::env::clock;
+use tandem_following::CcrServices;
+
+const PHASES: [Phase; 7] = [Phase::Off, Phase::Stopped, Phase::Standby, Phase::Starting, Phase::Running, Phase::Incomplete, Phase::Failing];
+
+/// Renders the series. Only a cluster that writes an archive has samples of more than its state.
+#[tandem_common::boxed]
+pub(crate) async fn render(services: &CcrServices, context: &Context) -> String {
+    let (status, mut text) = (status::get(services, context).await, String::new());
+    let phases = PHASES.map(|phase| (labels(&[("state", phase.as_str())]), u8::from(phase == status.phase)));
+    write_series(&mut text, "tandem_archive_state", "gauge", "1 for the state that the archive is in.", phases);
+    let config = status.config.filter(|_| !matches!(status.phase, Phase::Stopped | Phase::Standby));
+    let (progress, check) = (status.progress, status.last_check);
+    let (age, seconds) = (|millis: i64| clock::wall_since(millis).as_secs_f64(), |time: Duration| time.as_secs_f64());
+    let unchecked_since = check.as_ref().map(|check| check.at_millis).or(progress.restorable_from_millis);
+    for (name, help, value) in [
+        (
+            "restorable_age_seconds",
+            "The age of the newest time to which every index can be restored.",
+            progress.restorable_to_millis.map(age),
+        ),
+        ("reach_seconds", "The age of the oldest time that has not expired.", progress.restorable_from_millis.map(age)),
+        ("interval_seconds", "The time between two restorable states.", config.as_ref().map(|config| seconds(config.interval))),
+        ("lacking_indices", "The indices that the newest state lacks.", Some(progress.lacking.len() as f64)),
+        ("replay_operations", "The operations that a restore of the newest state replays.", Some(progress.replay_operations as f64)),
+        ("check_age_seconds", "The age of the last check or, before the first, of the oldest time.", unchecked_since.map(age)),
+        ("check_interval_seconds", "The time between two checks.", config.as_ref().and_then(|config| config.check_every).map(seconds)),
+        ("check_failed", "Whether the last check has failed.", check.as_ref().map(|check| f64::from(u8::from(check.problem.is_some())))),
+    ] {
+        let sample = value.filter(|_| config.is_some()).map(|value| (String::new(), value));
+        write_series(&mut text, &format!("tandem_archive_{name}"), "gauge", help, sample);
+    }
+    text
+}
