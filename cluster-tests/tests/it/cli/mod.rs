@@ -1,5 +1,6 @@
 //! The command line, run as a user runs it.
 
+mod archive;
 mod demo;
 mod export;
 mod failover;

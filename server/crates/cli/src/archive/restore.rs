@@ -160,7 +160,8 @@ fn plan(planned: &Value) -> Plan {
         (Tone::Plain, vec![source, name, time(&index["at_millis"]), shards, format_bytes(number(&index["bytes"])), operations])
     };
     let (indices, definitions) = (items(&planned["indices"]), items(&planned["definitions"]));
-    plan.subject.table(&["INDEX", "RESTORED AS", "AS OF", ">SHARDS", ">SIZE", ">OPERATIONS"], &indices.iter().map(index).collect::<Vec<_>>());
+    plan.subject
+        .table(&["INDEX", "RESTORED AS", "AS OF", ">SHARDS", ">SIZE", ">OPERATIONS"], &indices.iter().map(index).collect::<Vec<_>>());
     let definition = |one: &Value| {
         let tone = if one["action"] == "create" { Tone::Plain } else { Tone::Warning };
         (tone, ["type", "name", "action"].iter().map(|field| text(&one[*field]).to_owned()).collect::<Vec<_>>())

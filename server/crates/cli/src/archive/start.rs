@@ -1,7 +1,8 @@
 //! `tandem archive start`, which `tandem protect` runs too.
 
 use super::key::{DEFAULT_FILE, KeyFile};
-use super::{API, json_of, status};
+use super::status::{reach, reasons};
+use super::{API, json_of};
 use crate::answer::{items, number, text};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if};
@@ -98,6 +99,10 @@ impl Starting {
         let mut body = starting.body();
         body["dry_run"] = true.into();
         starting.after = progress::during("verifying the repository", api.call("PUT", API, Some(&body))).await?;
+        // The timeline then ends with the start itself, so that its status cannot pass for that of the next one.
+        let has_changed = |field: &str| starting.before[field].is_string() && starting.before[field] != starting.after[field];
+        let is_new = has_changed("key_id") || has_changed("repository");
+        starting.request.new_timeline |= is_new;
         Ok(starting)
     }
 
@@ -119,7 +124,7 @@ impl Starting {
             status["key_file"] = key.path.display().to_string().into();
         }
         output.print(&status, &page);
-        Ok(failure_if(limit.is_some() && !self.problems(&status).is_empty()))
+        Ok(failure_if(limit.is_some() && !reasons(&status).is_empty()))
     }
 
     pub(crate) fn plan(&self) -> Plan {
@@ -157,7 +162,7 @@ impl Starting {
         let (deadline, mut progress) = (clock::now() + limit, Progress::new(""));
         loop {
             let status = self.api.poll(API).await?;
-            let problems = self.problems(&status);
+            let problems = reasons(&status);
             let goes_on = clock::now() < deadline && !matches!(text(&status["state"]), "off" | "stopped" | "standby");
             let Some(first) = problems.first().filter(|_| goes_on) else { return Ok(status) };
             progress.rename(first);
@@ -166,21 +171,11 @@ impl Starting {
         }
     }
 
-    /// Returns why a status does not show what was asked for.
-    pub(crate) fn problems(&self, status: &Value) -> Vec<String> {
-        let has_changed = |field: &str| self.before[field] != self.after[field];
-        let needs_new_timeline = self.request.new_timeline || has_changed("key_id") || has_changed("repository");
-        if needs_new_timeline && status["timeline"].is_string() && status["timeline"] == self.before["timeline"] {
-            return vec!["the new timeline has not begun".to_owned()];
-        }
-        status::reasons(status)
-    }
-
     pub(crate) fn add_outcome(&self, status: &Value, page: &mut Page) {
-        let (repository, problems) = (&self.request.repository, self.problems(status));
+        let (repository, problems) = (&self.request.repository, reasons(status));
         if problems.is_empty() {
             page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", text(&status["interval"])));
-            page.line(&status::reach(status));
+            page.line(&reach(status));
         } else {
             page.toned(Tone::Bad, &format!("The cluster cannot be restored from {repository} yet."));
             problems.iter().for_each(|problem| page.line(&format!("  {problem}")));
@@ -203,7 +198,10 @@ fn warnings(before: &Value, after: &Value) -> Vec<String> {
     let is_shorter = number(&after["retention_millis"]) < number(&before["retention_millis"]);
     let key = former("key_id").map(|id| format!("The key changes. Keep the former one, {id}: the times until now need it."));
     let repository = former("repository").map(|name| format!("The archive leaves {name}. What it has there stays, and no longer expires."));
-    let retention = before["retention"].as_str().filter(|_| is_shorter).map(|longer| format!("The retention was {longer}. Older times will be deleted."));
+    let retention = before["retention"]
+        .as_str()
+        .filter(|_| is_shorter)
+        .map(|longer| format!("The retention was {longer}. Older times will be deleted."));
     [key, repository, retention].into_iter().flatten().collect()
 }
 
@@ -214,9 +212,7 @@ mod tests {
 
     #[test]
     fn only_a_start_that_gives_something_up_asks() {
-        let with = |repository: &str, key: &str, millis: u64| {
-            json!({"repository": repository, "key_id": key, "retention": format!("{millis}ms"), "retention_millis": millis})
-        };
+        let with = |to: &str, key: &str, kept: u64| json!({"repository": to, "key_id": key, "retention": "7ms", "retention_millis": kept});
         let before = with("a", "1", 7);
         assert!(warnings(&json!({"state": "off"}), &before).is_empty());
         for (after, count) in [(with("a", "1", 7), 0), (with("a", "1", 30), 0), (with("a", "1", 1), 1), (with("b", "2", 7), 2)] {

@@ -2,7 +2,7 @@
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
-use crate::answer::{items, number, text, texts};
+use crate::answer::{number, text, texts};
 use crate::archive::reasons;
 use crate::words::{listed, millis, quoted};
 
@@ -12,7 +12,7 @@ const CHECK_GRACE_MILLIS: u64 = 3_600_000;
 const UNSCHEDULED_MAX_MILLIS: u64 = 30 * 24 * 3_600_000;
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
-    restores(facts, report);
+    restored(facts, report);
     let (status, state) = (&facts.archive, text(&facts.archive["state"]));
     let start = format!("archive start {}", quoted(text(&status["repository"])));
     if state == "stopped" {
@@ -48,7 +48,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-fn restores(facts: &Facts, report: &mut Report<'_>) {
+fn restored(facts: &Facts, report: &mut Report<'_>) {
     let off = texts(&facts.archive_restores["off"]);
     if !off.is_empty() {
         report.add(
@@ -58,10 +58,5 @@ fn restores(facts: &Facts, report: &mut Report<'_>) {
         );
         report.advise("That is right for a test. If it takes the original's place, turn them on and start its archive.");
         report.command("archive turn-on");
-    }
-    if let Some(failed) = items(&facts.archive_restores["restores"]).last().filter(|restore| restore["state"] == "failed") {
-        let [index, reason] = ["index", "reason"].map(|field| text(&failed["failures"][0][field]));
-        report.add(Warning, "archive_restore_failed", format!("the last restore from the archive has failed for {index}: {reason}"));
-        report.advise("Delete that index, and restore it to another time.");
     }
 }

@@ -181,11 +181,11 @@ fn an_archive_is_judged_by_its_newest_time_and_its_last_check() {
         (json!({"last_check": null, "restorable_from_millis": 0}), &[&["warning archive_unchecked", "10d"]]),
     ];
     for (changes, expected) in cases {
-        let mut archive = json!({"state": "running", "repository": "vault", "check_every_millis": DAY, "last_check": {"at_millis": 9 * DAY}});
+        let mut archive =
+            json!({"state": "running", "repository": "vault", "check_every_millis": DAY, "last_check": {"at_millis": 9 * DAY}});
         archive.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
         assert_finds(&Facts { now_millis: 10 * DAY, archive, ..Facts::default() }, expected);
     }
-    let archive_restores = json!({"off": ["policies"], "restores": [{"state": "failed", "failures": [{"index": "a", "reason": "x"}]}]});
-    let expected: [&[&str]; 2] = [&["warning restored_cluster", "policies", "turn-on"], &["warning archive_restore_failed", "for a: x"]];
-    assert_finds(&Facts { archive_restores, ..Facts::default() }, &expected);
+    let restored = Facts { archive_restores: json!({"off": ["policies"]}), ..Facts::default() };
+    assert_finds(&restored, &[&["warning restored_cluster", "policies", "turn-on"]]);
 }

@@ -123,7 +123,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let mut status = None;
     if let Some(starting) = &starting {
         let reached = Box::pin(starting.wait(arguments.timeout)).await?;
-        problems.extend(starting.problems(&reached));
+        problems.extend(archive::reasons(&reached));
         if problems.is_empty() {
             starting.add_outcome(&reached, &mut archived);
         }
