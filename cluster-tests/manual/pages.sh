@@ -102,6 +102,11 @@ case $PAGE in
       values[NODE:ID]=$(grep -Eo '[^"]+:[0-9]+' <<< "$task")
     }
     ;;
+  docs/operate/archive.md)
+    cluster east 9200 -E "path.repo=$PWD/repo"
+    cluster west 9210 -E "path.repo=$PWD/repo"
+    export TANDEM_URL=$LEADER
+    ;;
   docs/operate/snapshots.md)
     values[/mnt/backups]=$PWD/backups
     tandem() {
