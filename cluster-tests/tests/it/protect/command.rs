@@ -138,3 +138,19 @@ fn the_dry_run_of_a_group_names_all_that_is_missing() {
     assert_eq!(plain["missing"], json!([]));
     west.must(404, "GET", "/_plugins/_replication/_group/all", None);
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_archive_is_offered_and_started_beside_a_standby() {
+    let folder = tempfile::tempdir().unwrap();
+    let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
+    clusters.protect("--without-standby continue --archive vault").ends_with(1).says(&["snapshot repositories add"]);
+    assert_eq!(clusters.west.must(200, "GET", "/_remote/info", None), json!({}));
+    clusters.protect("--without-standby continue").ends_with(0).says(&["With --archive REPOSITORY"]);
+    at(&clusters.east, "snapshot repositories add vault vault").ends_with(0);
+    let outcome = clusters.protect("--archive vault --json").ends_with(0).json();
+    assert_eq!((&outcome["protected"], &outcome["archive"]["state"]), (&json!(true), &json!("running")), "{outcome}");
+    assert!(clusters.folder.path().join("tandem-archive.key").exists());
+    eventually(LIMIT, "the standby has the options", || at(&clusters.west, "archive status --json").json()["state"] == "standby");
+    at(&clusters.west, "archive status").ends_with(0).says(&["The leader writes it"]);
+}
