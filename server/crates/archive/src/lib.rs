@@ -1,7 +1,7 @@
 //! The archive: the operations, metadata and definitions of a cluster in a repository. `docs/internals/archive.md` has the design.
 //!
-//! - *What it is*: the stored [`format`](mod@format), its writer, the requests that start and stop it, its reader, and
-//!   [`restore`].
+//! - *What it is*: the stored [`format`](mod@format), its writer, the requests that start and stop it, its reader,
+//!   [`restore`] and the [`check`].
 //! - *Types to know*: [`format::Mark`], [`format::Catalogue`], [`format::Shelf`], [`status::Status`].
 //! - **Invariants**: a mark is written after everything that it names. No key is written twice. A cluster writes only its own timeline.
 //!   No write waits for the repository.

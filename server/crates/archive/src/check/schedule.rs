@@ -20,9 +20,9 @@ const FAILURE_PAUSE: Duration = Duration::from_secs(60);
 pub(crate) fn start(services: &CcrServices) {
     let owned = services.clone();
     services.tasks.spawn("archive-checks", async move {
-        let mut states = owned.cluster.watch();
+        let (mut states, mut from) = (owned.cluster.watch(), None);
         while states.wait_for(|state| state.written_archive().is_some_and(|config| config.check_every.is_some())).await.is_ok() {
-            if is_due(&owned).await
+            if is_due(&owned, &mut from).await
                 && let Err(error) = run(&owned, Vec::new()).await
             {
                 log::warn!(%error, "the archive was not checked");
@@ -33,13 +33,15 @@ pub(crate) fn start(services: &CcrServices) {
     });
 }
 
-async fn is_due(services: &CcrServices) -> bool {
+/// `from` keeps the first restorable time that this node has seen. The present one may stay young, under a short retention.
+async fn is_due(services: &CcrServices, from: &mut Option<i64>) -> bool {
     if !services.cluster.is_manager() {
         return false;
     }
     let status = status::get(services, &Context::background(ACTION)).await;
-    let (every, from) = (status.config.and_then(|config| config.check_every), status.progress.restorable_from_millis);
-    let due = every.zip(from).map(|(every, from)| due_millis(every, status.last_check.as_ref(), from));
+    *from = from.or(status.progress.restorable_from_millis);
+    let every = status.config.and_then(|config| config.check_every);
+    let due = every.zip(*from).map(|(every, from)| due_millis(every, status.last_check.as_ref(), from));
     status.phase == Phase::Running && due.is_some_and(|due| due <= clock::wall_millis())
 }
 
