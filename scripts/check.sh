@@ -55,6 +55,7 @@ beside=$!
 step "ignored tests" scripts/check/ignored-tests.sh
 step manual scripts/check/manual-check.py "$binary"
 step chaos scripts/check/chaos.sh --share
+step archive scripts/check/archive.sh --share
 wait "$beside" || die "the lints or the documentation failed, see above"
 part=$(scripts/check/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi

@@ -1,0 +1,1 @@
+"""Checks of the archive from the outside: its model test, and trials of its promises."""
