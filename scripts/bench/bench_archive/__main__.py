@@ -1,0 +1,73 @@
+"""Measures the archive, and fails if a figure misses its limit.
+
+    PYTHONPATH=scripts:scripts/bench python3 -m bench_archive target/release/tandem --store s3
+    PYTHONPATH=scripts:scripts/bench python3 -m bench_archive target/debug/tandem --small
+
+| part    | figure |
+|---------|--------|
+| loss    | The acknowledged writes that are missing after three busy nodes are killed and wiped. |
+| serve   | The time until an empty node serves the documents again, and the size of the log. |
+| cpu     | The CPU time of bulk requests, with and without the archive. |
+| latency | The time of a single write, with and without it. |
+| objects | The objects that are written for many busy shards, and for idle ones. |
+"""
+
+import argparse
+import pathlib
+import signal
+import sys
+import tempfile
+
+from lib.archive import Site
+from lib.client import PROBLEMS
+from lib.stores import KINDS, stores
+
+from .cost import cpu, latency, objects
+from .recovery import loss, serve
+
+PARTS = {part.__name__: part for part in (loss, serve, cpu, latency, objects)}
+# The name of an option, its default, its default with --small, and its meaning.
+SIZES = (
+    ("rate", 5000, 500, "operations a second before the kill"),
+    ("seconds", 30, 5, "of writes before the kill, and to the busy shards"),
+    ("documents", 2_000_000, 20_000, "that are restored"),
+    ("shards", 1, 1, "that those are in"),
+    ("bulk-documents", 400_000, 10_000, "of one round of bulk requests"),
+    ("rounds", 5, 1, "of bulk requests, with and without the archive"),
+    ("writes", 10_000, 500, "single writes to each node"),
+    ("busy-shards", 300, 20, "that are written to at once"),
+    ("idle", 179, 10, "seconds without writes"),
+)
+
+
+def parsed() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("tandem", help="the binary")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS), help="(all)")
+    parser.add_argument("--store", choices=KINDS, default="folder", help="s3 starts SeaweedFS, and needs its program weed (folder)")
+    parser.add_argument("--corpus", type=pathlib.Path, help="a folder of bulk files, *.ndjson, in place of generated documents")
+    parser.add_argument("--small", action="store_true", help="small sizes, to try the script; the figures then mean little")
+    for name, full, small, meaning in SIZES:
+        parser.add_argument(f"--{name}", type=int, default=small if "--small" in sys.argv else full, help=f"{meaning} (%(default)s)")
+    return parser.parse_args()
+
+
+def main() -> int:
+    options, missed = parsed(), []
+    # Exit normally on SIGTERM, so that the nodes are stopped too.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    with tempfile.TemporaryDirectory(prefix="tandem-bench-") as scratch, stores(options.store, pathlib.Path(scratch)) as new_store:
+        for name in options.parts:
+            try:
+                for figure in PARTS[name](Site(options.tandem, pathlib.Path(scratch), new_store(name), secured=False), options):
+                    print(figure, flush=True)
+                    missed += [name] * figure.is_missed()
+            except PROBLEMS as problem:
+                print(f"{name} FAILS: {problem}", *getattr(problem, "__notes__", ()), sep="\n", flush=True)
+                missed.append(name)
+    print(f"missed: {missed}" if missed else "all limits are met")
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
