@@ -21,8 +21,12 @@ struct Sample {
 }
 
 fn unpack(format: u32) -> tempfile::TempDir {
+    unpack_sample(&format!("format-{format}"))
+}
+
+fn unpack_sample(name: &str) -> tempfile::TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let archive = crate_path(&format!("data/format-{format}.tar.gz"));
+    let archive = crate_path(&format!("data/{name}.tar.gz"));
     assert!(Command::new("tar").arg("xzf").arg(archive).arg("-C").arg(folder.path()).status().unwrap().success());
     folder
 }
@@ -252,4 +256,25 @@ fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
     // The leases of the sample last a hundred years.
     let (status, feed) = east.client().json("GET", "/ninth/_changes?consumer=audit", None).unwrap();
     assert_eq!((status, feed["changes"].as_array().map(Vec::len)), (200, Some(6)), "{feed}");
+}
+
+#[test]
+fn the_archive_of_the_first_format_restores_each_of_its_times_with_its_user() {
+    let folder = unpack_sample("archive-1");
+    let repository = folder.path().join("repository");
+    let sample: Value = serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap();
+    let times = sample["times"].as_array().unwrap();
+    assert_eq!(times.len(), 2);
+    for time in times {
+        let node = TestNode::start_secured(NODE, "restored", &[&format!("path.repo={}", repository.display())]);
+        node.must(200, "PUT", "/_snapshot/old", Some(&json!({"type": "fs", "settings": {"location": repository, "readonly": true}})));
+        let request = json!({"at": time["at"], "key": sample["key"]});
+        let restore = node.must(200, "POST", "/_plugins/_archive/_repository/old/_restore?wait_for_completion=true", Some(&request));
+        assert_eq!(restore["progress"]["state"], "done", "{restore}");
+        let answers: Vec<(String, Value)> = serde_json::from_value(time["answers"].clone()).unwrap();
+        for (target, expected) in answers {
+            assert_eq!(node.client().json("GET", &target, None).unwrap().1, expected, "{target}");
+        }
+        node.client_as("ann", sample["password"].as_str().unwrap()).must(200, "GET", "/_plugins/_security/authinfo", None);
+    }
 }
