@@ -1,15 +1,14 @@
 //! The end of the chain of marks that a writer extends, and the making of the next one. Pure.
 
 use super::draft::number_after;
-use super::moment::Confirmed;
+use super::moment::{Confirmed, View};
 use super::retention::raise_floor;
 use crate::format::{Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack};
 use crate::status::Progress;
 use std::time::Duration;
 use tandem_state::archive::ArchiveConfig;
+use tandem_state::lineage::StatePosition;
 
-/// How often an idle cluster writes a mark, which shows that its timeline is alive.
-pub(super) const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 /// A full mark comes at least after this many, which bounds the reads that opening a mark takes.
 const FULL_EVERY: u64 = 600;
 /// A mark that is this late, beyond two intervals, has a gap before it.
@@ -28,7 +27,9 @@ pub(super) struct Chain {
     has_written: bool,
     /// The last time at which the cluster was seen to be as the newest mark says.
     held_until_millis: i64,
-    /// The same for the last mark that had every index.
+    /// The cluster state at that time.
+    held_state: Option<StatePosition>,
+    /// The last time at which the cluster was seen to be as a mark with every index says.
     whole_until_millis: Option<i64>,
     gaps: Vec<(i64, i64, String)>,
 }
@@ -66,9 +67,16 @@ impl Chain {
         catalogue.changes_from(&self.catalogue) == Changes::default()
     }
 
+    /// Whether the time before `view` is a gap. An equal catalogue does not rule that out: an index may have come and gone meanwhile.
+    pub(super) fn has_missed(&self, view: &View, catalogue: &Catalogue, interval: Duration) -> bool {
+        let silence = Duration::from_millis(u64::try_from(view.at_millis.saturating_sub(self.held_until_millis)).unwrap_or(0));
+        let is_unchanged = || view.state.position() == self.held_state && self.has(catalogue);
+        self.newest.is_some() && silence > 2 * interval + LATE_MAX && !is_unchanged()
+    }
+
     /// Records that the cluster was still as the newest mark says.
-    pub(super) fn note_held(&mut self, at_millis: i64) {
-        self.held_until_millis = at_millis;
+    pub(super) fn note_held(&mut self, at_millis: i64, state: Option<StatePosition>) {
+        (self.held_until_millis, self.held_state) = (at_millis, state);
         if self.catalogue.is_whole() {
             self.whole_until_millis = Some(at_millis);
         }
@@ -84,9 +92,7 @@ impl Chain {
             |full: MarkId| full.hour() != id.hour() || number >= full.number + FULL_EVERY || since(full.at_millis) >= config.retention / 2;
         let is_first_whole = catalogue.floors.is_empty() && catalogue.is_whole();
         id.is_full = !self.has_written || is_first_whole || self.newest_full.is_none_or(is_due);
-        // If nothing has changed, as when an idle cluster gets another cluster manager, a short silence has hidden nothing.
-        let patience = 2 * config.interval + if self.has(&catalogue) { 2 * IDLE_INTERVAL } else { LATE_MAX };
-        let is_late = self.newest.is_some() && since(self.held_until_millis) > patience;
+        let is_late = self.has_missed(&confirmed.view, &catalogue, config.interval);
         let gap = is_late.then_some(Gap { from_millis: self.held_until_millis, reason: obstacle });
         events.extend(gap.clone().map(EventKind::Gap));
         let events: Vec<Event> = events.into_iter().filter_map(|kind| Some(Event { before: self.newest?, at_millis, kind })).collect();
@@ -126,7 +132,7 @@ impl Chain {
     fn move_to(&mut self, mark: &Mark, catalogue: Catalogue) {
         self.newest_full = if mark.id.is_full { Some(mark.id) } else { mark.previous_full };
         (self.newest, self.floor, self.catalogue) = (Some(mark.id), mark.floor, catalogue);
-        self.note_held(mark.id.at_millis);
+        self.note_held(mark.id.at_millis, mark.state.clone());
     }
 
     fn note_gap(&mut self, event: &Event) {

@@ -3,7 +3,7 @@
 //! A round that fails leaves nothing behind but objects that no mark names. The next one starts over from the newest mark.
 
 use super::bases::Bases;
-use super::chain::{Chain, IDLE_INTERVAL, News};
+use super::chain::{Chain, News};
 use super::definitions::{Collected, Collector};
 use super::draft::{Draft, has_closed, number_after};
 use super::moment::{self, View, archived};
@@ -24,6 +24,8 @@ use tandem_indices::ShardKey;
 use tandem_state::ClusterState;
 use tandem_state::command::archive::ArchiveCommand;
 
+/// How often an idle cluster writes a mark, which shows that its timeline is alive.
+const IDLE_INTERVAL: Duration = Duration::from_secs(60);
 /// The size at which a pack takes no more operations.
 const PACK_BYTES_MAX: usize = 32 << 20;
 /// The same after a failure, so that a node does not compress its whole backlog again and again for a repository that is away.
@@ -143,13 +145,11 @@ impl Writer {
         let survey = moment::survey(&self.services, &self.chain.catalogue).await;
         let is_idle = self.is_idle(&survey).await?;
         if is_idle && self.written_at.is_some() {
-            self.chain.note_held(survey.at_millis);
+            self.chain.note_held(survey.at_millis, survey.state.position());
         }
-        let (view, outcome) = if is_idle && self.written_at.is_some_and(|at| clock::now() <= at + IDLE_INTERVAL) {
-            (survey, Outcome::Current)
-        } else {
-            self.write_mark(&survey).await?
-        };
+        // After a failure only a new mark shows that the repository is back, and replaces one that has landed all the same.
+        let is_recent = self.obstacle.is_none() && self.written_at.is_some_and(|at| clock::now() <= at + IDLE_INTERVAL);
+        let (view, outcome) = if is_idle && is_recent { (survey, Outcome::Current) } else { self.write_mark(&survey).await? };
         self.tend(&view).await;
         Ok(outcome)
     }
@@ -162,7 +162,7 @@ impl Writer {
         }
         let mut catalogue = draft.finish(&[], &self.bases.stored);
         definitions.put_into(&mut catalogue);
-        Ok(self.chain.has(&catalogue))
+        Ok(self.chain.has(&catalogue) && !self.chain.has_missed(survey, &catalogue, config_of(&survey.state)?.interval))
     }
 
     #[tandem_common::boxed]

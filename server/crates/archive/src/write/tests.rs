@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::planted::{self, Bug};
-use tandem_common::{AllocationId, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo};
+use tandem_common::{AllocationId, HistoryId, IndexUuid, NodeId, PrimaryTerm, SeqNo, feature_level};
 use tandem_indices::ShardKey;
 use tandem_state::archive::{ArchiveConfig, KeyText};
 use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
@@ -25,6 +25,8 @@ struct Rig {
     marks: Vec<Mark>,
     bases: BTreeMap<ShardKey, NewBase>,
     millis: i64,
+    /// The version of the cluster state.
+    version: u64,
     drops_packs: bool,
 }
 
@@ -68,7 +70,9 @@ impl Rig {
 
     fn view(&self, seen: Option<Seen>) -> View {
         let seen = seen.map(|seen| (key(), (NodeId("n".into()), seen))).into_iter().collect();
-        View { state: Arc::new(state()), at_millis: self.millis, seen }
+        let mut state = ClusterState { version: self.version, feature_level: feature_level::ARCHIVE, ..state() };
+        state.note_proposer(1);
+        View { state: Arc::new(state), at_millis: self.millis, seen }
     }
 
     /// Writes a mark, and returns why it lacks the index.
@@ -159,10 +163,12 @@ fn a_base_of_a_history_that_the_shard_has_left_is_void() {
 
 #[test]
 fn only_a_silence_that_may_hide_something_is_a_gap() {
-    for (silent_millis, seq_no, is_gap) in [(2_000, 20, false), (9_000, 20, true), (90_000, 9, false), (900_000, 9, true)] {
+    for (silent_millis, seq_no, version, is_gap) in
+        [(2_000, 20, 2, false), (9_000, 20, 0, true), (9_000, 9, 2, true), (900_000, 9, 0, false)]
+    {
         let mut rig = Rig::begun();
         rig.round(Some(at(9)));
-        rig.millis += silent_millis;
+        (rig.millis, rig.version) = (rig.millis + silent_millis, version);
         rig.round(Some(at(seq_no)));
         assert_eq!(rig.marks[2].gap.as_ref().map(|gap| gap.from_millis), is_gap.then_some(2_000), "{silent_millis}");
     }
