@@ -15,6 +15,8 @@ use tandem_state::archive::{ArchiveConfig, Succession};
 
 /// About how many candidates for the floor there are within the retention.
 const FLOORS_MAX: u32 = 200;
+/// Full marks are at most about this far apart.
+const FULL_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The longest time between the raising of the floor and the removal. A restore that has begun just before has this long to read.
 const GRACE_MAX: Duration = Duration::from_secs(3_600);
 /// How often a removal looks whether the restores have ended.
@@ -63,11 +65,19 @@ impl Expiry {
 /// Returns the floor for the mark `id`, and brings the candidates up to date. Only a full mark with every index is one, so the last
 /// state that could be restored as a whole never expires. Pure.
 pub(super) fn raise_floor(catalogue: &mut Catalogue, id: MarkId, floor: Option<MarkId>, config: &ArchiveConfig) -> Option<MarkId> {
-    let age = |mark: &MarkId| Duration::from_millis(u64::try_from(id.at_millis.saturating_sub(mark.at_millis)).unwrap_or(0));
-    let expired = catalogue.floors.iter().copied().rfind(|mark| age(mark) >= config.retention && id.at_millis >= config.kept_until_millis);
-    let floor = floor.max(expired);
+    let between = |earlier: MarkId, later: MarkId| Duration::from_millis(later.at_millis.abs_diff(earlier.at_millis));
+    let spacing = config.retention / FLOORS_MAX;
+    // No step counts for more than a usual one, so neither a clock that jumps ahead nor a long pause uses up the retention.
+    let step_max = spacing + (config.retention / 2).min(FULL_INTERVAL);
+    let (mut age, mut later) = (Duration::ZERO, id);
+    let expired = catalogue.floors.iter().copied().rfind(|mark| {
+        age += between(*mark, later).min(step_max);
+        later = *mark;
+        age >= config.retention
+    });
+    let floor = floor.max(expired.filter(|_| id.at_millis >= config.kept_until_millis));
     catalogue.floors.retain(|mark| Some(*mark) >= floor);
-    if id.is_full && catalogue.is_whole() && catalogue.floors.last().is_none_or(|last| age(last) >= config.retention / FLOORS_MAX) {
+    if id.is_full && catalogue.is_whole() && catalogue.floors.last().is_none_or(|last| between(*last, id) >= spacing) {
         catalogue.floors.push(id);
     }
     floor

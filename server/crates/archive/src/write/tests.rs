@@ -191,5 +191,16 @@ fn what_the_floor_needs_does_not_expire_and_the_floor_has_every_index() {
     for _ in 0..40 {
         rig.round(None);
     }
-    assert_eq!(rig.chain.floor.map(|floor| floor.number), Some(31), "the last mark with the index");
+    assert_eq!(rig.chain.floor.map(|floor| floor.number), Some(26), "the time without the index counts as one step");
+}
+
+#[test]
+fn a_clock_that_jumps_ahead_does_not_use_up_the_retention() {
+    let mut rig = Rig::begun();
+    for seq_no in 10..20 {
+        rig.round(Some(at(seq_no)));
+    }
+    rig.millis += 1_000_000_000;
+    rig.round(Some(at(20)));
+    assert_eq!(rig.chain.floor.map(|floor| floor.number), Some(6), "of the full marks 1, 6 and 11");
 }
