@@ -105,7 +105,8 @@ async fn expire(shelf: &Shelf, floor: MarkId) -> Result<()> {
     if let Some(first) = full_marks.iter().rfind(|full| full.number <= needed) {
         remove_below(shelf, &full_marks, first.number, &kept).await?;
     }
-    remove_ancestors(shelf, floor).await
+    // Listings that lack the floor are too old to show that another timeline has ended.
+    if full_marks.contains(&floor) { remove_ancestors(shelf, floor).await } else { Ok(()) }
 }
 
 /// Removes the timelines whose place this one has taken, if they ended before its floor. One that is still written has not.
@@ -123,7 +124,7 @@ async fn remove_ancestors(shelf: &Shelf, floor: MarkId) -> Result<()> {
     // The oldest first, and its record last, so that what is left after a failure is found again.
     for ancestor in ancestors.iter().rev() {
         let Some(newest) = ancestor.newest().await? else { continue };
-        if newest.at_millis >= floor.at_millis {
+        if newest.at_millis >= floor.at_millis || has_recent_mark(ancestor, floor).await? {
             break;
         }
         let full_marks = ancestor.full_marks().await?;
@@ -132,6 +133,13 @@ async fn remove_ancestors(shelf: &Shelf, floor: MarkId) -> Result<()> {
         log::info!(timeline = ancestor.timeline, "a former timeline of the archive has expired");
     }
     Ok(())
+}
+
+/// Whether the last two hours have a mark that is not older than `floor`. The listing of the full marks may have lacked the later ones.
+async fn has_recent_mark(shelf: &Shelf, floor: MarkId) -> Result<bool> {
+    let hour = clock::wall_millis().div_euclid(keys::HOUR_MILLIS);
+    let marks = [shelf.marks_of_hour(hour - 1).await?, shelf.marks_of_hour(hour).await?].concat();
+    Ok(marks.iter().any(|mark| mark.at_millis >= floor.at_millis))
 }
 
 /// Removes the objects with a number below `first`, except `kept`. The full marks go last, because their hours say where to look.
