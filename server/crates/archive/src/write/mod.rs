@@ -84,8 +84,8 @@ async fn attempt(services: &CcrServices, slot: &mut Option<Writer>) -> Result<Ou
     if let Some(writer) = slot.as_mut().filter(|writer| writer.is_current(&services.cluster.state())) {
         return writer.round().await;
     }
-    // A writer that has found a rival stays until it has a successor. Otherwise the next attempt would go back to its timeline.
-    *slot = slot.take().filter(Writer::has_rival);
+    // A writer that must leave its timeline stays until it has a successor. Otherwise the next attempt would go back to it.
+    *slot = slot.take().filter(Writer::must_leave);
     let opened = if slot.is_some() { timeline::leave(services).await? } else { timeline::open(services).await? };
     slot.insert(Writer::new(services.clone(), opened)).round().await
 }

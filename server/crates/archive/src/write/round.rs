@@ -38,8 +38,8 @@ const MOMENT_ATTEMPTS: u32 = 3;
 const RETAIN_INTERVAL: Duration = Duration::from_secs(10);
 /// How long they may take for that.
 const RETAIN_LIMIT: Duration = Duration::from_secs(120);
-/// How often the writer looks for the marks of a rival.
-const RIVAL_INTERVAL: Duration = Duration::from_secs(60);
+/// How often the writer looks whether its timeline is still there, and its own.
+const WATCH_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How a round has ended.
 pub(super) enum Outcome {
@@ -63,7 +63,7 @@ pub(super) struct Writer {
     definitions: Option<Collected>,
     bases: Bases,
     expiry: Expiry,
-    rivals: Rivals,
+    watch: Watch,
     /// When it last wrote a mark.
     written_at: Option<Instant>,
     moment_attempts: u32,
@@ -74,14 +74,14 @@ pub(super) struct Writer {
     retaining: Option<(Instant, Job<()>)>,
 }
 
-/// Notices a copy of this cluster that writes the same timeline, by its full marks.
-struct Rivals {
+/// Notices by the full marks that a copy of this cluster writes the same timeline, or that the timeline was removed.
+struct Watch {
     /// Full marks up to this number may be of earlier cluster managers.
     above: u64,
     /// The later ones that this writer has tried to write.
     own: BTreeSet<MarkId>,
     looked_at: Instant,
-    is_found: bool,
+    must_leave: bool,
 }
 
 impl Writer {
@@ -91,7 +91,7 @@ impl Writer {
         let chain = newest.map(|(mark, catalogue)| Chain::after(&mark, catalogue)).unwrap_or_default();
         Self {
             collector: Collector::new(key.clone(), place.timeline.clone(), definitions.clone()),
-            rivals: Rivals { above: number_after(chain.newest), own: BTreeSet::new(), looked_at: clock::now(), is_found: false },
+            watch: Watch { above: number_after(chain.newest), own: BTreeSet::new(), looked_at: clock::now(), must_leave: false },
             services,
             place,
             shelf,
@@ -116,11 +116,11 @@ impl Writer {
         let is_there = state.snapshots.repository(&config.repository).is_ok_and(|metadata| **metadata == self.place.metadata);
         let is_on_time = self.chain.newest.is_none_or(|newest| newest.at_millis <= clock::wall_millis() + AHEAD_MILLIS_MAX);
         let has_settings = config.repository == self.place.repository && config.key == self.key.text();
-        self.term.is_some() && !self.has_rival() && is_own && is_there && is_on_time && has_settings
+        self.term.is_some() && !self.must_leave() && is_own && is_there && is_on_time && has_settings
     }
 
-    pub(super) fn has_rival(&self) -> bool {
-        self.rivals.is_found
+    pub(super) fn must_leave(&self) -> bool {
+        self.watch.must_leave
     }
 
     pub(super) fn progress(&self) -> Progress {
@@ -186,7 +186,7 @@ impl Writer {
         let obstacle = self.obstacle.clone().unwrap_or_else(|| silence.to_owned());
         let news = News { catalogue, packs, events, obstacle, tag: rng::next_u64() as u32 };
         let (mark, catalogue) = self.chain.next(&confirmed, config_of(&view.state)?, news);
-        self.rivals.own.extend(mark.id.is_full.then_some(mark.id));
+        self.watch.own.extend(mark.id.is_full.then_some(mark.id));
         self.shelf.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
         self.chain.extend(&mark, catalogue);
         (self.definitions, self.written_at) = (Some(definitions), Some(clock::now()));
@@ -234,7 +234,7 @@ impl Writer {
             log::debug!(%error, "the closed indices were not opened for the archive");
         }
         self.retain(view);
-        self.rivals.look(&self.shelf, self.chain.floor).await;
+        self.watch.look(&self.shelf, self.chain.floor, self.chain.catalogue.floors.first().copied()).await;
     }
 
     /// Moves the leases of the shards that the archive has caught up with. A new lease further back might be one that a replica cannot keep.
@@ -265,18 +265,24 @@ fn closed_and_lacking(state: &ClusterState, catalogue: &Catalogue) -> BTreeSet<I
     archived(state).filter(|index| !state.is_replicable(index) && !has_closed(catalogue, index)).map(|index| index.uuid.clone()).collect()
 }
 
-impl Rivals {
-    async fn look(&mut self, shelf: &Shelf, floor: Option<MarkId>) {
-        if clock::now() < self.looked_at + RIVAL_INTERVAL {
+impl Watch {
+    /// `oldest` is the first mark that can be restored as a whole.
+    async fn look(&mut self, shelf: &Shelf, floor: Option<MarkId>, oldest: Option<MarkId>) {
+        if clock::now() < self.looked_at + WATCH_INTERVAL {
             return;
         }
         self.looked_at = clock::now();
         let above = self.above.max(floor.map_or(0, |floor| floor.number));
         self.own.retain(|id| id.number > above);
-        let listed = shelf.full_marks().await.unwrap_or_default();
-        self.is_found = listed.iter().any(|id| id.number > above && !self.own.contains(id));
-        if self.is_found {
+        let Ok(listed) = shelf.full_marks().await else { return };
+        self.must_leave = listed.iter().any(|id| id.number > above && !self.own.contains(id));
+        if self.must_leave {
             log::warn!(timeline = shelf.timeline, "a copy of this cluster writes its timeline of the archive too, so it begins another");
+        } else if let Some(oldest) = oldest.filter(|oldest| !listed.contains(oldest))
+            && let Err(error @ Error::Corrupt { .. }) = shelf.mark(oldest).await
+        {
+            log::error!(%error, "objects of the archive were removed, so it begins another timeline");
+            self.must_leave = true;
         }
     }
 }

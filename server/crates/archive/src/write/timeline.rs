@@ -56,7 +56,7 @@ pub(super) async fn open(services: &CcrServices) -> Result<Opened> {
     begin(services, &state, term, cause).await
 }
 
-/// Begins a timeline, because a copy of this cluster writes the present one too.
+/// Begins a timeline, because the present one was removed, or a copy of this cluster writes it too.
 #[tandem_common::boxed]
 pub(super) async fn leave(services: &CcrServices) -> Result<Opened> {
     let term = confirm(services).await?;
