@@ -12,7 +12,7 @@ use tandem_common::ids::random_text_id;
 use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
-use tandem_state::archive::{ArchiveConfig, Succession};
+use tandem_state::archive::{ArchiveConfig, CurrentTimeline, Succession};
 use tandem_state::command::archive::ArchiveCommand;
 use tandem_state::snapshots::RepositoryMetadata;
 
@@ -37,7 +37,7 @@ pub(super) async fn open(services: &CcrServices) -> Result<Opened> {
     let state = services.cluster.state();
     let config = config_of(&state)?;
     let Some(current) = &config.timeline else { return begin(services, &state, term, Succession::Renewal).await };
-    if let Some(cause) = current.ended.or_else(|| (current.cluster_uuid != state.cluster_uuid).then_some(Succession::Failover)) {
+    if let Some(cause) = succession(&state, current) {
         return begin(services, &state, term, cause).await;
     }
     let opened = at(services, &state, term, current.id.clone()).await?;
@@ -54,6 +54,15 @@ pub(super) async fn open(services: &CcrServices) -> Result<Opened> {
         Err(error) => return Err(error),
     };
     begin(services, &state, term, cause).await
+}
+
+/// Returns why this cluster must not continue `current`. Pure.
+fn succession(state: &ClusterState, current: &CurrentTimeline) -> Option<Succession> {
+    if current.cluster_uuid == state.cluster_uuid || current.ended == Some(Succession::Copy) {
+        return current.ended;
+    }
+    // A promoted standby keeps its group. One whose group was deleted has taken nobody's place.
+    Some(if state.standby_group().is_some() { Succession::Failover } else { Succession::Copy })
 }
 
 /// Begins a timeline, because the present one was removed, or a copy of this cluster writes it too.
