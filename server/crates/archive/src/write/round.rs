@@ -71,7 +71,18 @@ pub(super) struct Writer {
     obstacle: Option<String>,
     /// Why the last packs were not all written.
     pack_problem: Option<String>,
+    /// The nodes that have failed to write their last pack.
+    failed_nodes: BTreeSet<NodeId>,
     retaining: Option<(Instant, Job<()>)>,
+}
+
+/// The packs of one round.
+struct Written {
+    packs: Vec<Pack>,
+    outcome: Outcome,
+    /// Why any is missing or incomplete.
+    problem: Option<String>,
+    failed_nodes: BTreeSet<NodeId>,
 }
 
 /// Notices by the full marks that a copy of this cluster writes the same timeline, or that the timeline was removed.
@@ -105,6 +116,7 @@ impl Writer {
             moment_attempts: MOMENT_ATTEMPTS,
             obstacle: None,
             pack_problem: None,
+            failed_nodes: BTreeSet::new(),
             retaining: None,
         }
     }
@@ -176,10 +188,10 @@ impl Writer {
         }
         let definitions = self.collector.collect(&view.state).await?;
         let draft = Draft::new(&self.chain.catalogue, self.chain.newest, view);
-        let (packs, outcome, problem) = self.write_packs(draft.wanted(), view.at_millis).await;
+        let Written { packs, outcome, problem, failed_nodes } = self.write_packs(draft.wanted(), view.at_millis).await;
         let mut catalogue = draft.finish(&packs, &self.bases.stored);
         definitions.put_into(&mut catalogue);
-        self.pack_problem = problem;
+        (self.pack_problem, self.failed_nodes) = (problem, failed_nodes);
         let mut events = events::of_indices(&self.chain.catalogue, &catalogue, &packs);
         events.extend(self.definitions.iter().flat_map(|before| events::of_definitions(before, &definitions)));
         let silence = if self.written_at.is_some() { "the repository or a node was slow" } else { "the archive was not running" };
@@ -193,18 +205,19 @@ impl Writer {
         Ok((confirmed.view, outcome))
     }
 
-    /// Has each node write one pack. Returns those that are written, and why any is missing or incomplete.
-    async fn write_packs(&self, wanted: BTreeMap<NodeId, Vec<Wanted>>, at_millis: i64) -> (Vec<Pack>, Outcome, Option<String>) {
+    /// Has each node write one pack.
+    async fn write_packs(&self, wanted: BTreeMap<NodeId, Vec<Wanted>>, at_millis: i64) -> Written {
         let folder = keys::packs(&self.place.timeline, self.chain.time_for(at_millis).div_euclid(HOUR_MILLIS));
-        let bytes_max = if self.obstacle.is_some() || self.pack_problem.is_some() { TRIAL_BYTES_MAX } else { PACK_BYTES_MAX };
         let mut asked = Vec::new();
         for (node, wanted) in &wanted {
             let key = keys::new_in(&folder, number_after(self.chain.newest));
+            let bytes_max = if self.obstacle.is_some() || self.failed_nodes.contains(node) { TRIAL_BYTES_MAX } else { PACK_BYTES_MAX };
             let order = PackOrder { place: self.place.clone(), key, bytes_max, wanted: wanted.clone() };
             asked.push(call(&self.services, node, WritePack(order), PACK_LIMIT));
         }
-        let (mut packs, mut outcome, mut problem) = (Vec::new(), Outcome::Current, None);
-        for answer in join_all(asked).await {
+        let (mut packs, mut outcome, mut problem, mut failed_nodes) = (Vec::new(), Outcome::Current, None, BTreeSet::new());
+        let answers = join_all(asked).await;
+        for (node, answer) in wanted.keys().zip(answers) {
             match answer {
                 Ok(packed) => {
                     if packed.is_full {
@@ -213,10 +226,13 @@ impl Writer {
                     problem = problem.or(packed.problem);
                     packs.extend(Some(packed.pack).filter(|pack| !pack.blocks.is_empty()));
                 }
-                Err(error) => problem = Some(error.to_string()),
+                Err(error) => {
+                    problem = Some(error.to_string());
+                    failed_nodes.insert(node.clone());
+                }
             }
         }
-        (packs, outcome, problem.map(|problem| format!("operations were not written: {problem}")))
+        Written { packs, outcome, problem: problem.map(|problem| format!("operations were not written: {problem}")), failed_nodes }
     }
 
     /// Does what follows from the newest mark. Nothing here fails the round.
