@@ -113,7 +113,7 @@ fn change_category(line: RequestLine<'_>) -> Option<Category> {
     match segments.as_slice() {
         ["_cluster", "settings"] => Some(Category::ClusterSettings),
         ["_settings"] | [_, "_settings"] | [_, "_block", _] => Some(Category::IndexSettings),
-        ["_plugins" | "_opendistro", "_replication", ..] => Some(Category::Replication),
+        ["_plugins" | "_opendistro", "_replication", ..] | ["_plugins", "_archive", ..] => Some(Category::Replication),
         ["_plugins" | "_opendistro", "_security", "authinfo" | "dashboardsinfo" | "kibanainfo" | "tenantinfo" | "health" | "whoami"] => {
             None
         }
@@ -145,6 +145,7 @@ mod tests {
             ("PUT", "/logs/_settings", Some(Category::IndexSettings)),
             ("PUT", "/logs/_doc/_settings", None),
             ("POST", "/_plugins/_replication/logs/_pause", Some(Category::Replication)),
+            ("DELETE", "/_plugins/_archive", Some(Category::Replication)),
             ("POST", "/_plugins/_security/authinfo", None),
             ("POST", "/_bulk", None),
         ] {
