@@ -152,7 +152,10 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
     delete(&node, "books", 0..390);
     let few = node.documents("books");
     archived(&node);
-    refused(&node, 400, &json!({"at": full, "indices": "books"}), "exists and is open");
+    refused(&node, 400, &json!({"at": full, "indices": "books"}), "[books] exists");
+    create_index(&node, "shut", 2, 0);
+    node.must(200, "POST", "/shut/_close", None);
+    refused(&node, 400, &as_copy(full, "books", "shut"), "[shut] exists");
     node.must(200, "DELETE", "/books", None);
     node.must(200, "DELETE", "/_ingest/pipeline/p", None);
     archived(&node);

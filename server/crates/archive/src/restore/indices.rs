@@ -19,7 +19,7 @@ use tandem_state::lifecycle::ManagedIndex;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use tandem_state::snapshots::SnapshotSource;
 use tandem_state::streams::split_backing_name;
-use tandem_state::{IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names, write_aliases};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names, write_aliases};
 
 /// The kind of definition under which an event names a data stream.
 const STREAM: &str = "data_stream";
@@ -89,7 +89,7 @@ impl Selection<'_> {
                 found.left_out.push((name, "this cluster has an index of that name already".to_owned()));
                 continue;
             }
-            self.check_name(&name, &selected.name)?;
+            check_name(state, &name, &selected.name)?;
             match self.index(id, name, uuid, *mark).await? {
                 Ok(restored) => found.restored.push(restored),
                 Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
@@ -100,15 +100,15 @@ impl Selection<'_> {
                 }
             }
         }
-        self.spare_write_indices(&mut found.restored, &names);
+        self.spare_write_indices(&mut found.restored);
         Ok(found)
     }
 
-    /// Lets each alias go on writing where it does now. `replaced` has the names of the restored indices.
-    fn spare_write_indices(&mut self, restored: &mut [Restored], replaced: &BTreeSet<String>) {
+    /// Lets each alias go on writing where it does now.
+    fn spare_write_indices(&mut self, restored: &mut [Restored]) {
         let (state, request) = (self.state, self.request);
         let (mut taken, mut holders) = (BTreeSet::new(), BTreeMap::<&String, Vec<Option<bool>>>::new());
-        for index in state.indices.values().filter(|index| !replaced.contains(&index.name)) {
+        for index in state.indices.values() {
             taken.extend(write_aliases::of(index));
             index.aliases.iter().for_each(|(alias, metadata)| holders.entry(alias).or_default().push(metadata.is_write_index));
         }
@@ -130,23 +130,6 @@ impl Selection<'_> {
         match select(&Vec::from_iter(offered.keys()), &IndexNames { names: self.request.indices.clone(), options }) {
             Err(Error::IndexNotFound { index }) => Err(self.not_found(&format!("index [{index}]"))),
             selected => selected,
-        }
-    }
-
-    /// Refuses a name that is in use. As in the restore of a snapshot, a closed index may be replaced.
-    fn check_name(&mut self, name: &str, source: &str) -> Result<()> {
-        if name != source {
-            index_names::validate(name)?;
-        }
-        match self.state.indices.get(name).map(|present| present.state) {
-            Some(IndexState::Open) => {
-                Err(refusal(format!("index [{name}] exists and is open. Restore it under another name, or close or delete it first")))
-            }
-            Some(IndexState::Close) => {
-                self.warnings.push(format!("the closed index [{name}] is replaced, and its documents are given up at once"));
-                Ok(())
-            }
-            None => Ok(()),
         }
     }
 
@@ -220,6 +203,17 @@ impl Selection<'_> {
         };
         Ok(Ok(Restored { index, archived: Arc::clone(archived), asked, mark, managed: then.managed.get(uuid).cloned() }))
     }
+}
+
+/// Refuses a name that is in use, also by a closed index: its documents would be gone before the replay has shown a damaged object.
+fn check_name(state: &ClusterState, name: &str, source: &str) -> Result<()> {
+    if name != source {
+        index_names::validate(name)?;
+    }
+    if state.indices.contains_key(name) {
+        return Err(refusal(format!("index [{name}] exists. Restore it under another name, or delete it first")));
+    }
+    Ok(())
 }
 
 /// Returns the latest deletion of each index. A deletion of documents counts only for an index that is `named` without a pattern, and a

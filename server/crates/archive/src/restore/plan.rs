@@ -155,7 +155,7 @@ fn command(id: String, request: &RestoreRequest, point: ArchivePoint, restored: 
         snapshot: point.timeline.clone(),
         snapshot_uuid: point.mark.to_string(),
         indices: restored.into_iter().map(|one| one.index).collect(),
-        keep_aliases: request.include_aliases == Some(false),
+        keep_aliases: false,
         global_state: None,
         archive: Some(Box::new(FromArchive { point, definitions: changes.changes, closed, cluster })),
     }
