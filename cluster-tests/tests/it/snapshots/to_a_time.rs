@@ -182,6 +182,7 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
         (json!({"at": full, "definitions": "pipe/p"}), "the kinds are"),
         (json!({"at": "now+1d", "indices": "books"}), "cannot be reached"),
         (json!({"at": "latest", "indices": []}), "indices"),
+        (json!({"at": full, "indices": "books,-books"}), "no index"),
         (json!({"indices": "books"}), "[at] is missing"),
     ] {
         refused(&node, 400, &body, part);

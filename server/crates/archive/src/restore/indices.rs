@@ -94,8 +94,7 @@ impl Selection<'_> {
                 Ok(restored) => found.restored.push(restored),
                 Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
                 Err(reason) => {
-                    let others: String = self.others.iter().map(|other| format!("; there is also timeline {other}")).collect();
-                    let name = selected.name;
+                    let (name, others) = (selected.name, &self.others);
                     return Err(refusal(format!("[{name}] cannot be restored: {reason}. Choose another time, or set [partial]{others}")));
                 }
             }

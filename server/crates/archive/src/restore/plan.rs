@@ -61,6 +61,10 @@ pub(super) async fn make(services: &CcrServices, context: &Context, request: &Re
     let mut selection = Box::pin(Selection::of(&state, repository, request)).await?;
     let changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
     let Indices { restored, left_out } = selection.indices(&id, &renaming).await?;
+    if restored.is_empty() && !request.indices.is_empty() && request.definitions.is_empty() {
+        let reasons: String = left_out.iter().map(|(name, reason)| format!("; [{name}]: {reason}")).collect();
+        return Err(refusal(format!("no index is left to restore{reasons}")));
+    }
     for Restored { index, archived, .. } in restored.iter().filter(|_| !request.is_whole()) {
         // Under another name, the saved objects of a tenant would be open to whoever has that name.
         access::refuse_private(&services.access, context, "indices:data/read/search", &archived.name)?;

@@ -22,8 +22,8 @@ pub(super) struct Selection<'a> {
     pub(super) mark: MarkId,
     /// For [`At::BeforeDeletion`]: the events, oldest first.
     pub(super) events: Vec<Event>,
-    /// The other timelines, for messages.
-    pub(super) others: Vec<String>,
+    /// The end of a message, which names the other timelines.
+    pub(super) others: String,
     pub(super) warnings: Vec<String>,
     catalogues: BTreeMap<MarkId, Arc<Catalogue>>,
 }
@@ -45,11 +45,11 @@ impl<'a> Selection<'a> {
             warnings.extend(found.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
             events = found.events;
         }
-        let mut others = Vec::new();
+        let mut others = String::new();
         for other in survey.written().filter(|line| line.record.id != shelf.timeline) {
             let overlaps = other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
             warnings.extend(overlaps.then(|| format!("the archive also has timeline {}", other.summary())));
-            others.push(other.summary());
+            others.extend(["; there is also timeline ", other.summary().as_str()]);
         }
         Ok(Selection { state, request, shelf, extent, mark, events, others, warnings, catalogues: BTreeMap::new() })
     }
@@ -71,10 +71,10 @@ impl<'a> Selection<'a> {
 
     /// Returns the error for something that was not found at the time of the request.
     pub(super) fn not_found(&self, what: &str) -> tandem_common::Error {
-        let timeline = &self.shelf.timeline;
+        let (timeline, others) = (&self.shelf.timeline, &self.others);
         refusal(match self.request.at {
-            At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}", self.extent.span()),
-            At::Latest | At::Time(_) => format!("timeline [{timeline}] has no {what} at [{}]", iso_time(self.mark.at_millis)),
+            At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}{others}", self.extent.span()),
+            At::Latest | At::Time(_) => format!("timeline [{timeline}] has no {what} at [{}]{others}", iso_time(self.mark.at_millis)),
         })
     }
 }
