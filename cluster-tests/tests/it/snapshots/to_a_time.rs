@@ -181,6 +181,7 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
         (json!({"at": "before_deletion", "indices": "never"}), "no deletion of index [never]"),
         (json!({"at": full, "definitions": "pipe/p"}), "the kinds are"),
         (json!({"at": "now+1d", "indices": "books"}), "cannot be reached"),
+        (json!({"at": "now+55s", "indices": "books"}), "cannot be reached"),
         (json!({"at": "latest", "indices": []}), "indices"),
         (json!({"at": full, "indices": "books,-books"}), "no index"),
         (json!({"indices": "books"}), "[at] is missing"),

@@ -2,11 +2,14 @@
 
 use super::refusal;
 use crate::format::{MarkId, Shelf, keys};
+use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
 
 /// For how long after the newest mark a cluster may just have been idle.
 pub(super) const IDLE_MILLIS: i64 = 62_000;
+/// How far the clocks of two clusters may differ.
+pub(super) const SKEW_MILLIS: i64 = 5_000;
 /// How many marks before a time are tried for one that is a moment.
 const STEPS_BACK_MAX: usize = 3;
 
@@ -60,6 +63,9 @@ impl Extent {
         let held = match shelf.last_until(millis).await?.filter(|id| id.at_millis == millis) {
             Some(exact) => exact,
             None if millis < self.newest.at_millis => self.last_before(shelf, millis).await?,
+            None if millis > clock::wall_millis().saturating_add(SKEW_MILLIS) => {
+                return Err(refusal(format!("[{time}] cannot be reached: it has not come yet")));
+            }
             None => {
                 let last = iso_time(self.newest.at_millis);
                 warnings.push(format!("the archive ends at [{last}]; if anything was written between then and [{time}], it is missing"));

@@ -3,7 +3,7 @@
 //! A timeline that has taken the place of another is followed. Where two clusters have written side by side, only a person knows which is
 //! the real one.
 
-use super::reach::{Extent, IDLE_MILLIS};
+use super::reach::{Extent, IDLE_MILLIS, SKEW_MILLIS};
 use super::{READS_MAX, refusal};
 use crate::format::{Shelf, Timeline};
 use std::sync::Arc;
@@ -12,9 +12,6 @@ use tandem_common::{Error, Result, join_in_batches};
 use tandem_repository::Repository;
 use tandem_state::ClusterState;
 use tandem_state::archive::Succession;
-
-/// How far the clocks of two clusters may differ.
-const SKEW_MILLIS: i64 = 5_000;
 
 /// A timeline as it is now.
 #[derive(Clone, Debug)]
