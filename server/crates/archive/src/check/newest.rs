@@ -1,8 +1,10 @@
 //! Reads the newest mark of this cluster's timeline, and later ones while the reader objects to it.
 
 use crate::format::{Catalogue, MarkId, Shelf};
+use crate::read::reach::IDLE_MILLIS;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -16,6 +18,8 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) struct Marks {
     services: CcrServices,
     deadline: Instant,
+    /// An older mark says nothing of the present, even if the shards of a sample have not changed since.
+    age_max: Duration,
     seen: Option<MarkId>,
     /// Why no mark has done so far.
     objection: String,
@@ -29,8 +33,10 @@ pub(super) fn config_of(state: &ClusterState) -> Result<&ArchiveConfig> {
 
 impl Marks {
     pub(super) fn new(services: &CcrServices) -> Result<Self> {
-        let deadline = clock::now() + 2 * config_of(&services.cluster.state())?.interval + DELAY_MAX;
-        Ok(Self { services: services.clone(), deadline, seen: None, objection: "the repository has no mark of this cluster".to_owned() })
+        let patience = 2 * config_of(&services.cluster.state())?.interval + DELAY_MAX;
+        let (deadline, age_max) = (clock::now() + patience, patience + Duration::from_millis(IDLE_MILLIS.unsigned_abs()));
+        let objection = "the repository has no mark of this cluster".to_owned();
+        Ok(Self { services: services.clone(), deadline, age_max, seen: None, objection })
     }
 
     /// Notes why the last mark does not do.
@@ -49,6 +55,10 @@ impl Marks {
                 && let Some(id) = shelf.newest().await?.filter(|id| Some(*id) != self.seen)
             {
                 self.seen = Some(id);
+                if clock::wall_since(id.at_millis) > self.age_max {
+                    self.object(format!("the newest mark is of [{}], so the archive is not being written", iso_time(id.at_millis)));
+                    continue;
+                }
                 let (_, catalogue) = shelf.open(id).await?;
                 return Ok((shelf, id, catalogue));
             }

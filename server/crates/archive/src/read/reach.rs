@@ -7,7 +7,7 @@ use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
 
 /// For how long after the newest mark a cluster may just have been idle.
-pub(super) const IDLE_MILLIS: i64 = 62_000;
+pub(crate) const IDLE_MILLIS: i64 = 62_000;
 /// How far the clocks of two clusters may differ.
 pub(super) const SKEW_MILLIS: i64 = 5_000;
 /// How many marks before a time are tried for one that is a moment.

@@ -71,6 +71,8 @@ impl ArchiveCommand {
                     return Err(Error::IllegalState { reason: "the archive has changed meanwhile".into() });
                 }
                 config.timeline = Some(CurrentTimeline { id: id.clone(), cluster_uuid: state.cluster_uuid.clone(), ended: None });
+                // A check that has passed has read no object of this timeline. One that has failed stands until the next passes.
+                archive.last_check.take_if(|check| check.problem.is_none());
             }
             Self::KeepOpen(indices) => archive.kept_open.clone_from(indices),
             Self::NoteCheck(check) => archive.last_check = Some(check.clone()),
