@@ -8,9 +8,9 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 const API: &str = "/_plugins/_archive";
 
-/// Starts a secured node that has the repository `vault` in `folder`.
+/// Starts a secured node whose repositories are in `folder`.
 fn secured(folder: &Path, name: &str) -> TestNode {
-    with_vault(TestNode::start_secured(NODE, name, &[&format!("path.repo={}", folder.display())]))
+    TestNode::start_secured(NODE, name, &[&format!("path.repo={}", folder.display())])
 }
 
 fn with_vault(node: TestNode) -> TestNode {
@@ -33,7 +33,7 @@ fn last_check(node: &TestNode) -> Value {
 #[ignore = "long: scripts/check.sh runs it"]
 fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster() {
     let folder = tempfile::tempdir().unwrap();
-    let (node, key) = (secured(folder.path(), "archived"), folder.path().join("the.key"));
+    let (node, key) = (with_vault(secured(folder.path(), "archived")), folder.path().join("the.key"));
     let start = format!("archive start vault --interval 200ms --key-file {}", key.display());
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
     node.must(201, "PUT", "/_plugins/_security/api/internalusers/ann", Some(&json!({"password": "blue-Tulip-47-river"})));
@@ -59,9 +59,14 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
     at(&node, "archive restore vault --at 2001-01-01T00:00:00Z --indices a --prefix old- --yes").ends_with(1).says(&["cannot be reached"]);
 
     let copy = secured(folder.path(), "restored");
-    at(&copy, "archive timelines vault").ends_with(0).says(&["archived", "live"]);
-    at(&copy, "archive restore vault --at latest --yes").ends_with(1).says(&["key"]);
-    at(&copy, &format!("archive restore vault --at latest --yes --key-file {}", key.display())).ends_with(0).says(&["archive turn-on"]);
+    let whole = format!("archive restore ./vault --at latest --key-file {}", key.display());
+    at(&copy, "archive timelines ./vault").ends_with(0).says(&["archived", "live"]);
+    at(&copy, "archive restore ./vault --at latest --yes").ends_with(1).says(&["key"]);
+    at(&copy, &format!("{whole} --dry-run")).ends_with(0).says(&["the whole cluster"]);
+    assert_eq!(copy.must(200, "GET", "/_snapshot", None), json!({}));
+    at(&copy, &format!("{whole} --yes")).ends_with(0).says(&["archive turn-on"]);
+    let repositories = copy.must(200, "GET", "/_snapshot", None);
+    assert!(["archive-source", "vault"].iter().all(|name| repositories[*name]["settings"]["readonly"] == "true"), "{repositories}");
     assert_eq!(copy.must(200, "GET", "/a/_doc/2", None)["_source"], json!({"n": 2}));
     copy.must(200, "GET", "/_plugins/_security/api/internalusers/ann", None);
     assert_eq!(findings(&copy, "restored_cluster").len(), 1);

@@ -1,11 +1,12 @@
 //! `tandem archive timelines` and `deletions`: what the archive in a repository tells of its past.
 
+use super::source::Source;
 use super::{path_of, time};
 use crate::answer::{items, text, texts};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::progress;
-use crate::words::{grouped, parse_name, quoted};
+use crate::words::{grouped, parse_name};
 use serde_json::Value;
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
@@ -13,9 +14,8 @@ use tandem_common::{ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Deletions {
-    /// The repository
-    #[arg(value_parser = parse_name)]
-    repository: String,
+    #[command(flatten)]
+    source: Source,
     /// The earliest time, such as 2026-05-04T14:00:00Z; default: a day before the latest
     #[arg(long, value_name = "TIME")]
     from: Option<String>,
@@ -31,8 +31,7 @@ impl Deletions {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let given = [("from", &self.from), ("to", &self.to), ("timeline", &self.timeline)];
         let query: Vec<String> = given.iter().filter_map(|(name, value)| Some(format!("{name}={}", segment(value.as_deref()?)))).collect();
-        let path = format!("{}/_events?{}", path_of(&self.repository), query.join("&"));
-        let found = progress::during("reading the archive", api.get(path.trim_end_matches('?'))).await?;
+        let found = Box::pin(read(api, &self.source, format!("/_events?{}", query.join("&")).trim_end_matches('?'))).await?;
         let row = |one: &Value| {
             let documents = one["documents"].as_u64().map(grouped).unwrap_or_default();
             // A gap has its reason in place of a name.
@@ -45,7 +44,7 @@ impl Deletions {
         if rows.is_empty() {
             page.line("The archive lists no deletion.");
         } else {
-            let words = format!("archive restore {} --at TIME --indices NAME --prefix restored-", quoted(&self.repository));
+            let words = format!("archive restore {} --at TIME --indices NAME --prefix restored-", self.source.words());
             page.gap();
             page.line(&format!("To bring an index back beside the present one: {}", api.command(&words)));
         }
@@ -56,13 +55,21 @@ impl Deletions {
     }
 }
 
-pub(super) async fn timelines(api: &Api, repository: &str, output: Output) -> Result<ExitCode> {
-    let found = progress::during("reading the archive", api.get(&path_of(repository))).await?;
+/// Gets a path below that of the repository.
+async fn read(api: &Api, source: &Source, below: &str) -> Result<Value> {
+    let repository = Box::pin(source.register(api)).await?;
+    let found = progress::during("reading the archive", api.get(&format!("{}{below}", path_of(&repository.name)))).await;
+    Box::pin(repository.release(api)).await;
+    found
+}
+
+pub(super) async fn timelines(api: &Api, source: &Source, output: Output) -> Result<ExitCode> {
+    let found = Box::pin(read(api, source, "")).await?;
     let (all, mut page) = (items(&found["timelines"]), table(&found));
     page.gap();
     page.line(&match found["chosen"].as_str() {
         Some(chosen) => format!("A restore to the latest time follows {chosen}."),
-        None if all.is_empty() => format!("{repository} holds no archive that can be read."),
+        None if all.is_empty() => "The repository holds no archive that can be read.".to_owned(),
         None => "A restore needs --timeline.".to_owned(),
     });
     output.print(&found, &page);

@@ -4,6 +4,7 @@ mod check;
 mod history;
 mod key;
 mod restore;
+mod source;
 mod start;
 mod status;
 
@@ -15,7 +16,7 @@ use crate::api::{Api, segment};
 use crate::output::Output;
 use crate::plan::{Consent, Plan};
 use crate::target::Target;
-use crate::words::{parse_name, quoted};
+use crate::words::quoted;
 use serde::Serialize;
 use serde_json::Value;
 use std::process::ExitCode;
@@ -49,11 +50,7 @@ enum Verb {
     /// Restores a sample beside the live shards, and compares them
     Check(check::Check),
     /// Lists the timelines in a repository, with the times that each reaches
-    Timelines {
-        /// The repository
-        #[arg(value_parser = parse_name)]
-        repository: String,
-    },
+    Timelines(source::Source),
     /// Lists deletions of indices, of definitions and of many documents, with the time to go back to
     Deletions(history::Deletions),
     /// Restores the whole cluster on empty nodes, or some indices and definitions in a running one
@@ -76,7 +73,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Stop(consent) => Box::pin(stop(&api, consent, output)).await,
         Verb::Status => Box::pin(status::run(&api, output)).await,
         Verb::Check(check) => Box::pin(check.run(&api, output)).await,
-        Verb::Timelines { repository } => Box::pin(history::timelines(&api, repository, output)).await,
+        Verb::Timelines(source) => Box::pin(history::timelines(&api, source, output)).await,
         Verb::Deletions(deletions) => Box::pin(deletions.run(&api, output)).await,
         Verb::Restore(restore) => Box::pin(restore.run(&api, output)).await,
         Verb::TurnOn { parts, consent } => Box::pin(turn_on(&api, parts, consent, output)).await,
@@ -89,7 +86,8 @@ pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
     let reason = if error.is(ErrorKind::UnknownRoute) {
         format!("{} is not Tandem 0.11 or newer, and has no archive", api.url())
     } else if error.type_name() == "repository_missing_exception" {
-        format!("{error}; to register the repository: {}", api.command("snapshot repositories add NAME LOCATION"))
+        let add = api.command("snapshot repositories add NAME LOCATION");
+        format!("{error}; a restore also takes a location, such as ./FOLDER or s3://BUCKET/PATH. To register the repository: {add}")
     } else {
         return error;
     };

@@ -1,6 +1,7 @@
 //! `tandem archive restore`. The cluster makes the plan, and is then asked for the very mark that the plan has shown.
 
 use super::key::{DEFAULT_FILE, KeyFile};
+use super::source::Source;
 use super::{API, WORK_WAIT_MAX, history, json_of, path_of, time};
 use crate::answer::{items, number, text, texts};
 use crate::api::Api;
@@ -25,9 +26,8 @@ const SEVERAL_TIMELINES: &str = "archive_timeline_exception";
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("part").args(["indices", "definitions"]).multiple(true))]
 pub(super) struct Restore {
-    /// The repository
-    #[arg(value_parser = parse_name)]
-    repository: String,
+    #[command(flatten)]
+    source: Source,
     /// A time such as 2026-05-04T14:04:59Z, or latest
     #[arg(long, value_name = "TIME", required_unless_present = "before_deletion")]
     at: Option<String>,
@@ -97,23 +97,16 @@ struct Request<'a> {
 
 impl Restore {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (patient, path, mut body) = (api.within(WORK_WAIT_MAX), format!("{}/_restore", path_of(&self.repository)), self.body()?);
-        let dry_run = format!("{path}?dry_run=true");
-        let first = progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await;
-        let planned = match first {
-            Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
-                body["timeline"] = history::ask_for_timeline(api, &self.repository, &error.to_string()).await?.into();
-                progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await?
-            }
-            planned => planned?,
+        let (patient, mut body) = (api.within(WORK_WAIT_MAX), self.body()?);
+        let repository = Box::pin(self.source.register(api)).await?;
+        let confirmed = Box::pin(self.confirm(api, &repository.name, body.clone(), output)).await;
+        let Ok(Some(planned)) = &confirmed else {
+            Box::pin(repository.release(api)).await;
+            return confirmed.map(|_| ExitCode::SUCCESS);
         };
-        let planned = &planned["plan"];
-        if !self.consent.is_given(&plan(planned), output)? {
-            return Ok(ExitCode::SUCCESS);
-        }
         (body["timeline"], body["mark"]) = (planned["timeline"].clone(), planned["mark"].clone());
         // One request waits for the end, because the restored users may not include the one who has signed in.
-        let restore = format!("{path}?wait_for_completion={}", !self.no_wait);
+        let restore = format!("{}/_restore?wait_for_completion={}", path_of(&repository.name), !self.no_wait);
         let response = tokio::select! {
             response = patient.call("POST", &restore, Some(&body)) => response?,
             never = show_progress(api, planned) => match never {},
@@ -121,6 +114,20 @@ impl Restore {
         let state = text(&response["progress"]["state"]);
         output.print(&response, &outcome(api, &response));
         Ok(failure_if(state != "done" && !(self.no_wait && state == "running")))
+    }
+
+    /// Shows the plan, and returns it once it is confirmed; `None` after a dry run.
+    async fn confirm(&self, api: &Api, repository: &str, mut body: Value, output: Output) -> Result<Option<Value>> {
+        let (patient, dry_run) = (api.within(WORK_WAIT_MAX), format!("{}/_restore?dry_run=true", path_of(repository)));
+        let first = progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await;
+        let answer = match first {
+            Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
+                body["timeline"] = history::ask_for_timeline(api, repository, &error.to_string()).await?.into();
+                progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await?
+            }
+            answer => answer?,
+        };
+        Ok(self.consent.is_given(&plan(&answer["plan"]), output)?.then(|| answer["plan"].clone()))
     }
 
     fn body(&self) -> Result<Value> {

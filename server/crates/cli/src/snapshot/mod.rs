@@ -1,7 +1,7 @@
 //! `tandem snapshot`: takes, lists, restores and deletes snapshots.
 
 mod create;
-mod repository;
+pub(crate) mod repository;
 mod restore;
 
 use super::answer::{entries, items, number, text, texts};

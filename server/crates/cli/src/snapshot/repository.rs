@@ -74,7 +74,7 @@ impl Repositories {
 }
 
 /// The body that registers the repository at `location`.
-fn definition(location: &str, further: &[(String, String)]) -> Value {
+pub(crate) fn definition(location: &str, further: &[(String, String)]) -> Value {
     let (kind, own) = match location.split_once("://") {
         Some((scheme @ ("s3" | "gs" | "azure"), rest)) => {
             let (bucket, path) = rest.split_once('/').unwrap_or((rest, ""));
