@@ -7,9 +7,11 @@ use super::{Question, shown};
 use tandem_common::{Error, Result};
 
 /// The last of equally good ones is chosen, so the comma, which also stands in numbers and in prose, comes first.
-const USUAL: [u8; 4] = [b',', b'|', b';', b'\t'];
+pub(crate) const USUAL: [u8; 4] = [b',', b'|', b';', b'\t'];
 /// These stand in values so often that they are only offered.
 const UNUSUAL: [u8; 5] = [SPACES, b':', b'#', b'^', b'~'];
+/// Those of them that no prose has.
+const SIGNS: [u8; 3] = [b'#', b'^', b'~'];
 /// How many titles may stand above a table that has spaces between its cells.
 const TITLES_MAX: usize = 4;
 const WORDS: [(&str, u8); 4] = [("tab", b'\t'), ("\\t", b'\t'), ("spaces", SPACES), ("none", NO_DELIMITER)];
@@ -61,12 +63,15 @@ pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question
         let is_table = width > 2 || rows.iter().any(Row::has_values);
         rows.into_iter().next().filter(|first| is_regular && is_table && !Kind::of(first.text).is_value())
     };
+    if let Some(sign) = SIGNS.into_iter().find(|sign| first_row_with(*sign).is_some() && is_proven_by_quotes(&rows_of(*sign), *sign)) {
+        return (sign, None);
+    }
     let Some(best) = best else {
         return (NO_DELIMITER, UNUSUAL.into_iter().find_map(|delimiter| ask(&first_row_with(delimiter)?, delimiter)));
     };
     // A sign that no prose has may split the rows into more cells than the usual delimiter does.
     let width = most_frequent(rows_of(best).iter().map(|row| row.cells.len())).map_or(0, |(_, width)| width);
-    for sign in UNUSUAL.into_iter().filter(|sign| ![SPACES, b':'].contains(sign)) {
+    for sign in SIGNS {
         if let Some(first) = first_row_with(sign).filter(|first| first.filled() > width && first.has_values()) {
             return (best, Some(one_or_several(&first, [sign, best])));
         }
@@ -82,6 +87,18 @@ pub(crate) fn detect(head: Head<'_>, skipped_lines: u64) -> (u8, Option<Question
         _ if rows.iter().all(is_number) => (best, ask(first, best)),
         _ => (best, None),
     }
+}
+
+/// Whether most rows have quoted cells with this sign around them, and no row has a usual delimiter outside of quotes.
+fn is_proven_by_quotes(rows: &[Row<'_>], sign: u8) -> bool {
+    let is_framed = |row: &Row<'_>| {
+        let framed = format!("{0}{1}{0}", char::from(sign), row.text);
+        let is_between_cells = |part: &[u8]| {
+            part.is_empty() || (part.starts_with(&[sign]) && part.ends_with(&[sign]) && !part.iter().any(|byte| USUAL.contains(byte)))
+        };
+        framed.split('"').step_by(2).map(str::as_bytes).all(is_between_cells)
+    };
+    2 * rows.iter().filter(|row| row.text.contains('"')).count() > rows.len() && rows.iter().all(is_framed)
 }
 
 fn one_or_several(row: &Row<'_>, delimiters: [u8; 2]) -> Question {

@@ -53,6 +53,8 @@ impl Kind {
 pub(crate) struct Row<'a> {
     pub(crate) line: u64,
     pub(crate) next_line: u64,
+    /// The same, but after any lines with an unclosed quote, which are no rows and no gap either.
+    reach: u64,
     pub(crate) text: &'a str,
     pub(crate) cells: Vec<Cow<'a, str>>,
     kinds: OnceCell<Vec<Kind>>,
@@ -83,7 +85,7 @@ impl Row<'_> {
 
     /// Whether no blank line stands between this row and the next.
     pub(crate) fn touches(&self, next: &Row<'_>) -> bool {
-        self.next_line == next.line
+        self.reach == next.line
     }
 }
 
@@ -98,7 +100,7 @@ pub(crate) struct Head<'a> {
 
 impl<'a> Head<'a> {
     pub(crate) fn rows(self, delimiter: u8, skipped_lines: u64) -> Vec<Row<'a>> {
-        let (mut rest, mut rows, mut line) = (self.text, Vec::new(), 1);
+        let (mut rest, mut rows, mut line) = (self.text, Vec::<Row<'a>>::new(), 1);
         while !rest.is_empty() && rows.len() < ROWS_MAX {
             let mut cells = Vec::new();
             let length = match csv::split(rest, delimiter, self.is_whole, &mut cells) {
@@ -111,10 +113,12 @@ impl<'a> Head<'a> {
             };
             let text = &rest[..length];
             let lines = if self.is_sheet { 1 } else { csv::count_lines(text).max(1) };
-            let row = Row { line, next_line: line + lines, text: text.trim(), cells, kinds: OnceCell::new() };
+            let row = Row { line, next_line: line + lines, reach: line + lines, text: text.trim(), cells, kinds: OnceCell::new() };
             (rest, line) = (&rest[length..], row.next_line);
             if row.line > skipped_lines && row.filled() > 0 {
                 rows.push(row);
+            } else if let Some(last) = rows.last_mut().filter(|last| row.cells.is_empty() && last.touches(&row)) {
+                last.reach = row.reach;
             }
         }
         rows

@@ -2,6 +2,7 @@
 
 use super::csv::NO_DELIMITER;
 use super::header::{self, Start};
+use super::preamble::{self, Below};
 use super::sample::{Head, Kind, Row, column_kinds, first_block};
 use super::{Options, Question, delimiter, metadata, shown};
 use serde::{Deserialize, Serialize};
@@ -34,9 +35,19 @@ impl Table {
 
     /// Returns the likeliest layout, with a question unless it is certain. `known` has the fields of the index.
     pub(crate) fn detect(head: Head<'_>, options: &Options, known: &[String]) -> Result<(Table, Option<Question>)> {
+        let (table, question) = Self::with_header(head, options, options.header_line, known)?;
+        let is_said = head.is_sheet || options.delimiter.is_some() || options.header_line.is_some() || known.contains(&table.columns[0]);
+        match (table.columns.len() == 1 && !is_said).then(|| preamble::find(head)).flatten() {
+            Some(Below::Table(line)) => Self::with_header(head, options, Some(line), known),
+            Some(Below::Doubt(doubt)) => Ok((table, question.or(Some(doubt)))),
+            None => Ok((table, question)),
+        }
+    }
+
+    fn with_header(head: Head<'_>, options: &Options, header_line: Option<u64>, known: &[String]) -> Result<(Table, Option<Question>)> {
         let first = head.text.lines().next().unwrap_or_default().trim_matches(['"', '\r']);
         let declared = first.strip_prefix("sep=").and_then(|rest| rest.bytes().next()).filter(u8::is_ascii);
-        let skipped_lines = options.header_line.filter(|line| *line > 0).map_or(declared.is_some().into(), |line| line - 1);
+        let skipped_lines = header_line.filter(|line| *line > 0).map_or(declared.is_some().into(), |line| line - 1);
         let given = if head.is_sheet { Some(b',') } else { options.delimiter.as_deref().map(delimiter::parse).transpose()?.or(declared) };
         let (delimiter, question) = given.map_or_else(|| delimiter::detect(head, skipped_lines), |given| (given, None));
         let rows = head.rows(delimiter, skipped_lines);
@@ -51,7 +62,7 @@ impl Table {
         {
             return Err(Error::illegal_argument(format!("the file is XML or HTML: it begins with {}", shown(top.text))));
         }
-        let start = match options.header_line {
+        let start = match header_line {
             Some(line) => Start { position: 0, is_header: line > 0, is_assumed: false, question: None },
             None => header::find(&rows, known),
         };

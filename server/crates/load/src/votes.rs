@@ -1,13 +1,8 @@
 //! What the cells of a row suggest, compared with the columns below them: that they are names, or data.
 
+use super::likeness::{begins_order, blends_in, is_like_column, is_sentence};
 use super::sample::{Kind, Row, column_kinds, first_block};
 use super::words;
-
-/// A cell with more words is a sentence.
-const NAME_WORDS_MAX: usize = 4;
-
-/// From this many rows on, the order of a column is no accident.
-const SORTED_ROWS_MIN: usize = 10;
 
 /// How many cells of a row there are of each sort.
 #[derive(Default)]
@@ -26,6 +21,8 @@ pub(crate) struct Votes {
     other_cases: usize,
     /// Cells that would fit into their columns although they may be names: text above text, and years above numbers.
     fitting: usize,
+    /// Text that is written like other cells of its column.
+    blending: usize,
     /// Years above their like.
     like_years: usize,
     filled: usize,
@@ -61,6 +58,7 @@ impl Votes {
                 (Kind::Text, _) if row.cells.len() == 1 && !usual.is_value() && is_sentence(cell) => votes.hints += 1,
                 (Kind::Text, Kind::Text | Kind::Empty) => {
                     votes.fitting += 1;
+                    votes.blending += usize::from(blends_in(cell, column, below) && !ends_like_neighbour(row, column));
                     let is_capital = |cell: &str| cell.starts_with(char::is_uppercase);
                     votes.other_cases += usize::from(is_most(below, |other| is_capital(other.cell(column)) != is_capital(cell)));
                     let is_odd = is_twin(row, column) && (row.cells.len() == 2 || below.iter().any(|other| is_twin(other, column)));
@@ -104,6 +102,11 @@ impl Votes {
         self.names > 0 && self.data == 0
     }
 
+    /// Whether more than its place says that the row is a header.
+    pub(crate) fn has_names(&self) -> bool {
+        self.data == 0 && self.names + self.usual_names > 1
+    }
+
     pub(crate) fn is_data(&self) -> bool {
         self.data > 0 && self.names == 0
     }
@@ -118,7 +121,10 @@ impl Votes {
             _ if self.is_header() => Verdict::Header,
             _ if self.is_data() && self.like_years == self.data && (self.data > 1 || self.usual_names > 0) => Verdict::LikelyData,
             _ if self.is_data() => Verdict::Data,
+            // As in `Country,2023`.
+            Votes { data: 0, doubts: 1, usual_names: 1.., hints: 0, .. } => Verdict::LikelyHeader,
             _ if self.data + self.doubts > 0 => Verdict::Open,
+            _ if self.usual_names == 0 && self.blending > 1 && 2 * self.blending > self.filled => Verdict::LikelyData,
             _ if self.hints == 0 || self.usual_names > self.hints => Verdict::LikelyHeader,
             _ if self.usual_names < 2 && self.hints > 2 * self.usual_names && 4 * self.hints >= self.filled => Verdict::LikelyData,
             _ => Verdict::Open,
@@ -141,9 +147,10 @@ fn is_twin(row: &Row<'_>, column: usize) -> bool {
     column > 0 && !row.cell(column).is_empty() && row.cell(column) == row.cell(column - 1)
 }
 
-/// Questions are left out, since they name the columns of a survey.
-fn is_sentence(cell: &str) -> bool {
-    cell.split_whitespace().nth(NAME_WORDS_MAX).is_some() && !cell.ends_with('?')
+/// Whether a cell has the last word of the one before it, as `Away Team` after `Home Team`.
+fn ends_like_neighbour(row: &Row<'_>, column: usize) -> bool {
+    let last_word = |column: usize| row.cell(column).rsplit_once(' ').map(|(_, word)| word).filter(|word| word.len() > 2);
+    column > 0 && last_word(column).is_some() && last_word(column) == last_word(column - 1)
 }
 
 /// Whether a cell is a number with a letter, such as `12a`.
@@ -154,45 +161,6 @@ fn is_numeral(cell: &str) -> bool {
 /// Whether a cell is a measurement beyond the range of its instrument, such as `<0.5`.
 fn is_limit(cell: &str) -> bool {
     cell.strip_prefix(['<', '>']).is_some_and(|rest| rest.contains(['.', ',']) && Kind::of(rest.trim()) == Kind::Number)
-}
-
-/// Whether a cell is made like most of its column: with digits as `A-17` above `B-152`, with a prefix as `db_host` above `db_port`, or as
-/// a sentence above sentences.
-fn is_like_column<'a>(cell: &'a str, column: usize, below: &'a [Row<'_>]) -> bool {
-    let digits = |cell: &str| cell.bytes().map(|byte| byte.is_ascii_digit()).collect::<Vec<_>>();
-    let pattern = |cell: &str| {
-        let class = |letter: char| {
-            if letter.is_alphabetic() {
-                'a'
-            } else if letter.is_ascii_digit() {
-                '0'
-            } else {
-                letter
-            }
-        };
-        let mut pattern: Vec<char> = cell.chars().map(class).collect();
-        pattern.dedup();
-        pattern
-    };
-    let prefix = |cell: &'a str| cell.split_once(['_', '-', '.', '/', ':']).map(|(prefix, _)| prefix).filter(|prefix| prefix.len() > 1);
-    let (own_digits, own_pattern) = (digits(cell), pattern(cell));
-    let others = below.iter().map(|row| row.cell(column));
-    let is_alike = |other: &&'a str| {
-        (own_digits.contains(&true) && (digits(other) == own_digits || (own_pattern.len() > 2 && pattern(other) == own_pattern)))
-            || (prefix(cell).is_some() && prefix(other) == prefix(cell))
-            || (is_sentence(cell) && is_sentence(other))
-    };
-    2 * others.filter(is_alike).count() > below.len() || (below.is_empty() && (is_sentence(cell) || cell.contains('=')))
-}
-
-/// Whether a column is nearly sorted and a cell would be its first, as `Aachen` above `Aalen`.
-fn begins_order(cell: &str, column: usize, below: &[Row<'_>]) -> bool {
-    let precedes = |one: &str, other: &str| one.to_lowercase() < other.to_lowercase();
-    let ascents = || below.windows(2).filter(|pair| precedes(pair[0].cell(column), pair[1].cell(column))).count();
-    below.len() >= SORTED_ROWS_MIN
-        && cell.chars().next() == below[0].cell(column).chars().next()
-        && precedes(cell, below[0].cell(column))
-        && 5 * ascents() >= 4 * below.len()
 }
 
 fn counts_up(row: &Row<'_>, count_min: usize) -> bool {

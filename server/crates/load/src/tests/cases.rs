@@ -51,6 +51,8 @@ fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
         (r#"{"order":7,"customer":"Ann","data":[{"a":1},{"a":2}]}"#, "--records data --records ."),
         (r#"{"country":"Peru","results":[{"a":1}]}"#, "--records results --records ."),
         (r#"{"number":7,"status":"paid","total":30,"items":[{"a":1}]}"#, "--records items --records ."),
+        ("Ann\nBo\nCy\nDi\nEd\nFay\n\nid,name,city\n1,Al,Rome\n", "--header-line 8 --delimiter none"),
+        ("Plan\nof us\nfor May\nand June\n\n--,--,--\nid,name,city\n\nThe end\n", "--header-line 7 --delimiter none"),
         ("1,5\n2,25\n", "--delimiter , --delimiter none"),
         ("x  y\n1  2\n30 4\n", "--delimiter spaces"),
         ("town  n  price\nBonn  1  2,5\nKiel  3  4,5\n", "--delimiter spaces --delimiter ,"),
@@ -117,6 +119,13 @@ fn no_row_is_taken_for_a_header_or_a_title() {
             ("1,5;1,25;1,75", "", r#"[{"column_1":1.5,"column_2":1.25,"column_3":1.75}]"#),
             ("price\n1,5\n2,25", "", r#"[{"price":1.5},{"price":2.25}]"#),
             ("land,2019,2020\nPeru,5,7", "", r#"[{"land":"Peru","2019":5,"2020":7}]"#),
+            ("Run: 7\nBy: Al\nOn: Monday, early\nAt: home\n\nid,name,n\n1,Bo,2", "", r#"[{"id":1,"name":"Bo","n":2}]"#),
+            (
+                "1#\"a;\"\"b\"\";c\"#5\n2#\"d;e;f\"#7",
+                "",
+                r#"[{"column_1":1,"column_2":"a;\"b\";c","column_3":5},{"column_1":2,"column_2":"d;e;f","column_3":7}]"#,
+            ),
+            ("1,\"#f00\"\n2,\"#0f0\"", "", r##"[{"column_1":1,"column_2":"#f00"},{"column_1":2,"column_2":"#0f0"}]"##),
             ("x  y\n 1  2", "--delimiter spaces", r#"[{"x":1,"y":2}]"#),
             ("firm,n\nShell,10\nBP,20\nTotal,15", "", r#"[{"firm":"Shell","n":10},{"firm":"BP","n":20},{"firm":"Total","n":15}]"#),
             (
@@ -180,6 +189,13 @@ fn in_doubt_a_line_is_data() {
         ("db_host,here\ndb_user,me\ndb_mode,fast", none),
         ("Home,Home\nCart,Cart\nHelp,Aide", none),
         ("A-7,red\nB-152,blue\nC-33,green", none),
+        ("T-Shirt,Ann Lee\nPolo-Shirt,Bo Fox", none),
+        ("Save|Ctrl+S|Cmd+S\nOpen|Ctrl+O|Cmd+O\nHelp|F1|Cmd+Shift+H", none),
+        ("Find:,Chercher :\nnext,suivant\nSort by:,Trier par :", none),
+        ("give up,v.放弃\nlook after,v.照顾\nat once,adv.立刻", none),
+        ("Home Team,Away Team\nReal Oviedo,Aston Villa", header),
+        ("Pen Name,Best Seller\nAnn Lee,Dark Water", header),
+        ("Country,2023\nPeru,34\nCuba,11", header),
         (",0\n0,a\n1,b\n2,c", header),
         ("country,id,true\nPeru,pe,verdad\nItaly,it,vero", header),
     ];
@@ -234,7 +250,8 @@ fn every_line_that_is_skipped_is_named() {
 fn one_cell_does_not_cost_its_row() {
     let numbers = format!("street,house,n\n{}Elm,12a,n.a.\nOak\n", "Ash,7,1\n".repeat(50));
     let feature = r#"{"type":"FeatureCollection","features":[{"geometry":{"type":"Point","coordinates":[1,2]}}]}"#;
-    assert_all("refused", &[(&numbers, "", "[]")]);
+    let ragged = "1,a\n2,b\n3,\"c\n4,\"d\"\n5,e,late";
+    assert_all("refused", &[(&numbers, "", "[]"), (ragged, "", r#"["3: a quote is not closed"]"#)]);
     assert_all(
         "types",
         &[
@@ -261,14 +278,6 @@ fn exports_keep_their_ids_their_routing_and_their_digits() {
     ] {
         assert_eq!(load_with(file, words).unwrap()["bulk"], format!("{{\"index\":{action}}}\n{source}\n"));
     }
-}
-
-/// What loading a file into an index with these fields would do.
-fn plan_for(properties: &Value, file: &str, words: &str) -> Plan {
-    let (mapping, options) = (json!({"properties": properties}), options(words));
-    let mut survey = Survey::new("f".into(), &mapping);
-    survey.read(file.as_bytes(), true, &options).unwrap();
-    Plan::new(&[survey], &options, Destination { mapping: &mapping, exists: true }).unwrap()
 }
 
 #[test]

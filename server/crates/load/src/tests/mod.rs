@@ -77,6 +77,14 @@ fn load(file: impl AsRef<[u8]>) -> Result<Value, String> {
     load_with(file, "")
 }
 
+/// What loading a file into an index with these fields would do.
+fn plan_for(properties: &Value, file: &str, words: &str) -> Plan {
+    let (mapping, options) = (json!({"properties": properties}), options(words));
+    let mut survey = Survey::new("f".into(), &mapping);
+    survey.read(file.as_bytes(), true, &options).unwrap();
+    Plan::new(&[survey], &options, Destination { mapping: &mapping, exists: true }).unwrap()
+}
+
 /// The part of an outcome that the index shows.
 fn stored(outcome: &Value) -> [&Value; 3] {
     ["types", "documents", "refused"].map(|part| &outcome[part])
