@@ -28,7 +28,9 @@ pub(crate) struct Evidence {
 impl Evidence {
     pub(crate) fn of(surveys: &[Survey]) -> Self {
         let tallies = || surveys.iter().flat_map(|survey| survey.fields.values());
-        let numbers = tallies().filter(|tally| tally.numbers.contains(&tally.values) && tally.code.is_none() && tally.addresses.0 == 0);
+        let numbers = tallies().filter(|tally| {
+            tally.numbers.contains(&tally.values) && tally.code.is_none() && tally.section.is_none() && tally.addresses.0 == 0
+        });
         let dates = tallies().filter(|tally| tally.orders.contains(&tally.values) && tally.doubtful_dates.0 == 0);
         Evidence {
             mark: only(numbers.filter_map(|tally| only(fitting(DecimalMark::ALL, tally.numbers)))),
@@ -65,7 +67,7 @@ impl Column<'_> {
     }
 
     /// Where the comma is the decimal mark, it rarely separates cells. That makes a reading likely, and not certain.
-    fn has_commas(&self) -> bool {
+    pub(crate) fn has_commas(&self) -> bool {
         self.survey.reader.delimiter() == Some(b',')
     }
 
@@ -87,7 +89,7 @@ impl Column<'_> {
         let may_be_grouped = has_small_wholes || (has_semicolons && written == DecimalMark::Point);
         let certain = match written {
             _ if tally.ambiguous.iter().all(|count| count.0 > 0) => None,
-            _ if names::is_coordinate(self.name) => Some(written),
+            _ if names::is_fraction(self.name) => Some(written),
             _ if neighbours == Some(written) => Some(written).filter(|_| !may_be_grouped),
             DecimalMark::Comma if is_english => Some(DecimalMark::Point),
             // A decimal comma elsewhere does not make a point group thousands: coordinates and the like come from other programs.

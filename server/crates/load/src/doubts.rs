@@ -1,8 +1,10 @@
-//! Finds the reasons to keep a new field as text although all its values can be read as numbers, or as dates.
+//! Finds the reasons to doubt the type of a new field although all its values can be read as numbers, or as dates.
 
 use super::column::Column;
 use super::dates::Order;
 use super::{Question, names};
+
+const LAST_ZERO: &str = "whose last zero may count, as in a version or a code";
 
 /// Returns the reason, with the options that give the field its type after all.
 pub(crate) fn find(column: &Column<'_>, field_type: &str) -> Option<Question> {
@@ -13,14 +15,29 @@ pub(crate) fn find(column: &Column<'_>, field_type: &str) -> Option<Question> {
     }
 }
 
+/// Returns a doubt that is too weak to keep a field as text: `9.30` is likely to be an amount, but nothing shows that it is.
+pub(crate) fn of_last_zero(column: &Column<'_>) -> Option<Question> {
+    let tally = column.tally;
+    let is_amount = tally.has_signs
+        || tally.has_zero_cents
+        || tally.has_varied_fractions()
+        || names::is_amount(column.name)
+        || column.survey.reader.is_workbook();
+    let example = tally.padded.as_ref().filter(|_| !is_amount)?;
+    Some(column.question(&format!("{example}, {LAST_ZERO}, but is read as a number"), [("type", format!("{}=double", column.name))]))
+}
+
 fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
     let (tally, is_whole) = (column.tally, field_type == "long");
     // A program writes all fractions equally long, or each as short as it can be. The numbers of a sheet are written by us.
     let is_uneven = tally.has_tenths && !tally.has_measures && !column.survey.reader.is_workbook() && !names::is_amount(column.name);
     let is_money = tally.currency.is_some() || names::is_amount(column.name);
+    let is_counted = tally.counters == tally.values && !tally.has_signs && !is_money && !column.survey.reader.is_workbook();
+    let is_listed = tally.lists[0] == tally.values && tally.lists[1].0 > 1 && column.has_commas() && column.given_mark.is_none();
     let reasons = [
         (&tally.sheet_text, true, "which is text in the workbook"),
-        (&tally.padded, is_uneven, "whose last zero may count, as in a version or a code"),
+        (&tally.padded, is_uneven || is_counted, LAST_ZERO),
+        (&tally.list, is_listed && !is_money, "which may be a list"),
         (
             &tally.padded,
             tally.months == tally.values && !is_money && !column.survey.reader.is_workbook(),

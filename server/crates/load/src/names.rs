@@ -3,7 +3,9 @@
 use super::words;
 
 /// Fields whose digits are no amounts.
-const CODES: [&str; 12] = ["ver", "release", "build", "firmware", "fw", "revision", "section", "chapter", "code", "zip", "postcode", "plz"];
+const CODES: &str = "ver release build firmware fw revision section chapter code zip postcode plz ean gtin upc isbn barcode imei sku ssn";
+/// Fields that have amounts as often as the numbers of phones or accounts.
+const DIALLED: [&str; 5] = ["mobile", "cell", "contact", "account", "card"];
 const PHONES: [&str; 5] = ["phone", "telephone", "tel", "telefon", "fax"];
 /// What may be joined to the word, as in `appversion`.
 const VERSIONED: [&str; 12] = ["", "app", "api", "os", "sw", "fw", "build", "file", "product", "software", "firmware", "programm"];
@@ -11,17 +13,18 @@ const AMOUNTS: &str =
     "price cost amount total sum balance fee rate value weight debit credit profit tax payment hour preis betrag prix precio";
 /// Amounts that run into thousands, and have no three decimals.
 const LARGE_AMOUNTS: &str = "salary salaries income revenue sales budget population inhabitant employee visitor view";
-const COORDINATES: [&str; 5] = ["lat", "latitude", "lon", "lng", "longitude"];
+/// What never runs into thousands.
+const FRACTIONS: &str = "lat latitude lon lng longitude temp temperature humidity ph percent percentage pct";
 const BIRTHS: [&str; 5] = ["birth", "born", "dob", "birthday", "birthdate"];
 const DEADLINES: [&str; 7] = ["expiry", "expires", "expiration", "maturity", "due", "until", "deadline"];
 const DATES: [&str; 3] = ["date", "datum", "fecha"];
-const DAYS: [&str; 6] = ["data", "dato", "valuta", "дата", "stichtag", "liefertag"];
+const DAYS: [&str; 7] = ["data", "dato", "valuta", "wertstellung", "дата", "stichtag", "liefertag"];
 /// The endings that only words for days have, as in `Buchungstag`.
 const DAY_ENDINGS: [&str; 4] = ["datum", "day", "stag", "sdato"];
 /// What has a date. It may stand for it, or be joined to the word, as in `birthdate`.
 const EVENTS: &str = "birth born dob start end begin due order ship delivery invoice payment sale trade transaction post posting \
                       hire issue expiry expires created updated modified opened closed from to since until when time timestamp \
-                      week month period";
+                      week month period joined hired registered published started ended shipped delivered died";
 
 fn has_word(name: &str, is_wanted: impl Fn(&str) -> bool) -> bool {
     words::split(name.rsplit('.').next().unwrap_or(name)).iter().any(|word| is_wanted(word))
@@ -50,7 +53,7 @@ pub(crate) fn is_version(name: &str) -> bool {
 }
 
 pub(crate) fn is_code(name: &str) -> bool {
-    let has_code_word = || has_word(name, |word| CODES.contains(&word) || PHONES.contains(&word));
+    let has_code_word = || has_word(name, |word| CODES.split(' ').any(|code| code == word) || PHONES.contains(&word));
     is_version(name) || (!is_day(name) && !ends_with_word(name, is_amount_word) && has_code_word())
 }
 
@@ -58,12 +61,16 @@ pub(crate) fn is_phone(name: &str) -> bool {
     ends_with_word(name, |word| PHONES.contains(&word))
 }
 
+pub(crate) fn is_dialled(name: &str) -> bool {
+    !is_amount(name) && has_word(name, |word| DIALLED.contains(&word))
+}
+
 pub(crate) fn is_large_amount(name: &str) -> bool {
     ends_with_word(name, |word| is_listed(LARGE_AMOUNTS, word))
 }
 
-pub(crate) fn is_coordinate(name: &str) -> bool {
-    ends_with_word(name, |word| COORDINATES.contains(&word))
+pub(crate) fn is_fraction(name: &str) -> bool {
+    ends_with_word(name, |word| is_listed(FRACTIONS, word))
 }
 
 pub(crate) fn is_birth(name: &str) -> bool {

@@ -77,7 +77,7 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
         && is_digits(fraction)
         && whole.len() + fraction.len() > 0
         && (!is_grouped || ((1..=3).contains(&first.len()) && !first.starts_with('0')))
-        && groups.all(|group| group.len() == 3 && is_digits(group));
+        && (groups.all(|group| group.len() == 3 && is_digits(group)) || (currency.is_some() && group == ',' && is_in_lakhs(whole)));
     if !is_valid {
         return None;
     }
@@ -96,6 +96,12 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     let is_whole = json.parse::<i64>().is_ok();
     let may_have_fraction = !is_whole || text.contains(point) || currency.is_some() || shift != 0;
     Some(Number { json: if json == "-0" { Cow::Borrowed("0") } else { Cow::Owned(json) }, is_whole, may_have_fraction, currency })
+}
+
+/// Whether digits are grouped as in India: `12,50,000`.
+fn is_in_lakhs(whole: &str) -> bool {
+    let Some((upper, last)) = whole.rsplit_once(',') else { return false };
+    last.len() == 3 && whole.split(',').all(is_digits) && upper.split(',').skip(1).all(|group| group.len() == 2)
 }
 
 /// The forms of digits and marks that East Asian keyboards type.

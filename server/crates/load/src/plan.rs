@@ -248,7 +248,10 @@ impl<'a> Planner<'a> {
         let is_unasked = field_type == "date" && self.destination.exists;
         let doubt =
             columns.iter().find_map(|column| doubts::find(column, field_type).or_else(|| column.order().err().filter(|_| is_unasked)));
-        let Some(mut doubt) = doubt else { return (field_type, note) };
+        let Some(mut doubt) = doubt else {
+            self.plan.warnings.extend(columns.iter().find_map(doubts::of_last_zero).filter(|_| field_type == "double"));
+            return (field_type, note);
+        };
         doubt.text.push_str(", so the field stays text");
         self.plan.warnings.push(doubt);
         ("text", "its values can be read in several ways".to_owned())
@@ -297,7 +300,7 @@ impl<'a> Planner<'a> {
         if is_whole || FRACTION_TYPES.contains(&field_type) {
             let is_imposed = !known.is_null() || self.given.contains_key(name);
             let open_range = column.tally.open_range.as_ref().filter(|_| is_whole);
-            if let Some(code) = column.tally.code.as_ref().or(open_range).filter(|_| !known.is_null()) {
+            if let Some(code) = column.tally.code.as_ref().or(column.tally.section.as_ref()).or(open_range).filter(|_| !known.is_null()) {
                 self.warn(format!(
                     "{}: {code} is stored as a number, since {} is {field_type} in the index",
                     column.survey.name,

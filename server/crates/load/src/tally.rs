@@ -39,6 +39,18 @@ pub(crate) struct Tally {
     pub(crate) has_tenths: bool,
     /// Whether there is a number that no version or code looks like: with a sign, a unit, a comma or more than two decimals.
     pub(crate) has_measures: bool,
+    /// Whether there is one that is more than digits and a point.
+    pub(crate) has_signs: bool,
+    /// Whether there is one such as `7.00`, which no counter is written as.
+    pub(crate) has_zero_cents: bool,
+    /// A bit for each digit that occurs right after a point.
+    first_decimals: u32,
+    /// The numbers that may be two small counters, as `1.12` and `22.04` may, unlike `7.00` and `12.50`.
+    pub(crate) counters: Count,
+    /// The numbers that may be lists of choices, such as `2` and `1,3`, and how many of them have a comma.
+    pub(crate) lists: [Count; 2],
+    /// Whether there is a number that is written as phones and accounts are, with a plus or with spaces.
+    pub(crate) has_dialling: bool,
     /// Whether there is a whole number such as `1500`, whose thousands are not grouped.
     pub(crate) has_ungrouped: bool,
     /// The numbers such as `25.50` and `$25`.
@@ -84,6 +96,12 @@ pub(crate) struct Tally {
     pub(crate) bare_exponent: Option<String>,
     /// One such as `3.10`.
     pub(crate) padded: Option<String>,
+    /// One such as `1.0`, whose last zero a number does not keep.
+    pub(crate) last_zero: Option<String>,
+    /// One such as `1.10`, where there is `1.1` too.
+    pub(crate) section: Option<String>,
+    /// One such as `1,3`.
+    pub(crate) list: Option<String>,
     /// One such as `65-`.
     pub(crate) open_range: Option<String>,
     /// One that looks like a number, but is text in its workbook.
@@ -102,6 +120,12 @@ pub(crate) fn read_boolean(cell: &str) -> Option<bool> {
 
 pub(crate) fn remember(first: &mut Option<String>, value: &str, line: u64) {
     first.get_or_insert_with(|| format!("{} in line {line}", shown(value)));
+}
+
+/// Whether a cell is whole numbers of one length in ascending order, with commas between them.
+fn is_list(cell: &str) -> bool {
+    let is_item = |item: &str| (1..4).contains(&item.len()) && numbers::is_digits(item) && !item.starts_with('0');
+    cell.split(',').all(is_item) && cell.split(',').is_sorted_by(|item, next| item.len() == next.len() && item < next)
 }
 
 impl Tally {
@@ -137,12 +161,27 @@ impl Tally {
     fn add_spelling(&mut self, cell: &str, number: &Number<'_>, line: u64) {
         self.has_respellings |= number.json != cell;
         let (whole, fraction) = cell.split_once('.').unwrap_or((cell, ""));
-        self.has_measures |= fraction.len() > 2 || !numbers::is_digits(whole) || !numbers::is_digits(fraction);
+        self.has_signs |= !numbers::is_digits(whole) || !numbers::is_digits(fraction);
+        self.has_measures |= fraction.len() > 2 || self.has_signs;
+        self.has_dialling |= cell.starts_with('+') || cell.contains(' ');
+        self.first_decimals |= fraction.chars().next().and_then(|digit| digit.to_digit(10)).map_or(0, |digit| 1 << digit);
         self.has_ungrouped |= cell.len() > 3 && numbers::is_digits(cell);
         let has_cents = cell.split_once(['.', ',']).is_some_and(|(units, cents)| units.len() < 5 && cents.len() == 2);
         self.prices += u64::from(has_cents || number.currency.is_some());
         let is_within = |digits: &str, range: std::ops::Range<u16>| digits.parse().is_ok_and(|number| range.contains(&number));
         self.months += u64::from(is_within(whole, 1900..2100) && is_within(fraction, 1..13));
+        self.counters += u64::from(is_within(whole, 0..100) && fraction.len() == 2 && is_within(fraction, 1..40));
+        if is_list(cell) {
+            self.lists[0] += 1;
+            if cell.contains(',') {
+                self.lists[1] += 1;
+                remember(&mut self.list, cell, line);
+            }
+        }
+        if fraction.ends_with('0') {
+            remember(&mut self.last_zero, cell, line);
+        }
+        self.has_zero_cents |= fraction == "00";
         self.has_tenths |= fraction.len() == 1;
         self.bracketed += u64::from(cell.strip_prefix('(').and_then(|rest| rest.strip_suffix(')')).is_some_and(numbers::is_digits));
         if fraction.len() == 2 && fraction.ends_with('0') {
@@ -157,12 +196,20 @@ impl Tally {
         let is_percentage = cell.ends_with('%');
         let has_other_unit = number.currency.is_some_and(|currency| currency != *self.currency.get_or_insert(currency))
             || (number.json != "0" && is_percentage != *self.is_percentage.get_or_insert(is_percentage));
-        if has_other_unit || numbers::is_code(cell) || self.sections[0] & self.sections[1] != 0 {
+        if self.sections[0] & self.sections[1] != 0 {
+            remember(&mut self.section, cell, line);
+        }
+        if has_other_unit || numbers::is_code(cell) {
             remember(&mut self.code, cell, line);
         }
         if cell.contains(['e', 'E']) && cell.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             remember(&mut self.bare_exponent, cell, line);
         }
+    }
+
+    /// Whether its fractions are spread as those of measurements are. The minutes of a clock begin with six digits only.
+    pub(crate) fn has_varied_fractions(&self) -> bool {
+        self.first_decimals.count_ones() > 6
     }
 
     pub(crate) fn has_varied_dates(&self) -> bool {

@@ -36,6 +36,8 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
     let first = example(|tally| &tally.first);
     let code = match field_type {
         "long" | "double" => example(|tally| &tally.code)
+            .or(example(|tally| &tally.section).filter(|_| !names::is_amount(name)))
+            .or(first.filter(|_| !has_fractions && names::is_dialled(name) && columns.iter().any(|column| column.tally.has_dialling)))
             .or(example(|tally| &tally.bare_exponent).filter(|_| !has_fractions))
             .or(first.filter(|_| is_code && columns.iter().any(|column| column.tally.has_respellings))),
         "date" => {
@@ -47,6 +49,8 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
         "ip" => first.filter(|_| is_code),
         _ => None,
     };
+    let is_written = columns.iter().any(|column| !column.survey.reader.is_workbook());
+    let last_zero = example(|tally| &tally.last_zero).filter(|_| field_type == "double" && is_written && !names::is_amount(name));
     let note = match (code, example(|tally| &tally.missing_mark)) {
         (Some(code), _) if field_type == "date" => {
             return ("text", format!("{code} may be a version or a code; a date format makes it a date"));
@@ -58,7 +62,7 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
         _ if total(|tally| tally.serials) >= values => {
             format!("if these are a spreadsheet's dates, give the field the date format [{SERIAL}]")
         }
-        _ => String::new(),
+        _ => last_zero.map_or(String::new(), |example| format!("zeros at the end of a fraction are not kept, as in {example}")),
     };
     (field_type, note)
 }

@@ -24,6 +24,10 @@ fn a_doubtful_column_stays_text_and_the_warning_names_the_option_that_converts_i
         ("a,period\nx,2023.10\ny,2023.11", "--type period=double", "2023.10", json!(2023.1)),
         ("a,grade\nx,1-\ny,2.5", "--type grade=double", "1-", json!(-1)),
         ("a,python\nx,3.10\ny,3.9\nz,3.11", "--type python=double", "3.10", json!(3.1)),
+        ("a,kernel\nx,1.10\ny,1.12\nz,2.20", "--type kernel=double", "1.10", json!(1.1)),
+        ("a,image\nx,22.10\ny,22.04", "--type image=double", "22.10", json!(22.1)),
+        ("a,answers\nx,\"1,3\"\ny,\"2,4\"\nz,2", "--type answers=double", "1,3", json!(1.3)),
+        ("a,groups\nx,\"104,207\"\ny,\"311,415,520\"", "--type groups=long", "104,207", json!(104_207)),
         ("a,diagnosis\nx,250.00\ny,250.0\nz,401.9", "--type diagnosis=double", "250.00", json!(250)),
         ("a,age\nx,18-\ny,65-", "--type age=long", "18-", json!(-18)),
         ("a,remark\nx,(1)\ny,(2)", "--type remark=long", "(1)", json!(-1)),
@@ -52,6 +56,17 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
         ("a,appversion\nx,12.50", json!("12.50")),
         ("a,firmware\nx,1.10\ny,1.12", json!("1.10")),
         ("a,Release price\nx,12.50", json!(12.5)),
+        ("a,price\nx,1.10\ny,1.12", json!(1.1)),
+        ("a,price\nx,2.1\ny,2.10", json!(2.1)),
+        ("a,b\nx,\"1,3\"\ny,\"4,2\"", json!(1.3)),
+        ("a,b\nx,\"₹12,50,000\"", json!(1_250_000)),
+        ("a,b\nx,\"12,50,000\"", json!("12,50,000")),
+        ("a,temp\nx,20.137", json!(20.137)),
+        ("a,ean\nx,4.00638E+12", json!("4.00638E+12")),
+        ("a,account\nx,123 456 789", json!("123 456 789")),
+        ("a,Mobile\nx,+4791234", json!("+4791234")),
+        ("a,Mobile\nx,4791234", json!(4_791_234)),
+        ("a,Joined\nx,3/15/24", json!("2024-03-15")),
         ("a,Phone\nx,25.50", json!(25.5)),
         ("a,Phone\nx,555.1230", json!("555.1230")),
         ("a,Salary\nx,\"52,000\"", json!(52000)),
@@ -70,6 +85,27 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
     ] {
         assert_eq!(second_column(&Value::Null, file, "").0[0], expected, "{file:?}");
     }
+}
+
+#[test]
+fn a_number_that_loses_its_last_zero_gets_a_warning_unless_something_shows_an_amount() {
+    let varied: String = (0..10).map(|digit| format!("x,4.{digit}0\n")).collect();
+    for (name, rows, words, is_doubtful) in [
+        ("b", "x,12.50\ny,7.25", "", true),
+        ("b", "x,12.50\ny,7.00", "", false),
+        ("departs", "x,9.30\ny,10.05\nz,11.50", "", true),
+        ("shelf", "x,823.914\ny,500.20", "", true),
+        ("b", "x,12.50\ny,7.25", "--type b=double", false),
+        ("cost", "x,12.50\ny,7.25", "", false),
+        ("b", "x,12.50\ny,-7.25", "", false),
+        ("b", "x,$1.10\ny,$1.12", "", false),
+        ("b", "x,1.11\ny,1.12", "", false),
+        ("b", &varied, "", false),
+    ] {
+        let (values, warnings) = second_column(&Value::Null, &format!("a,{name}\n{rows}"), words);
+        assert!(values[0].is_number() && warnings.contains(&format!("--type {name}=text")) == is_doubtful, "{rows:?}: {values} {warnings}");
+    }
+    assert!(plan_for(&json!({}), "a,b\nx,1.0\ny,2.5", "").fields[1].note.contains("not kept, as in [1.0] in line 2"));
 }
 
 #[test]
