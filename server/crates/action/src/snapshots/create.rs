@@ -105,9 +105,9 @@ pub async fn clone(services: &Services, context: &Context, name: &str, source: &
     let (repository, earlier) = prepare(services, &state, name, target).await?;
     let original = earlier.iter().rfind(|manifest| manifest.header.name == source).ok_or_else(|| missing(name, source))?;
     let mut chosen = BTreeMap::new();
-    for selected in select(original, &indices)? {
-        let listed = RunningIndex { uuid: selected.listed.uuid, base: Some(selected.listed.record), shards: Vec::new() };
-        chosen.insert(selected.name, Arc::new(listed));
+    for selected in select(&Vec::from_iter(original.indices.keys()), &indices)? {
+        let listed = original.indices[&selected.name].clone();
+        chosen.insert(selected.name, Arc::new(RunningIndex { uuid: listed.uuid, base: Some(listed.record), shards: Vec::new() }));
     }
     if chosen.is_empty() {
         let (uuid, patterns) = (&original.header.uuid, indices.names.join(","));
