@@ -1,6 +1,6 @@
 //! Gives every selected index here an index in the old cluster, and a push to it.
 
-use super::fence::write_block;
+use super::fence::{self, write_block};
 use super::index_settings::{self, is_dynamic};
 use super::phases::{Work, failed, is_lasting};
 use super::survey::{OldIndex, Survey, counterpart};
@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 use tandem_common::Result;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_following::changes::Start;
-use tandem_state::migration::MigratedIndex;
+use tandem_state::migration::{FencedIndex, MigratedIndex};
 use tandem_state::streams::split_backing_name;
 use tandem_state::{IndexMetadata, IndexState};
 
@@ -48,11 +48,10 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
                 }
                 None => create(work, index).await?,
             }
-            // A push goes by the name, which another index may have by now.
-            if services.cluster.state().index_by_uuid(&index.uuid).is_none() {
+            if is_gone(work, index) {
                 return Ok(true);
             }
-            put(work, name).await?;
+            put(work, index).await?;
             true
         }
     };
@@ -60,6 +59,11 @@ pub(super) async fn keep_pushed(work: &mut Work<'_>, old: &Survey, index: &Index
         note(work, old, index);
     }
     Ok(has_put)
+}
+
+/// Whether an index was deleted meanwhile. A push goes by the name, which another index may have by now.
+fn is_gone(work: &Work<'_>, index: &IndexMetadata) -> bool {
+    work.services.cluster.state().index_by_uuid(&index.uuid).is_none()
 }
 
 /// Begins a push. One whose target `may_stay_blocked` and refuses it can wait until there is a write.
@@ -104,7 +108,8 @@ async fn require_alike(work: &Work<'_>, there: &OldIndex, index: &IndexMetadata)
 
 /// Says how to get an old index out of the way. A backing index comes about only with its stream, or by a rollover from the one before.
 fn way_out(there: &OldIndex) -> String {
-    there.target.stream.as_deref().map_or_else(|| "delete it there, and this one is pushed anew".to_owned(), generations::way_out)
+    let advice = "first save the documents that only the old index has; then delete it there, and this one is pushed anew";
+    there.target.stream.as_deref().map_or_else(|| advice.to_owned(), generations::way_out)
 }
 
 /// Creates the old index.
@@ -113,6 +118,9 @@ async fn create(work: &mut Work<'_>, index: &IndexMetadata) -> Result<()> {
     if let Some(stream) = work.services.cluster.state().data_stream_of(&index.name).map(|(stream, _)| stream.clone()) {
         return generations::create(work, &stream, &index.name).await;
     }
+    let mut noted = MigratedIndex::default();
+    index_settings::note_block(index, &mut noted);
+    fence::note_ahead(work, &index.name, FencedIndex { uuid: String::new(), settings: noted.former_settings }).await?;
     creating::hold_templates_off(work, &index.name).await?;
     let created = create_with_settings(work, index).await;
     creating::let_templates_rule(work).await?;
@@ -140,12 +148,38 @@ async fn create_with_settings(work: &mut Work<'_>, index: &IndexMetadata) -> Res
 
 /// Puts a push that sends every document, in place of one whose target is gone.
 #[tandem_common::boxed]
-async fn put(work: &Work<'_>, name: &str) -> Result<()> {
+async fn put(work: &Work<'_>, index: &IndexMetadata) -> Result<()> {
+    let name = &index.name;
     push::remove(work.services, &work.context, name).await?;
     let target = backing::name_there(&work.services.cluster.state(), &work.connection, name).await?;
+    let there = Target::describe(&work.connection, &target).await?;
+    fence::note_ahead(work, &target, to_record(work, index, there)).await?;
+    if is_gone(work, index) {
+        return Ok(());
+    }
     let alias = work.connection.alias().to_owned();
     let request = PushRequest { alias, target, start: Start::Snapshot, keeps_versions: work.migration.keeps_versions, fences: true };
     push::put(work.services, &work.context, name, &request).await
+}
+
+/// Returns what the fence of a push of `index` is about to replace.
+fn to_record(work: &Work<'_>, index: &IndexMetadata, there: Target) -> FencedIndex {
+    let present = there.settings_while_pushed(true).1.into_iter().chain(there.settings_that_stall().1).collect();
+    let mut noted = MigratedIndex { former_settings: without_fence(index, present), ..MigratedIndex::default() };
+    match work.migration.indices.get(&index.name).filter(|_| work.migration.has(index)) {
+        Some(earlier) => noted.former_settings.extend(earlier.former_settings.clone()),
+        None => index_settings::note_block(index, &mut noted),
+    }
+    FencedIndex { uuid: there.uuid, settings: noted.former_settings }
+}
+
+/// Returns the settings that were found in an old index, or the values of `index` if they are those of a fence. Pure.
+fn without_fence(index: &IndexMetadata, mut found: Map<String, Value>) -> Map<String, Value> {
+    if found.values().any(|value| value == FENCE) {
+        let own = index_settings::shared(index);
+        found.iter_mut().for_each(|(key, value)| *value = own.get(key).cloned().unwrap_or_default());
+    }
+    found
 }
 
 /// Notes an index that has got a push.
@@ -155,11 +189,7 @@ fn note(work: &mut Work<'_>, old: &Survey, index: &IndexMetadata) {
     // The push may have found the fence of an earlier one, or the block of a rollback, in place of the former settings.
     let is_known = migration.has(index);
     let earlier = migration.indices.get(name).filter(|_| is_known || counterpart(old, migration, name).is_some());
-    let mut former_settings = push.former_settings.clone();
-    if former_settings.values().any(|value| value == FENCE) {
-        let own = index_settings::shared(index);
-        former_settings.iter_mut().for_each(|(key, value)| *value = own.get(key).cloned().unwrap_or_default());
-    }
+    let mut former_settings = without_fence(index, push.former_settings.clone());
     former_settings.extend(earlier.map(|noted| noted.former_settings.clone()).unwrap_or_default());
     let mut noted = MigratedIndex { uuid: Some(index.uuid.clone()), former_settings, ..MigratedIndex::default() };
     if !is_known {

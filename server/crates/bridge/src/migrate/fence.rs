@@ -3,7 +3,7 @@
 //! The record is stored before anything that it describes is changed. `action.auto_create_index` does not stop a request that creates an
 //! index by name, so such an index is blocked when it is noticed.
 
-use super::phases::{Work, is_lasting};
+use super::phases::{Work, failed, is_lasting};
 use super::survey::{self, OldIndex, Survey, Update, counterpart, is_name_pattern};
 use crate::Method;
 use serde_json::{Map, Value};
@@ -109,8 +109,27 @@ async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Resul
     }
 }
 
+/// Adds an index to the record before it is fenced, or, with an empty UUID, before it is created. What the record has of it stays.
+#[tandem_common::boxed]
+pub(super) async fn note_ahead(work: &Work<'_>, name: &str, mut fenced: FencedIndex) -> Result<()> {
+    let mut record = read_if_allowed(work, work.migration.started_millis).await?.unwrap_or_default();
+    if record.is_lifted {
+        return Err(failed("the fence was lifted in the old cluster".to_owned()));
+    }
+    let earlier = record.indices.remove(name).filter(|earlier| earlier.uuid == fenced.uuid);
+    fenced.settings.extend(earlier.map(|earlier| earlier.settings).unwrap_or_default());
+    record.indices.insert(name.to_owned(), fenced);
+    match work.connection.json(Method::PUT, &path(work.migration.started_millis), Some(&record.to_pipeline())).await {
+        // `raise` reports a refusal.
+        Err(error) if !is_lasting(&error) => Err(error),
+        _ => Ok(()),
+    }
+}
+
 fn note_indices(record: &mut FenceRecord, old: &Survey, migration: &Migration, strays: &[&OldIndex]) {
-    record.indices.retain(|name, fenced| old.values().any(|there| there.name == *name && there.target.uuid == fenced.uuid));
+    record.indices.retain(|name, fenced| {
+        migration.ledger.creating.contains_key(name) || old.values().any(|there| there.name == *name && there.target.uuid == fenced.uuid)
+    });
     for (name, noted) in &migration.indices {
         if let Some(there) = counterpart(old, migration, name) {
             let fenced = FencedIndex { uuid: there.target.uuid.clone(), settings: noted.former_settings.clone() };
@@ -130,6 +149,11 @@ fn fenced_names(patterns: &[String], settings: &Value) -> Option<FencedNames> {
     Some(FencedNames { scope: scope.to_owned(), rule: rule(patterns, in_force)?, former: settings[scope][FencedNames::KEY].clone() })
 }
 
+/// Returns a pattern, and its form for date math: OpenSearch matches `<logs-{now/d}>` before it resolves it. Pure.
+fn with_date_math(pattern: &str) -> [String; 2] {
+    [pattern.to_owned(), format!("<{pattern}>")]
+}
+
 /// Returns an `action.auto_create_index` that refuses the selected names, and allows no name that `former` refuses. Its first pattern that
 /// matches decides. Pure.
 fn rule(patterns: &[String], former: &str) -> Option<String> {
@@ -138,27 +162,27 @@ fn rule(patterns: &[String], former: &str) -> Option<String> {
         "true" => vec!["+*"],
         list => list.split(',').map(str::trim).filter(|one| !one.is_empty()).collect(),
     };
-    let as_before = |exempt: &str| {
+    let as_before = |exempt: String| {
         let mut rules = Vec::new();
         for one in &former {
             let (sign, bare) = (if one.starts_with('-') { '-' } else { '+' }, one.trim_start_matches(['-', '+']));
-            if pattern::matches(bare, exempt) {
+            if pattern::matches(bare, &exempt) {
                 rules.push(format!("{sign}{exempt}"));
                 break;
             }
-            rules.extend(pattern::matches(exempt, bare).then(|| format!("{sign}{bare}")));
+            rules.extend(pattern::matches(&exempt, bare).then(|| format!("{sign}{bare}")));
         }
         rules
     };
     let excluded = patterns.iter().filter_map(|one| one.strip_prefix('-')).filter(|one| is_name_pattern(one));
-    let mut rules: Vec<String> = excluded.flat_map(as_before).collect();
+    let mut rules: Vec<String> = excluded.flat_map(with_date_math).flat_map(as_before).collect();
     let (dotted, others): (Vec<&String>, Vec<&String>) =
         patterns.iter().filter(|one| is_name_pattern(one)).partition(|one| one.starts_with('.'));
-    rules.extend(dotted.iter().map(|one| format!("-{one}")));
+    rules.extend(dotted.iter().flat_map(|one| with_date_math(one)).map(|one| format!("-{one}")));
     if others.iter().any(|one| one.starts_with('*')) {
-        rules.extend(as_before(".*"));
+        rules.extend(with_date_math(".*").into_iter().flat_map(as_before));
     }
-    rules.extend(others.iter().map(|one| format!("-{one}")));
+    rules.extend(others.iter().flat_map(|one| with_date_math(one)).map(|one| format!("-{one}")));
     rules.extend(former.iter().map(|one| (*one).to_owned()));
     Some(rules.join(","))
 }
@@ -201,13 +225,31 @@ mod tests {
     #[test]
     fn the_rule_refuses_the_selected_names_and_leaves_the_others_as_they_were() {
         for (patterns, former, expected) in [
-            (&["logs-*", "a"][..], "true", Some("-logs-*,-a,+*")),
-            (&["*", "-old*", ".mine"][..], "true", Some("+old*,-.mine,+.*,-*,+*")),
-            (&["*", "-old*"][..], ".watches,+old-1,-*", Some("+old-1,-old*,+.watches,-.*,-*,.watches,+old-1,-*")),
+            (&["logs-*", "a"][..], "true", Some("-logs-*,-<logs-*>,-a,-<a>,+*")),
+            (&["*", "-old*", ".mine"][..], "true", Some("+old*,+<old*>,-.mine,-<.mine>,+.*,+<.*>,-*,-<*>,+*")),
+            (&["*", "-old*"][..], ".watches,+old-1,-*", Some("+old-1,-old*,-<old*>,+.watches,-.*,-<.*>,-*,-<*>,.watches,+old-1,-*")),
             (&["*"][..], "false", None),
         ] {
             let patterns: Vec<String> = patterns.iter().map(|one| (*one).to_owned()).collect();
             assert_eq!(rule(&patterns, former).as_deref(), expected, "{patterns:?} over {former}");
+        }
+    }
+
+    #[test]
+    fn a_name_with_date_math_is_fenced_as_the_name_that_it_stands_for() {
+        for (patterns, name, is_allowed) in [
+            (&["logs-*"][..], "<logs-{now/d}>", false),
+            (&["logs-*"][..], "<other-{now/d}>", true),
+            (&["*-prod"][..], "<{now/d}-prod>", false),
+            (&["a"][..], "<a>", false),
+            (&["a"][..], "<a-{now/d}>", true),
+            (&["*", "-old*"][..], "<old-{now/d}>", true),
+            (&["*"][..], "<.history-{now/d}>", true),
+        ] {
+            let patterns: Vec<String> = patterns.iter().map(|one| (*one).to_owned()).collect();
+            let rules = rule(&patterns, "true").unwrap_or_default();
+            let first = rules.split(',').find(|one| pattern::matches(one.trim_start_matches(['-', '+']), name));
+            assert_eq!(first.map(|one| one.starts_with('+')), Some(is_allowed), "{name} under {rules}");
         }
     }
 }

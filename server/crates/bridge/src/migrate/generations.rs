@@ -22,7 +22,9 @@ const DRAIN_SLICE: Duration = Duration::from_secs(2);
 
 /// Says how a stream that cannot go on in the old cluster goes back.
 pub(super) fn way_out(stream: &str) -> String {
-    format!("delete the data stream [{stream}] there, and this one is pushed anew")
+    format!(
+        "first save the documents that only the old cluster has; then delete the data stream [{stream}] there, and this one is pushed anew"
+    )
 }
 
 /// Creates the counterpart of a backing index as it came about here: with its data stream, or by a rollover. The old stream passes through

@@ -89,6 +89,14 @@ fn changes(before: &Map<String, Value>, now: &Map<String, Value>) -> Map<String,
     keys.map(|key| (key.clone(), now.get(key).cloned().unwrap_or_default())).collect()
 }
 
+/// Returns the settings to send to an old index of which nothing is noted, as after a cut-over by 0.10. A change of the analysis closes
+/// the index, so only what it lacks of that counts. Pure.
+fn unsent(now: &Map<String, Value>, there: &Value) -> Map<String, Value> {
+    let mut unsent = now.clone();
+    unsent.retain(|key, value| if analysis::is_setting(key) { there[key.as_str()].is_null() } else { there[key.as_str()] != *value });
+    unsent
+}
+
 /// Notes that the old indices may have either value of each setting that has changed. Returns whether that is news. Pure.
 fn note_intent(migration: &mut Migration, indices: &[Arc<IndexMetadata>]) -> bool {
     let mut is_news = false;
@@ -112,7 +120,8 @@ pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
         let (connection, migration) = (&work.connection, &mut *work.migration);
         let (name, now) = (&index.name, changeable(&index));
         let Some(there) = counterpart(old, migration, name) else { continue };
-        let changed = migration.ledger.settings.get(name).map(|before| changes(before, &now)).unwrap_or_default();
+        let changed =
+            migration.ledger.settings.get(name).map_or_else(|| unsent(&now, &there.target.settings), |before| changes(before, &now));
         let (analyzers, changed): (Map<String, Value>, Map<String, Value>) =
             changed.into_iter().partition(|(key, _)| analysis::is_setting(key));
         for (key, value) in changed {
@@ -135,4 +144,25 @@ pub(super) async fn send(work: &mut Work<'_>, old: &Survey) -> Result<()> {
         work.migration.ledger.settings.insert(name.clone(), now);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_index_of_which_nothing_is_noted_gets_the_settings_that_it_lacks() {
+        let (window, analyzer) = ("index.max_result_window", "index.analysis.analyzer.a.type");
+        for (key, there, is_sent) in [
+            (window, None, true),
+            (window, Some("5"), true),
+            (window, Some("7"), false),
+            (analyzer, None, true),
+            (analyzer, Some("5"), false),
+        ] {
+            let now = Map::from_iter([(key.to_owned(), Value::from("7"))]);
+            let there = Value::from_iter(there.map(|value| (key, value)));
+            assert_eq!(unsent(&now, &there).contains_key(key), is_sent, "{key} over {there}");
+        }
+    }
 }

@@ -12,6 +12,9 @@ use tandem_common::{Error, Result};
 use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, FencedNames};
 
 const SETTINGS: &str = "/_cluster/settings?flat_settings=true";
+/// The default pipeline of a fenced index.
+const FENCE: &str = "tandem-fence";
+const BLOCK: &str = "index.blocks.write";
 
 /// Lifts every fence of the cluster behind `api`.
 pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> {
@@ -35,8 +38,35 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
     for (id, record) in records {
         Box::pin(lift(api, &id, record)).await?;
     }
+    Box::pin(require_none_fenced(api)).await?;
     output.print_line(&Value::from_iter([("indices", names)]), &format!("{} takes writes again.", api.url()));
     Ok(ExitCode::SUCCESS)
+}
+
+/// Fails if an index that should take writes still has a fence. A user who may not list the indices relies on the records.
+async fn require_none_fenced(api: &Api) -> Result<()> {
+    let shown = api.get("/_all/_settings?flat_settings=true&expand_wildcards=open,hidden").await;
+    let shown = shown.or_else(|error| if matches!(error.status(), 400..=404) { Ok(Value::Null) } else { Err(error) })?;
+    let is_fenced = |settings: &Value| settings["index.default_pipeline"] == FENCE && settings[BLOCK] != "true";
+    let fenced: Vec<&str> = entries(&shown).filter(|(_, index)| is_fenced(&index["settings"])).map(|(name, _)| name).collect();
+    if fenced.is_empty() {
+        return Ok(());
+    }
+    let reason = format!(
+        "the recorded fences are lifted, but [{}] still have one; unless a push still writes to them, reset their \
+         [index.default_pipeline], [index.write.wait_for_active_shards] and [index.routing.allocation.enable], and take one replica away",
+        fenced.join(", ")
+    );
+    Err(Error::IllegalState { reason })
+}
+
+/// Deletes the template that holds the others off while Tandem creates an index. It has the name of the record.
+async fn delete_template(api: &Api, id: &str) -> Result<()> {
+    match api.call("DELETE", &format!("/_index_template/{}", segment(id)), None).await {
+        // There is none, or the server or the user has no such API.
+        Err(error) if matches!(error.status(), 400..=405) => Ok(()),
+        deleted => deleted.map(drop),
+    }
 }
 
 fn null_if_missing(error: Error) -> Result<Value> {
@@ -46,6 +76,7 @@ fn null_if_missing(error: Error) -> Result<Value> {
 async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<()> {
     let (path, record) = (format!("/_ingest/pipeline/{}", segment(id)), FenceRecord { is_lifted: true, ..record });
     put(api, &path, &record.to_pipeline()).await?;
+    delete_template(api, id).await?;
     for (name, fenced) in &record.indices {
         restore(api, name, fenced).await?;
     }
@@ -63,13 +94,14 @@ async fn restore(api: &Api, name: &str, fenced: &FencedIndex) -> Result<()> {
     let shown = api.get(&format!("{path}?flat_settings=true")).await.or_else(null_if_missing)?;
     let (present, mut changes) = (&shown[name]["settings"], fenced.settings.clone());
     changes.retain(|key, value| present[key.as_str()] != *value);
-    if present["index.uuid"] != fenced.uuid.as_str() || changes.is_empty() {
+    // An index that was being created has no UUID in the record.
+    let is_same = present["index.uuid"].as_str().is_some_and(|uuid| fenced.uuid.is_empty() || uuid == fenced.uuid);
+    if !is_same || changes.is_empty() {
         return Ok(());
     }
     // The block refuses the writes that wait at the fence, whose clients may have given up long ago.
-    let block = "index.blocks.write";
-    put(api, &path, &Value::from_iter([(block, "true")])).await?;
-    changes.insert(block.to_owned(), fenced.settings.get(block).cloned().unwrap_or_default());
+    put(api, &path, &Value::from_iter([(BLOCK, "true")])).await?;
+    changes.insert(BLOCK.to_owned(), fenced.settings.get(BLOCK).cloned().unwrap_or_default());
     put(api, &path, &Value::Object(changes)).await
 }
 
