@@ -227,7 +227,10 @@ fn a_plan_names_every_refusal_and_compare_every_difference() {
     assert!(printed.contains("hits.total: [1] there, [0] here") && printed.contains("1 same, 1 different"), "{printed}");
     migrate(&node, 0, &["cutover", "--no-push", "--yes"]);
     assert_eq!(node.must(200, "GET", "/_plugins/_ism/explain/a", None)["a"]["index.plugins.index_state_management.policy_id"], "keep");
-    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("without a push"));
+    for step in ["rollback", "cutover"] {
+        assert!(migrate(&node, 1, &[step, "--yes"]).contains("without a push"));
+    }
+    assert!(migrate(&node, 3, &["plan", "typo"]).contains("no index or data stream of this name"));
 }
 
 #[test]

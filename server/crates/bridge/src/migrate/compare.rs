@@ -3,6 +3,7 @@
 //! Hits that tie may come in any order. Scores differ, because deleted documents count in the old cluster's term statistics, so of a
 //! ranking only the overlap is reported.
 
+use super::difference::{Part, differ};
 use super::require_administrator;
 use crate::connection::exact_total;
 use crate::{Connection, Method, encode};
@@ -19,12 +20,6 @@ pub const SEARCHES_MAX: usize = 100;
 const ATTEMPTS: usize = 3;
 /// The pause between those attempts: more than a poll and a refresh.
 const PAUSE: Duration = Duration::from_millis(1_500);
-/// The relative difference up to which two fractions are equal. Sums depend on the order of their terms.
-const TOLERANCE: f64 = 1e-6;
-/// What differs between any two copies.
-const IGNORED: [&str; 7] = ["_score", "max_score", "_type", "_seq_no", "_primary_term", "_shards", "doc_count_error_upper_bound"];
-/// The most characters of a value that a difference shows.
-const SHOWN_CHARS_MAX: usize = 80;
 
 /// A search to compare.
 #[derive(Clone, Debug)]
@@ -133,6 +128,8 @@ fn judge(body: &Value, old: Result<Value>, new: Result<Value>) -> Compared {
     let sort = body["sort"].to_string();
     let is_sorted =
         theirs.iter().all(|hit| hit.get("sort").is_some()) && !["\"_score", "\"_doc\"", "\"_shard_doc"].iter().any(|by| sort.contains(by));
+    let keys = if ["\"_geo_distance\"", "\"_script\""].iter().any(|by| sort.contains(by)) { Part::Computed } else { Part::Exact };
+    let fields = if body["script_fields"].is_null() { Part::Exact } else { Part::Computed };
     let [old_total, new_total] = [&old, &new].map(total);
     let is_whole = old_total.is_some_and(|total| total <= theirs.len() as u64);
     let is_ranked = !is_sorted && theirs.windows(2).any(|pair| pair[0]["_score"] != pair[1]["_score"]);
@@ -144,14 +141,15 @@ fn judge(body: &Value, old: Result<Value>, new: Result<Value>) -> Compared {
         Some((old, new)) if old != new => Some(format!("hits.total: [{old}] there, [{new}] here")),
         _ if theirs.len() != ours.len() => Some(format!("hits: [{}] there, [{}] here", theirs.len(), ours.len())),
         _ if is_whole && common < ids(theirs).len() => Some(format!("hits: only [{common}] of [{}] are the same documents", theirs.len())),
-        _ if is_sorted => in_order(theirs, ours, body["from"].as_u64().is_some_and(|from| from > 0)),
+        _ if is_sorted => in_order(theirs, ours, body["from"].as_u64().is_some_and(|from| from > 0), keys),
         _ => None,
     };
     let of_hit = |hit: &Value| {
         let twin = ours.iter().find(|ours| id(ours) == id(hit))?;
-        ["_source", "fields", "highlight"].iter().find_map(|part| differ(&format!("hit [{}].{part}", id(hit).1), &hit[part], &twin[part]))
+        let parts = [("_source", Part::Exact), ("fields", fields), ("highlight", Part::Exact)];
+        parts.into_iter().find_map(|(key, part)| differ(&format!("hit [{}].{key}", id(hit).1), &hit[key], &twin[key], part))
     };
-    let of_parts = || ["aggregations", "suggest"].iter().find_map(|part| differ(part, &old[part], &new[part]));
+    let of_parts = || ["aggregations", "suggest"].iter().find_map(|part| differ(part, &old[part], &new[part], Part::Answer(body)));
     Compared {
         difference: difference.or_else(|| theirs.iter().find_map(of_hit)).or_else(of_parts),
         overlap: is_ranked.then(|| common as f64 / ids(theirs).len() as f64),
@@ -175,8 +173,8 @@ fn ids(hits: &[Value]) -> BTreeSet<(&str, &str)> {
 }
 
 /// Compares two sorted pages of the same length. A tie at an edge of the page may go on beyond it, so any of its documents may be shown.
-fn in_order(theirs: &[Value], ours: &[Value], begins_later: bool) -> Option<String> {
-    let of_keys = |(place, (old, new)): (usize, (&Value, &Value))| differ(&format!("hits[{place}].sort"), &old["sort"], &new["sort"]);
+fn in_order(theirs: &[Value], ours: &[Value], begins_later: bool, keys: Part<'_>) -> Option<String> {
+    let of_keys = |(place, (old, new)): (usize, (&Value, &Value))| differ(&format!("hits[{place}].sort"), &old["sort"], &new["sort"], keys);
     theirs.iter().zip(ours).enumerate().find_map(of_keys).or_else(|| {
         let mut start = 0;
         theirs.chunk_by(|one, other| one["sort"] == other["sort"]).find_map(|tie| {
@@ -186,31 +184,6 @@ fn in_order(theirs: &[Value], ours: &[Value], begins_later: bool) -> Option<Stri
             (!is_cut && ids(tie) != ids(&ours[range.clone()])).then(|| format!("hits[{}]: other documents", range.start))
         })
     })
-}
-
-/// Returns the first difference between two values. It recurses as deep as parsed JSON can be.
-fn differ(path: &str, old: &Value, new: &Value) -> Option<String> {
-    budget::tick();
-    match (old, new) {
-        (Value::Object(theirs), Value::Object(ours)) => {
-            let only_ours = ours.keys().filter(|key| !theirs.contains_key(*key));
-            let mut keys = theirs.keys().chain(only_ours).filter(|key| !IGNORED.contains(&key.as_str()));
-            keys.find_map(|key| differ(&format!("{path}.{key}"), &old[key], &new[key]))
-        }
-        (Value::Array(theirs), Value::Array(ours)) if theirs.len() == ours.len() => {
-            theirs.iter().zip(ours).enumerate().find_map(|(place, (old, new))| differ(&format!("{path}[{place}]"), old, new))
-        }
-        _ if old == new => None,
-        _ if (old.is_f64() || new.is_f64())
-            && old.as_f64().zip(new.as_f64()).is_some_and(|(a, b)| (a - b).abs() <= TOLERANCE * a.abs()) =>
-        {
-            None
-        }
-        _ => {
-            let shown = |value: &Value| value.to_string().chars().take(SHOWN_CHARS_MAX).collect::<String>();
-            Some(format!("{path}: [{}] there, [{}] here", shown(old), shown(new)))
-        }
-    }
 }
 
 #[cfg(test)]
@@ -254,11 +227,5 @@ mod tests {
         ] {
             assert!(judge(&json!({}), old, new).difference.is_some());
         }
-    }
-
-    #[test]
-    fn fractions_have_a_tolerance_and_counts_have_none() {
-        assert_eq!(differ("a", &json!({"value": 0.300_000_01}), &json!({"value": 0.3})), None);
-        assert!(differ("a", &json!({"doc_count": 100_000_000}), &json!({"doc_count": 100_000_001})).is_some());
     }
 }

@@ -19,6 +19,7 @@ mod definition_commands;
 mod definition_sync;
 mod definitions;
 mod deleted;
+mod difference;
 mod evidence;
 mod fence;
 mod following;
@@ -36,6 +37,7 @@ pub mod plan;
 mod policies;
 mod priorities;
 mod restored_there;
+mod rival_aliases;
 pub mod rollback;
 mod set_aside;
 pub mod status;
@@ -141,6 +143,7 @@ pub async fn plan(services: &CcrServices, context: &Context, alias: &str, select
     require_administrator(services, context)?;
     let selection = selection.completed(services, alias).await?;
     let mut plan = plan::make(services, alias, &selection, check).await?;
+    plan.refuse_missing(&selection, services.cluster.state().migrations.get(alias).map(Arc::as_ref));
     plan.left_behind = left_behind::list(services, alias, &plan.items).await?;
     Ok(plan)
 }
@@ -160,6 +163,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
     }
     let selection = &selection.completed(services, alias).await?;
     let mut plan = plan::make(services, alias, selection, check).await?;
+    plan.refuse_missing(selection, before.map(Arc::as_ref));
     plan.require_accepted(selection)?;
     plan.left_behind = left_behind::list(services, alias, &plan.items).await?;
     if plan.accepted_indices().next().is_none() {
@@ -223,14 +227,14 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
 /// Begins the cut-over, after copying the definitions once more. One that is under way or done is left as it is.
 ///
 /// # Errors
-/// The plan refuses something that is not to be skipped; the migration was rolled back.
+/// The plan refuses something that is not to be skipped; the migration was rolled back; a cut-over has begun with other options.
 #[tandem_common::boxed]
 pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, request: CutoverRequest, check: PolicyCheck) -> Result<()> {
     let migration = to_change(services, context, alias)?;
     if request.overrides_rollback && matches!(migration.phase, Phase::Restoring | Phase::Reopening) {
         return override_rollback(services, context, alias).await;
     }
-    if has_cutover_begun(alias, migration.phase)? {
+    if has_cutover_begun(alias, &migration, request)? {
         return Ok(());
     }
     let selection = Selection::of(&migration);
@@ -244,7 +248,7 @@ pub async fn cutover(services: &CcrServices, context: &Context, alias: &str, req
     let policies = definitions::policies(&plan);
     retry_on_conflict(context, || async {
         let migration = migration_of(&services.cluster.state(), alias)?;
-        if has_cutover_begun(alias, migration.phase)? {
+        if has_cutover_begun(alias, &migration, request)? {
             return Ok(());
         }
         let (policies, user, entered) = (policies.clone(), user.clone(), entering(&migration, Phase::CatchingUp));
@@ -273,11 +277,20 @@ async fn override_rollback(services: &CcrServices, context: &Context, alias: &st
     .await
 }
 
-/// Refuses a phase in which no cut-over can begin or be under way.
-fn has_cutover_begun(alias: &str, phase: Phase) -> Result<bool> {
-    match phase {
+/// Refuses a phase in which no cut-over can begin or be under way, and a cut-over that does not do what the request asks for.
+fn has_cutover_begun(alias: &str, migration: &Migration, request: CutoverRequest) -> Result<bool> {
+    let other = match (migration.pushes, request.pushes) {
+        (false, true) => Some("without a push, and none can be added"),
+        (true, false) => Some("with a push; [finish] ends that"),
+        _ => (request.pushes && request.keeps_versions && !migration.keeps_versions)
+            .then_some("without keeping versions; roll back, and move again"),
+    };
+    let refusal = |how: &str| Error::named("migration_phase_exception", 409, format!("the cut-over from [{alias}] was begun {how}"));
+    match migration.phase {
         Phase::Following => Ok(false),
-        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => Ok(true),
+        Phase::CatchingUp | Phase::StoppingWrites | Phase::Draining | Phase::Promoting | Phase::StartingPush | Phase::Moved => {
+            other.map_or(Ok(true), |how| Err(refusal(how)))
+        }
         phase => Err(not_now("cutover", alias, phase)),
     }
 }
@@ -312,7 +325,7 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
     .await
 }
 
-/// Begins to end the pushes. The old indices stay blocked for writes.
+/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again.
 ///
 /// # Errors
 /// This cluster does not take the writes.
@@ -321,11 +334,12 @@ pub async fn finish(services: &CcrServices, context: &Context, alias: &str) -> R
     retry_on_conflict(context, || async {
         let migration = to_change(services, context, alias)?;
         match migration.phase {
-            Phase::StartingPush | Phase::Moved => {
+            Phase::Finished if migration.failure.is_none() => Ok(()),
+            Phase::StartingPush | Phase::Moved | Phase::Finished => {
                 let next = Migration { failure: None, ..entering(&migration, Phase::Finishing) };
                 store(services, context, alias, Some(migration.revision), Some(next)).await
             }
-            Phase::Finishing | Phase::Finished => Ok(()),
+            Phase::Finishing => Ok(()),
             phase => Err(not_now("finish", alias, phase)),
         }
     })

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use tandem_action::Services;
 use tandem_common::{Error, Result};
 use tandem_following::CcrServices;
-use tandem_state::migration::Migration;
+use tandem_state::migration::{Migration, selects, selects_index};
 
 /// Validates a lifecycle policy, given its id, and returns it as it would be stored. Policies are read by a crate above this one.
 pub type PolicyCheck = fn(&Services, &str, &Value) -> Result<Value>;
@@ -132,6 +132,18 @@ pub struct Plan {
 impl Plan {
     pub(super) fn accepted_indices(&self) -> impl Iterator<Item = &String> {
         self.items.iter().filter(|item| item.kind == Item::INDEX && item.verdict != Verdict::Refused).map(|item| &item.name)
+    }
+
+    /// Refuses each exact name that selects no index. One that the `last` start had may have been deleted since.
+    pub(super) fn refuse_missing(&mut self, selection: &Selection, last: Option<&Migration>) {
+        for name in selection.indices.iter().filter(|name| !name.contains('*') && selects(&selection.indices, name)) {
+            let is_found = |item: &Item| item.kind == Item::INDEX && selects_index(std::slice::from_ref(name), &item.name);
+            if !self.items.iter().any(is_found) && last.is_none_or(|last| !last.patterns.contains(name)) {
+                let reason = "the old cluster has no index or data stream of this name to move";
+                let note = Note { verdict: Verdict::Refused, subject: "name".into(), reason: reason.into() };
+                self.items.insert(0, Item::new(Item::INDEX, name, vec![note], Value::Null));
+            }
+        }
     }
 
     pub(super) fn refused_subjects(&self) -> BTreeSet<String> {

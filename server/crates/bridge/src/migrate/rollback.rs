@@ -10,7 +10,7 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, deleted, generations, inventory, peculiar, policies, restored_there, set_aside};
+use super::{Plan, Selection, closed, deleted, generations, inventory, peculiar, policies, restored_there, rival_aliases, set_aside};
 use crate::Connection;
 use crate::push::{self, ShardPush};
 use std::collections::BTreeMap;
@@ -135,6 +135,7 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
 #[tandem_common::boxed]
 async fn check(work: &mut Work<'_>) -> Result<(Survey, bool)> {
     let mut old = survey::take(work).await?;
+    rival_aliases::refuse(work, &old).await?;
     let mirrored = way_back::mirror(work, &mut old).await?;
     if mirrored.obstacles.is_empty() { Ok((old, mirrored.has_aliases)) } else { Err(failed(mirrored.obstacles.join("; "))) }
 }

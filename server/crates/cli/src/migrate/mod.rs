@@ -260,11 +260,14 @@ impl Migration {
         if status["phase"] == "rolled_back" {
             page.line(&format!("To move again: {}", self.api.command(&format!("migrate start --from {}", quoted(&self.alias)))));
         }
+        if status["phase"] == "finished" && !status["failure"].is_null() {
+            page.line(&format!("To try again: {}", self.api.command(&format!("migrate finish --from {}", quoted(&self.alias)))));
+        }
         self.output.print(&status, &page);
         let is_done = match step {
             "_cutover" => status["phase"] == "moved",
-            "_rollback" => status["settled"] == true && status["failure"].is_null(),
-            _ => status["phase"] == "finished",
+            "_rollback" => matches!(text(&status["phase"]), "rolled_back" | "following") && status["failure"].is_null(),
+            _ => status["phase"] == "finished" && status["failure"].is_null(),
         };
         Ok(failure_if(!is_done))
     }
