@@ -17,6 +17,14 @@ scenarios:
     steps:
       - {do: GET /loose-a/_mapping, status: 200, match: {loose-a.mappings.properties.o.properties.x.type: long, loose-a.mappings.properties.k.normalizer: plain}}
       - {do: POST /loose-a/_search, body: {size: 0, aggs: {m: {matrix_stats: {fields: [a, b], missing: {b: null}}}}}, status: 200}
+      - {do: POST /loose-a/_search, body: {sort: [{b: {missing: null}}]}, status: 200, match: {hits.hits.0._id: '1', hits.hits.1._id: '2'}}
+      - {do: POST /loose-a/_msearch, lines: [null, {}], status: 200, match: {responses.0.hits.total.value: 2}}
+      - {do: PUT /loose-a/_mapping, body: {properties: {t: {type: text, similarity: null, index_prefixes: null}}}, status: 200}
+      - {do: GET /loose-a/_mapping, status: 200, match: {loose-a.mappings.properties.t.type: text}}
+
+  - name: a boost in the object form of indices_boost may be a string
+    steps:
+      - {do: POST /loose-a/_search, body: {indices_boost: {loose-a: '2'}}, status: 200, match: {hits.max_score: 2.0}}
 
   - name: the numbers of templates may have a fraction
     steps:

@@ -53,7 +53,10 @@ def variants_of(step: dict[str, Any], fields: set[str]) -> Iterator[Variant]:
     if step.get("status", 400) >= 300 or "headers" in step or route in ("_doc", "_create"):
         return
     if "body" in step:
-        yield from variants(step["body"], fields)
+        for variant in variants(step["body"], fields):
+            # OpenSearch never answers a request for term vectors with `"filter": null`.
+            if not (route in ("_termvectors", "_mtermvectors") and '"filter": null' in json.dumps(variant.body)):
+                yield variant
     lines = step.get("lines", [])
     for at, line in enumerate(lines):
         if route != "_bulk" or (isinstance(line, dict) and line.keys() & {"index", "create", "update", "delete", "doc", "script"}):

@@ -345,6 +345,7 @@ fn parse_field(
                 field.copy_to = word_list(value);
             }
             _ => match declared.iter().find(|parameter| parameter.name == key) {
+                Some(parameter) if value.is_null() && matches!(parameter.kind, Kind::Similarity | Kind::Prefixes) => {}
                 Some(parameter) => {
                     if value.is_null() && parameter.kind != Kind::NullValue {
                         let reason = format!("[{key}] on mapper [{name}] of type [{type_name}] must not have a [null] value");

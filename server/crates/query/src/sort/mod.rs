@@ -172,6 +172,7 @@ impl SortSpec {
                     spec.missing = match value.as_str() {
                         Some("_first") => Missing::First,
                         Some("_last") => Missing::Last,
+                        None if value.is_null() => Missing::Last,
                         _ => Missing::Value(value.clone()),
                     }
                 }

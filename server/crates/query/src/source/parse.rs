@@ -197,6 +197,7 @@ fn parse_fields(key: &str, node: &Node<'_>) -> Result<Vec<(String, Option<String
 fn parse_indices_boost(node: &Node<'_>) -> Result<Vec<(String, f32)>> {
     let boost = |(index, value): (&str, &Node<'_>)| match value.value {
         NodeValue::Number(_) => Ok((index.to_owned(), float(value)?)),
+        NodeValue::Text(_) if node.is_object() => Ok((index.to_owned(), float(value)?)),
         _ => Err(at(value, format!("Expected [VALUE_NUMBER] in [indices_boost] but found [{}]", value.kind_name()))),
     };
     if node.is_object() {

@@ -108,7 +108,7 @@ fn parse(app: &App, call: &Call, prepare: Option<Prepare<'_>>) -> Result<(Vec<Re
 fn with_header(call: &Call, line: &[u8]) -> Result<Call> {
     let (values, params, context) = (call.values.clone(), call.params.clone(), call.context.clone());
     let mut item = Call { values, params, context, body: Bytes::new(), accept: None, scope: None, permit: call.permit.split() };
-    if line.trim_ascii().is_empty() {
+    if matches!(line.trim_ascii(), b"" | b"null") {
         return Ok(item);
     }
     let Value::Object(header) = json::parse(line)? else { return Err(Error::illegal_argument("the metadata section must be an object")) };
