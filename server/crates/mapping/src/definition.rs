@@ -134,7 +134,7 @@ impl Definition {
                 }
                 "dynamic_templates" => definition.options.dynamic_templates = Some(dynamic::check_templates(value)?),
                 "_source" | "_routing" | "_field_names" => definition.parse_metadata(key, value)?,
-                star_tree::KEY => definition.options.composite = Some(value.clone()),
+                star_tree::KEY => definition.options.composite = Some(value.clone()).filter(|trees| !trees.is_null()),
                 timestamp::KEY => {
                     definition.options.timestamp_field = timestamp::parse(value)?;
                     definition.mentions_timestamp = true;
