@@ -78,7 +78,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
     let Status { phase, config, key_id, progress, last_check } = status::get(&app.services, &call.context).await;
     // The permission to monitor shows no index that the caller may not see.
     let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    let sees_all = tandem_security::access::sees_all(&app.services.access, &call.context);
+    let sees_all = access::sees_all(&app.services.access, &call.context);
     let lacking = progress.lacking.into_iter().filter(|(index, _)| sees(index));
     let gap = |(from_millis, to_millis, reason): (i64, i64, String)| ArchiveGapJson {
         from: iso_time(from_millis),
