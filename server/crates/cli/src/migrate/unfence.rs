@@ -35,10 +35,22 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
     if !consent.is_given(&Plan { steps, warnings: vec![warning.to_owned()], ..Plan::default() }, output)? {
         return Ok(ExitCode::SUCCESS);
     }
+    let mut templates = Vec::new();
     for (id, record) in records {
-        Box::pin(lift(api, &id, record)).await?;
+        if !Box::pin(lift(api, &id, record)).await? {
+            templates.push(id);
+        }
     }
     Box::pin(require_none_fenced(api)).await?;
+    if !templates.is_empty() {
+        let reason = format!(
+            "{} takes writes again, but this user may not delete the index templates [{}]; if one exists, it overrules the other \
+             templates for one index name, so delete it",
+            api.url(),
+            templates.join(", ")
+        );
+        return Err(Error::IllegalState { reason });
+    }
     output.print_line(&Value::from_iter([("indices", names)]), &format!("{} takes writes again.", api.url()));
     Ok(ExitCode::SUCCESS)
 }
@@ -60,12 +72,15 @@ async fn require_none_fenced(api: &Api) -> Result<()> {
     Err(Error::IllegalState { reason })
 }
 
-/// Deletes the template that holds the others off while Tandem creates an index. It has the name of the record.
-async fn delete_template(api: &Api, id: &str) -> Result<()> {
-    match api.call("DELETE", &format!("/_index_template/{}", segment(id)), None).await {
-        // There is none, or the server or the user has no such API.
-        Err(error) if matches!(error.status(), 400..=405) => Ok(()),
-        deleted => deleted.map(drop),
+/// Deletes the template that holds the others off while Tandem creates an index. It has the name of the record. Returns whether it is
+/// known to be gone.
+async fn delete_template(api: &Api, id: &str) -> Result<bool> {
+    let path = format!("/_index_template/{}", segment(id));
+    match api.call("DELETE", &path, None).await {
+        Err(error) if matches!(error.status(), 401 | 403) => Ok(api.get(&path).await.is_err_and(|error| error.status() == 404)),
+        // There is none, or the server has no such API.
+        Err(error) if matches!(error.status(), 400..=405) => Ok(true),
+        deleted => deleted.map(|_| true),
     }
 }
 
@@ -73,10 +88,11 @@ fn null_if_missing(error: Error) -> Result<Value> {
     if error.status() == 404 { Ok(Value::Null) } else { Err(error) }
 }
 
-async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<()> {
+/// Lifts one fence. Returns whether its template is known to be gone.
+async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<bool> {
     let (path, record) = (format!("/_ingest/pipeline/{}", segment(id)), FenceRecord { is_lifted: true, ..record });
     put(api, &path, &record.to_pipeline()).await?;
-    delete_template(api, id).await?;
+    let is_template_gone = delete_template(api, id).await?;
     for (name, fenced) in &record.indices {
         restore(api, name, fenced).await?;
     }
@@ -86,7 +102,8 @@ async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<()> {
             put(api, SETTINGS, &names.update(names.former.clone())).await?;
         }
     }
-    put(api, &path, &FenceRecord { is_lifted: true, ..FenceRecord::default() }.to_pipeline()).await
+    put(api, &path, &FenceRecord { is_lifted: true, ..FenceRecord::default() }.to_pipeline()).await?;
+    Ok(is_template_gone)
 }
 
 async fn restore(api: &Api, name: &str, fenced: &FencedIndex) -> Result<()> {
