@@ -43,6 +43,7 @@ fn only_the_cluster_that_leads_creates_tomorrows_index() {
     node.must(403, "POST", "/logs-05.07/_doc", Some(&document));
     migrate(&node, 0, &["cutover", "--yes"]);
     old.node.must(404, "POST", "/logs-05.07/_doc", Some(&document));
+    old.node.must(404, "POST", "/%3Clogs-%7Bnow%2Fd%7D%3E/_doc", Some(&document));
     old.node.must(201, "POST", "/.own/_doc", Some(&document));
     node.must(201, "POST", "/logs-05.07/_doc", Some(&document));
 

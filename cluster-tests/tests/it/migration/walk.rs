@@ -69,6 +69,9 @@ fn an_application_is_moved_over_back_and_over_again() {
     assert_eq!(sources(&old.node, "orders-2").len(), 1, "an index that was created after the cut-over went back too");
     assert!(node.must(200, "GET", "/orders-2", None)["orders-2"]["settings"]["index"]["number_of_shards"] == "2");
     migrate(&node, 4, &["finish"]);
+    old.node.must(200, "PUT", "/stray", None);
+    assert!(migrate(&node, 1, &["finish", "--yes"]).contains("[stray] was created in the old cluster"));
+    old.node.must(200, "DELETE", "/stray", None);
     migrate(&node, 0, &["finish", "--yes"]);
     old.node.must(403, "DELETE", "/orders/_doc/1", None);
     node.must(409, "POST", &format!("{MIGRATION}/_rollback"), None);

@@ -357,24 +357,25 @@ pub(super) async fn finish(work: &mut Work<'_>) -> Result<Attempt> {
         return way_back::give_way(work).await;
     }
     way_back::remove_pushes(work).await?;
-    let failure = block_for_good(work).await.err();
-    work.migration.failure = failure.map(|error| format!("not every old index is blocked for writes: {error}"));
+    let problems = block_for_good(work).await.unwrap_or_else(|error| vec![format!("not every old index is blocked for writes: {error}")]);
+    work.migration.failure = (!problems.is_empty()).then(|| problems.join("; "));
     Ok(Attempt::Done(Phase::Finished))
 }
 
+/// Returns what a person should know of the fence.
 #[tandem_common::boxed]
-async fn block_for_good(work: &mut Work<'_>) -> Result<()> {
+async fn block_for_good(work: &mut Work<'_>) -> Result<Vec<String>> {
     let (old, migration, mut updates) = (survey::take(work).await?, &*work.migration, Vec::new());
     for name in migration.indices.keys() {
         updates.extend(counterpart(&old, migration, name).map(|there| way_back::blocked(migration, name, there)));
     }
     survey::put_settings(&work.connection, updates).await?;
-    fence::raise(work, &old).await?;
+    let problems = fence::raise(work, &old).await?;
     if work.migration.pushes {
         way_back::send_aliases(work, &old).await?;
         set_aside::note_clones(work).await;
     }
-    Ok(())
+    Ok(problems)
 }
 
 /// Frees the names of the copies that a rollback has left, for a new start. None is destroyed. One that is not known to have gone back to
