@@ -136,7 +136,9 @@ impl Plan {
 
     /// Refuses each exact name that selects no index. One that the `last` start had may have been deleted since.
     pub(super) fn refuse_missing(&mut self, selection: &Selection, last: Option<&Migration>) {
-        for name in selection.indices.iter().filter(|name| !name.contains('*') && selects(&selection.indices, name)) {
+        for name in
+            selection.indices.iter().filter(|name| !name.contains('*') && !name.starts_with('-') && selects(&selection.indices, name))
+        {
             let is_found = |item: &Item| item.kind == Item::INDEX && selects_index(std::slice::from_ref(name), &item.name);
             if !self.items.iter().any(is_found) && last.is_none_or(|last| !last.patterns.contains(name)) {
                 let reason = "the old cluster has no index or data stream of this name to move";
