@@ -55,7 +55,6 @@ beside=$!
 step "ignored tests" scripts/check/ignored-tests.sh
 step manual scripts/check/manual-check.py "$binary"
 step chaos scripts/check/chaos.sh --share
-step archive scripts/check/archive.sh --share
 wait "$beside" || die "the lints or the documentation failed, see above"
 part=$(scripts/check/share.sh power-cuts 4)
 if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
@@ -68,6 +67,7 @@ if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   step "runbook of groups" scripts/demo/failover-demo.sh --binary "$binary" --groups
   step "clients through a failover" scripts/check/clients-failover.sh "$binary"
   step "model of migrations" scripts/check/migration-model.sh
+  step "model of the archive" scripts/check/archive.sh
   step OpenAPI scripts/check/openapi-check.sh "$binary"
   step packages scripts/check/package-check.sh
 fi

@@ -38,7 +38,6 @@ package mount mount losetup
 package util-linux unshare prlimit
 package openssl openssl
 package curl curl
-package zstd zstd
 package nodejs node
 package npm npm
 package maven mvn
