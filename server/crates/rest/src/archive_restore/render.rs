@@ -80,7 +80,7 @@ struct RestorePlanJson {
     /// What the timeline can reach.
     from_millis: i64,
     to_millis: i64,
-    indices: Vec<RestoredIndexJson>,
+    indices: Vec<PlannedIndexJson>,
     definitions: Vec<RestoredDefinitionJson>,
     left_out: Vec<NotRestoredJson>,
     bytes: u64,
@@ -91,7 +91,7 @@ struct RestorePlanJson {
 }
 
 #[response]
-struct RestoredIndexJson {
+struct PlannedIndexJson {
     name: String,
     source: String,
     at_millis: i64,
@@ -190,7 +190,7 @@ impl EventsJson {
 
 impl RestoreJson {
     pub(super) fn of(plan: Plan, progress: Option<Progress>) -> Self {
-        let index = |PlannedIndex { name, source, at_millis, shards, bytes, operations }| RestoredIndexJson {
+        let index = |PlannedIndex { name, source, at_millis, shards, bytes, operations }| PlannedIndexJson {
             name,
             source,
             at_millis,
