@@ -3,7 +3,7 @@
 use crate::NODE;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
@@ -78,4 +78,24 @@ fn a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
     node.resume();
     manager.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
     node.must(201, "PUT", "/i/_doc/1", Some(&json!({})));
+}
+
+#[test]
+fn an_acknowledged_change_of_metadata_is_known_to_the_other_nodes() {
+    let manager = TestNode::start(NODE, "known");
+    let settings = vec![format!("discovery.seed_hosts={}", manager.seed()), "node.roles=data".to_owned()];
+    let mut other = TestNode::new(NODE, "known", "data", settings);
+    other.restart();
+    manager.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
+    let template = json!({"index_patterns": ["t-*"]});
+    for _ in 0..20 {
+        for (method, body, status) in [("PUT", Some(&template), 200), ("DELETE", None, 404)] {
+            let sent = Instant::now();
+            manager.must(200, method, "/_index_template/t", body);
+            // A node that takes longer is not waited for.
+            if sent.elapsed() < Duration::from_secs(1) {
+                other.must(status, "GET", "/_index_template/t?local=true", None);
+            }
+        }
+    }
 }

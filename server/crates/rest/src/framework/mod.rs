@@ -1,5 +1,6 @@
 //! What all routes share: the listener, bodies, parameters, errors and rendering.
 
+mod acknowledgement;
 pub(crate) mod body;
 pub(crate) mod call;
 pub(crate) mod dispatch;

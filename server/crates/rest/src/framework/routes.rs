@@ -1,5 +1,6 @@
 //! Builds the axum router from the list of routes.
 
+use super::acknowledgement::MetadataChange;
 use super::respond::{Outcome, Response};
 use super::typed::Json;
 use crate::forwarding::{self, Origin};
@@ -126,6 +127,7 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
                 room = require_room_for_metadata(&call.body);
             }
         }
+        let change = if is_read(action) { None } else { MetadataChange::begin(&app, &call) };
         let handled = forwarding::serve(&handler, app, origin, call);
         async move {
             let response = async move {
@@ -133,7 +135,11 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
                 if is_read(action) {
                     budget::serve_read(handled).await.map(Response::repeatable)
                 } else {
-                    budget::serve_change(handled).await
+                    let response = budget::serve_change(handled).await?;
+                    if let Some(change) = change {
+                        change.await_other_nodes().await;
+                    }
+                    Ok(response)
                 }
             };
             let _counted = counter.as_ref().map(|counter| counter.begin_search());
