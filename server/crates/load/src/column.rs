@@ -71,7 +71,8 @@ impl Column<'_> {
         self.survey.reader.delimiter() == Some(b',')
     }
 
-    /// Returns the likeliest decimal mark, with a question unless it is certain.
+    /// Returns the likeliest decimal mark, with a question unless it is certain. A name never makes it certain: a temperature may be
+    /// `2,700`, and `lat` a latency.
     pub(crate) fn mark(&self) -> (DecimalMark, Option<Question>) {
         let (tally, written, is_sheet) = (self.tally, self.written_mark(), self.survey.reader.is_workbook());
         // The numbers of a sheet are written with the mark that is given for all fields, which says nothing about its texts.
@@ -82,14 +83,13 @@ impl Column<'_> {
         let neighbours = self.evidence.mark.filter(|_| !is_sheet);
         let is_of_dashboards = self.survey.fields.contains_key(INDEX);
         let has_semicolons = self.survey.reader.delimiter() == Some(b';');
-        let is_english = (self.has_commas() && (neighbours.is_some() || names::is_large_amount(self.name)))
+        let is_english = (self.has_commas() && neighbours.is_some())
             || (!has_semicolons && (is_of_dashboards || tally.currency.is_some_and(|sign| sign != '€')));
         // `850` beside `1.200` looks like thousands, whatever the other columns have. So does a point between semicolons.
         let has_small_wholes = tally.numbers[0] > tally.ambiguous[0] + tally.ambiguous[1] && !tally.has_ungrouped;
         let may_be_grouped = has_small_wholes || (has_semicolons && written == DecimalMark::Point);
         let certain = match written {
             _ if tally.ambiguous.iter().all(|count| count.0 > 0) => None,
-            _ if names::is_fraction(self.name) => Some(written),
             _ if neighbours == Some(written) => Some(written).filter(|_| !may_be_grouped),
             DecimalMark::Comma if is_english => Some(DecimalMark::Point),
             // A decimal comma elsewhere does not make a point group thousands: coordinates and the like come from other programs.
@@ -100,7 +100,8 @@ impl Column<'_> {
             let choices = DecimalMark::ALL.map(|mark| ("decimal", format!("{field}{}", mark.word())));
             self.question(&format!("{example}, whose mark may begin a fraction or group thousands"), choices)
         });
-        let likeliest = if self.has_commas() || neighbours == Some(DecimalMark::Point) { DecimalMark::Point } else { written };
+        let suggests_point = self.has_commas() || neighbours == Some(DecimalMark::Point);
+        let likeliest = if suggests_point && !names::is_coordinate(self.name) { DecimalMark::Point } else { written };
         (certain.unwrap_or(likeliest), question)
     }
 

@@ -9,12 +9,9 @@ const DIALLED: [&str; 5] = ["mobile", "cell", "contact", "account", "card"];
 const PHONES: [&str; 5] = ["phone", "telephone", "tel", "telefon", "fax"];
 /// What may be joined to the word, as in `appversion`.
 const VERSIONED: [&str; 12] = ["", "app", "api", "os", "sw", "fw", "build", "file", "product", "software", "firmware", "programm"];
-const AMOUNTS: &str =
-    "price cost amount total sum balance fee rate value weight debit credit profit tax payment hour preis betrag prix precio";
-/// Amounts that run into thousands, and have no three decimals.
-const LARGE_AMOUNTS: &str = "salary salaries income revenue sales budget population inhabitant employee visitor view";
-/// What never runs into thousands.
-const FRACTIONS: &str = "lat latitude lon lng longitude temp temperature humidity ph percent percentage pct";
+const AMOUNTS: &str = "price cost amount total sum balance fee rate value weight debit credit profit tax payment hour preis betrag prix precio \
+                       salary salaries income revenue sales budget population inhabitant employee visitor view";
+const COORDINATES: &str = "lat latitude lon lng longitude";
 const BIRTHS: [&str; 5] = ["birth", "born", "dob", "birthday", "birthdate"];
 const DEADLINES: [&str; 7] = ["expiry", "expires", "expiration", "maturity", "due", "until", "deadline"];
 const DATES: [&str; 3] = ["date", "datum", "fecha"];
@@ -41,7 +38,7 @@ fn is_listed(list: &str, word: &str) -> bool {
 }
 
 fn is_amount_word(word: &str) -> bool {
-    is_listed(AMOUNTS, word) || is_listed(LARGE_AMOUNTS, word)
+    is_listed(AMOUNTS, word)
 }
 
 fn is_event_word(word: &str) -> bool {
@@ -65,12 +62,8 @@ pub(crate) fn is_dialled(name: &str) -> bool {
     !is_amount(name) && has_word(name, |word| DIALLED.contains(&word))
 }
 
-pub(crate) fn is_large_amount(name: &str) -> bool {
-    ends_with_word(name, |word| is_listed(LARGE_AMOUNTS, word))
-}
-
-pub(crate) fn is_fraction(name: &str) -> bool {
-    ends_with_word(name, |word| is_listed(FRACTIONS, word))
+pub(crate) fn is_coordinate(name: &str) -> bool {
+    ends_with_word(name, |word| is_listed(COORDINATES, word))
 }
 
 pub(crate) fn is_birth(name: &str) -> bool {

@@ -16,6 +16,11 @@ fn a_doubtful_column_stays_text_and_the_warning_names_the_option_that_converts_i
         (depths.as_str(), "--decimal depth=point", "52.520", json!(52.52)),
         ("a;price;litres\nx;1.759 €;12,5", "--decimal price=point", "1.759 €", json!(1.759)),
         ("a;n\nx;1.234", "--decimal comma", "1.234", json!(1234)),
+        ("a,color_temperature\nx,\"2,700\"\ny,\"6,500\"", "--decimal point", "2,700", json!(2700)),
+        ("a,temp\nx,\"1,200\"\ny,950", "--decimal point", "1,200", json!(1200)),
+        ("a;growth_percent\nx;1.200\ny;35", "--decimal comma", "1.200", json!(1200)),
+        ("a,sales\nx,\"1,250\"", "--decimal comma", "1,250", json!(1.25)),
+        ("a;latitude;price\nx;52.520;12,5", "--decimal latitude=point", "52.520", json!(52.52)),
         ("stadt,einwohner\nA,78.745\nB,12.300\nC,950", "--decimal comma", "78.745", json!(78745)),
         ("item,kg\na,\"1,250\"\nb,\"2,500\"\nc,3", "--decimal comma", "1,250", json!(1.25)),
         ("Pos;Menge\n1.1;1.200\n1.2;850\n2.1;12.000", "--decimal Menge=comma", "1.200", json!(1200)),
@@ -61,7 +66,6 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
         ("a,b\nx,\"1,3\"\ny,\"4,2\"", json!(1.3)),
         ("a,b\nx,\"₹12,50,000\"", json!(1_250_000)),
         ("a,b\nx,\"12,50,000\"", json!("12,50,000")),
-        ("a,temp\nx,20.137", json!(20.137)),
         ("a,ean\nx,4.00638E+12", json!("4.00638E+12")),
         ("a,account\nx,123 456 789", json!("123 456 789")),
         ("a,Mobile\nx,+4791234", json!("+4791234")),
@@ -69,8 +73,7 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
         ("a,Joined\nx,3/15/24", json!("2024-03-15")),
         ("a,Phone\nx,25.50", json!(25.5)),
         ("a,Phone\nx,555.1230", json!("555.1230")),
-        ("a,Salary\nx,\"52,000\"", json!(52000)),
-        ("a,lat,lon\nx,52.520,13.405", json!(52.52)),
+        ("a,lat,lon\nx,52.520,13.4", json!(52.52)),
         ("a,Debit\nx,700.00\ny,0.0", json!(700)),
         ("a,b\nx,$3.50\ny, $-  ", json!(3.5)),
         ("a,n\nx,(12)\ny,30", json!(-12)),
@@ -119,6 +122,14 @@ fn an_index_that_exists_gets_the_likeliest_reading_with_a_warning() {
     ] {
         let (values, warnings) = second_column(&json!({"properties": {"n": {"type": field_type}}}), &format!("a,n\nx,{cell}"), "");
         assert!(values[0] == expected && warnings.contains(warning), "{cell}: {values} {warnings}");
+    }
+}
+
+#[test]
+fn a_coordinate_of_an_index_that_exists_is_likely_to_have_a_fraction() {
+    for (name, expected, warning) in [("lat", json!(52.52), "a decimal comma"), ("temp", json!(52520), "a decimal point")] {
+        let (values, warnings) = second_column(&json!({"properties": {name: {"type": "double"}}}), &format!("a,{name}\nx,\"52,520\""), "");
+        assert!(values[0] == expected && warnings.contains(warning), "{name}: {values} {warnings}");
     }
 }
 
