@@ -120,7 +120,12 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
     let (time, offset) = match rest.trim_start_matches('日') {
         "" => (None, None),
         time => {
-            read_time(time.strip_prefix(['T', ' ', ',', ':'])?.trim_start_matches([' ', '@'])).map(|(time, offset)| (Some(time), offset))?
+            let time = time.strip_prefix(['T', ' ', ',', ':'])?.trim_start_matches([' ', '@']);
+            // What follows the minutes of `10:15.30` may be seconds, or a part of a minute.
+            if time.split_once(['.', ',']).is_some_and(|(clock, _)| clock.matches(':').count() < 2) {
+                return None;
+            }
+            read_time(time).map(|(time, offset)| (Some(time), offset))?
         }
     };
     let (is_numeric, has_dots) = (small(second).is_some() && first.parse::<u16>().is_ok(), one.starts_with('.'));

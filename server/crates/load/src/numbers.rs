@@ -5,6 +5,8 @@ use std::borrow::Cow;
 
 const CURRENCIES: [char; 6] = ['$', '€', '£', '¥', '₹', '₩'];
 pub(crate) const MINUS: [char; 2] = ['-', '−'];
+/// What may group thousands beside either decimal mark.
+const SPACERS: [char; 5] = [' ', '\u{a0}', '\u{202f}', '\'', '’'];
 const BYTES_MAX: usize = 64;
 
 /// What stands before the fraction of a number. The other mark may group its thousands.
@@ -45,8 +47,9 @@ pub(crate) fn is_digits(text: &str) -> bool {
 
 /// Whether a cell has digits that would be lost in a number, as `01234`, `01.10`, the ordinal `1.` and a phone number have.
 pub(crate) fn is_code(cell: &str) -> bool {
-    let is_phone = cell.strip_prefix('+').is_some_and(|digits| digits.len() > 8 && is_digits(digits));
-    let has_leading_zero = matches!(cell.trim_start_matches(['+', '-']).as_bytes(), [b'0', b'0'..=b'9', ..]);
+    let is_phone = cell.strip_prefix('+').map(|rest| rest.replace(' ', "")).is_some_and(|digits| digits.len() > 8 && is_digits(&digits));
+    let after_zero = cell.trim_start_matches(['+', '-']).strip_prefix(['0', '０']);
+    let has_leading_zero = after_zero.is_some_and(|rest| rest.starts_with(char::is_numeric));
     is_phone || has_leading_zero || cell.ends_with('.') || (is_digits(cell) && cell.parse::<i64>().is_err())
 }
 
@@ -70,12 +73,14 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     let (text, exponent) = text.split_once(['e', 'E']).map_or(Some((text, 0)), |(text, power)| Some((text, power.parse::<i16>().ok()?)))?;
     let (point, group) = if mark == DecimalMark::Point { ('.', ',') } else { (',', '.') };
     let (whole, fraction) = text.split_once(point).unwrap_or((text, ""));
-    let mut groups = whole.split([group, ' ', '\u{a0}', '\u{202f}', '\'', '’']);
+    let mut groups = whole.split(|letter: char| letter == group || SPACERS.contains(&letter));
     let first = groups.next()?;
     let is_grouped = first.len() < whole.len();
     let is_valid = is_digits(first)
         && is_digits(fraction)
         && whole.len() + fraction.len() > 0
+        // The point of `3.141 592` groups nothing.
+        && !(whole.contains(group) && whole.contains(SPACERS))
         && (!is_grouped || ((1..=3).contains(&first.len()) && !first.starts_with('0')))
         && (groups.all(|group| group.len() == 3 && is_digits(group)) || (currency.is_some() && group == ',' && is_in_lakhs(whole)));
     if !is_valid {
@@ -91,11 +96,30 @@ pub(crate) fn read(cell: &str, mark: DecimalMark) -> Option<Number<'_>> {
     }
     let exponent = i32::from(exponent) + shift;
     if exponent != 0 {
-        json = format!("{json}e{exponent}").parse::<f64>().ok().filter(|number| number.is_finite())?.to_string();
+        json = scaled(&json, exponent)?;
     }
     let is_whole = json.parse::<i64>().is_ok();
     let may_have_fraction = !is_whole || text.contains(point) || currency.is_some() || shift != 0;
     Some(Number { json: if json == "-0" { Cow::Borrowed("0") } else { Cow::Owned(json) }, is_whole, may_have_fraction, currency })
+}
+
+/// Multiplies a decimal number by a power of ten without rounding it; `None` if a `double` would make it zero or infinite.
+fn scaled(json: &str, exponent: i32) -> Option<String> {
+    let (sign, magnitude) = json.split_at(usize::from(json.starts_with('-')));
+    let (whole, fraction) = magnitude.split_once('.').unwrap_or((magnitude, ""));
+    let all = [whole, fraction].concat();
+    let significant = all.trim_start_matches('0');
+    if significant.is_empty() {
+        return Some("0".to_owned());
+    }
+    format!("{json}e{exponent}").parse::<f64>().ok().filter(|number| number.is_finite() && *number != 0.0)?;
+    let whole_digits = significant.len() as i32 - fraction.len() as i32 + exponent;
+    let (digits, places) = (significant.trim_end_matches('0'), whole_digits.unsigned_abs() as usize);
+    Some(match digits.split_at_checked(places) {
+        _ if whole_digits <= 0 => format!("{sign}0.{}{digits}", "0".repeat(places)),
+        Some((before, after)) if !after.is_empty() => format!("{sign}{before}.{after}"),
+        _ => format!("{sign}{digits:0<places$}"),
+    })
 }
 
 /// Whether digits are grouped as in India: `12,50,000`.

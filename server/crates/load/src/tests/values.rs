@@ -91,6 +91,33 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
 }
 
 #[test]
+fn a_cell_keeps_its_value_and_all_its_digits_or_stays_text() {
+    for (cell, number) in [
+        ("1e-400", None),
+        ("-2.5E-400", None),
+        ("1e-323%", None),
+        ("1e+400", None),
+        ("0e-400", Some("0")),
+        ("-1.5e-3", Some("-0.0015")),
+        ("0.05e+1", Some("0.5")),
+        ("1.25e+1", Some("12.5")),
+        ("1.2E+3", Some("1200")),
+        ("100%", Some("1")),
+        ("9.007199254740993e+15", Some("9007199254740993")),
+        ("12.3456789012345678901%", Some("0.123456789012345678901")),
+        ("3.141 592", None),
+        ("1 234.567", Some("1234.567")),
+        ("+49 151 234 567", None),
+        ("０１２３", None),
+        ("2024-03-05 10:15.30", None),
+    ] {
+        let found = load_with(format!("a,b\nx,{cell}"), "--header-line 1").unwrap();
+        let stored = number.map_or_else(|| format!("\"{cell}\""), str::to_owned);
+        assert_eq!(found["bulk"].as_str().unwrap().lines().last().unwrap(), format!("{{\"a\":\"x\",\"b\":{stored}}}"));
+    }
+}
+
+#[test]
 fn a_number_that_loses_its_last_zero_gets_a_warning_unless_something_shows_an_amount() {
     let varied: String = (0..10).map(|digit| format!("x,4.{digit}0\n")).collect();
     for (name, rows, words, is_doubtful) in [
