@@ -1,6 +1,6 @@
 //! Finds the row of a table that names its columns, or that it has none.
 
-use super::sample::{Kind, Row, column_kinds, first_block, most_frequent};
+use super::sample::{Row, most_frequent};
 use super::votes::{Verdict, Votes};
 use super::{Question, shown, words};
 
@@ -140,13 +140,4 @@ fn table_among<'a, 'b>(rows: &'a [Row<'b>]) -> Option<&'a Row<'b>> {
                 || block.len() > LOOKAHEAD_ROWS)
     };
     rows.chunk_by(|row, next| is_row(row) && is_row(next) && row.touches(next)).find(is_table).map(|block| &block[0])
-}
-
-/// Whether a row has units above columns of values, and nothing else.
-pub(crate) fn is_units(row: &Row<'_>, data: &[Row<'_>]) -> bool {
-    let kinds = column_kinds(row.cells.len(), first_block(data));
-    let filled = || (0..row.cells.len()).filter(|column| !row.cell(*column).is_empty());
-    row.cells.len() > 1
-        && filled().all(|column| kinds[column].is_value() && row.kind(column) == Kind::Text)
-        && words::are_units(&filled().map(|column| row.cell(column)).collect::<Vec<_>>())
 }

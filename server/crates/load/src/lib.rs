@@ -46,6 +46,7 @@ mod tally;
 #[cfg(test)]
 mod tests;
 mod types;
+mod units;
 mod votes;
 mod words;
 mod workbook;

@@ -87,6 +87,7 @@ impl Plan {
                 survey.reader.questions().map(|doubt| Question { text: format!("{}: {}", survey.name, doubt.text), ..doubt.clone() });
             plan.doubts(destination).extend(doubts);
             plan.warnings.extend(survey.reader.table.warning(&survey.name));
+            plan.warnings.extend(survey.reader.table.units_warning(&survey.name));
             plan.warnings.extend(survey.reader.body.warning(&survey.name));
             plan.warnings.extend(survey.reader.remarks.warning(&survey.name));
         }

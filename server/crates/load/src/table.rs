@@ -4,6 +4,7 @@ use super::csv::NO_DELIMITER;
 use super::header::{self, Start};
 use super::preamble::{self, Below};
 use super::sample::{Head, Kind, Row, column_kinds, first_block};
+use super::units::{self, SecondRow};
 use super::{Options, Question, delimiter, metadata, shown};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +27,8 @@ pub(crate) struct Table {
     pub(crate) kinds: Vec<Kind>,
     /// The lines before this one are titles, the header, and units.
     pub(crate) first_line: u64,
+    /// The line of a first row that is loaded although it may be units.
+    doubtful_units: Option<u64>,
 }
 
 impl Table {
@@ -71,7 +74,10 @@ impl Table {
         let (names, data) = if start.is_header {
             table.header = first.cells.iter().map(|cell| cell.to_string()).collect();
             table.header[0] = table.header[0].trim_start_matches("# ").to_owned();
-            let units = below.split_first().filter(|(next, data)| !options.all_rows && header::is_units(next, data));
+            let second = below.split_first().filter(|_| !options.all_rows);
+            let verdict = second.map_or(SecondRow::Data, |(next, data)| units::judge(next, data));
+            table.doubtful_units = second.filter(|_| verdict == SecondRow::MaybeUnits).map(|(next, _)| next.line);
+            let units = second.filter(|_| verdict == SecondRow::Units);
             (table.header_line, table.first_line) = (first.line, units.map_or(first, |(units, _)| units).next_line);
             let unnamed = has_row_names(first, below).then(String::new);
             (unnamed.into_iter().chain(table.header.iter().cloned()).collect(), units.map_or(below, |(_, data)| data))
@@ -90,6 +96,11 @@ impl Table {
             line => (format!("line {line} is taken for the names of the columns, but may be data"), [line, 0]),
         };
         self.is_header_assumed.then(|| Question::new(format!("{file}: {text}"), lines.map(|line| ("header-line", line))))
+    }
+
+    pub(crate) fn units_warning(&self, file: &str) -> Option<Question> {
+        let text = format!("{file}: line {} is loaded as a row, but may be units; if so, take it out of the file", self.doubtful_units?);
+        Some(Question { text, choices: Vec::new() })
     }
 
     pub(crate) fn describe(&self) -> String {

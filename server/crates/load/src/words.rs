@@ -13,7 +13,11 @@ const PLACEHOLDERS: &str = "unknown absent missing pending tbc tbd tba undisclos
     nd bdl dnf dnq dsq nil";
 const UNITS: &str = "mm cm km nm µm ft mi kg mg µg lb lbs oz ml ms µs ns sec min hr hrs kw mw gw wh kwh mwh gwh kv mv hz khz mhz ghz hpa \
     kpa mpa bar mbar psi ppm ppb mol mmol rpm mph db deg degc degf kb mb gb tb kcal kj eur usd gbp chf jpy cny cad aud sek nok dkk pln \
-    czk mio mrd percent seconds minutes hours days years metres meters tonnes tons litres liters degrees thousands millions persons";
+    czk mio mrd percent seconds minutes hours days years metres meters tonnes tons litres liters degrees thousands millions persons \
+    μm μg μs kva kvar mah dbm kbps mbps gbps kib mib gib bytes inr krw brl mxn nzd zar huf mn bn pct pcs pieces stk stück count \
+    months weeks celsius kelvin fahrenheit euro euros dollars miles feet inches grams utc gmt yyyy yy dd hh ss jjjj tt";
+/// What may stand at the beginning of a row of units.
+const UNIT_LABELS: &str = "unit units uom einheit einheiten unité unités unidad unidades unità eenheid enhet jednostka 単位 单位";
 /// Units that may as well be grades or initials.
 const UNIT_LETTERS: &str = "m s g h l t A C F J K N V W";
 const TOTALS: &str = "total totals subtotal sum summe gesamt insgesamt gesamtsumme zwischensumme totale totaal totalt suma razem celkem \
@@ -58,6 +62,10 @@ pub(crate) fn is_placeholder(cell: &str) -> bool {
     matches!(&words_of(cell)[..], [word] if is_in(PLACEHOLDERS, word))
 }
 
+pub(crate) fn is_unit_label(cell: &str) -> bool {
+    matches!(&words_of(cell)[..], [word] if is_in(UNIT_LABELS, word)) && !cell.contains(char::is_numeric)
+}
+
 /// Whether these cells, of which none is empty, can only be units.
 pub(crate) fn are_units(cells: &[&str]) -> bool {
     let is_bracketed = |cell: &&str| cell.starts_with(['(', '[']) && cell.ends_with([')', ']']) && !is_placeholder(cell);
@@ -65,7 +73,8 @@ pub(crate) fn are_units(cells: &[&str]) -> bool {
         let parts = || cell.split(|letter: char| !letter.is_alphabetic()).filter(|part| !part.is_empty());
         let is_known = |part: &str| is_in(UNITS, &part.to_lowercase()) || is_in(UNIT_LETTERS, part) || part == "in";
         let is_measured = cell.starts_with(|first: char| first.is_ascii_digit() || "<>~".contains(first));
-        let has_sign = cell.contains(['%', '‰', '°', '€', '$', '£', '¥']) && !cell.contains(|digit| ('1'..='9').contains(&digit));
+        let has_sign =
+            cell.contains(['%', '‰', '°', '€', '$', '£', '¥', '₹', '₩', '℃']) && !cell.contains(|digit| ('1'..='9').contains(&digit));
         // Brackets may as well hold a remark, such as `(withdrawn)`.
         let is_explained = is_bracketed(cell) && (cell.contains("000") || parts().any(|part| is_known(part) || part == "per"));
         is_explained || has_sign || (!is_measured && cell.len() > 1 && parts().next().is_some() && parts().all(is_known))

@@ -232,6 +232,27 @@ fn a_skipped_line_that_may_be_a_row_gets_a_warning() {
 }
 
 #[test]
+fn a_row_of_units_is_skipped_and_one_that_may_be_gets_a_warning() {
+    for (row, is_skipped, is_doubtful) in [
+        (",,$,", true, false),
+        (",pcs,₹,yyyy-mm-dd", true, false),
+        ("-,kg,EUR,-", true, false),
+        ("[-],[kg],[EUR],[-]", true, false),
+        ("Unit:,crates,EUR,", true, false),
+        (",crates,EUR,", false, true),
+        ("text,kg,EUR,", false, true),
+        ("Unit,unknown,,", false, false),
+        ("Unit 7,none yet,,", false, false),
+        ("Ulm,kg,2.5,", false, false),
+        ("-,-,-,-", false, false),
+    ] {
+        let found = load(format!("name,qty,price,day\n{row}\nKöln,1200,12.5,2024-03-25\nBonn,3,1234.75,2024-04-02\n")).unwrap();
+        let says = |part: &str, text: &str| found[part].to_string().contains(text);
+        assert_eq!((says("skipped", "2: Units"), says("warnings", "may be units")), (is_skipped, is_doubtful), "{row}: {found}");
+    }
+}
+
+#[test]
 fn every_line_that_is_skipped_is_named() {
     let report = "Sales,\n\nshop,n\n,EUR\nA,1\nB,2\nTotal,3\n\nSource: us,\n";
     assert_all(
