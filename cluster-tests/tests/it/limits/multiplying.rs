@@ -14,8 +14,10 @@ fn assert_refused(node: &TestNode, target: &str, body: &Value, reason: &str) {
 fn tokens_that_multiply_are_refused_wherever_a_client_has_them_made() {
     let node = TestNode::start(NODE, "multiplied-tokens");
     let filters: Vec<&str> = std::iter::repeat_n("keyword_repeat", 40).chain(["unique"]).collect();
-    let analysis = json!({"analyzer": {"doubling": {"tokenizer": "whitespace", "filter": filters}, "keeping": {"tokenizer": "whitespace", "filter": filters[..40]}}});
-    let fields = json!({"t": {"type": "text", "analyzer": "doubling"}, "all": {"type": "text", "analyzer": "keeping"}, "plain": {"type": "text"}, "q": {"type": "percolator"}});
+    let with = |filters: &[&str]| json!({"tokenizer": "whitespace", "filter": filters});
+    let analysis = json!({"analyzer": {"doubling": with(&filters), "keeping": with(&filters[..40])}});
+    let text = |analyzer: &str| json!({"type": "text", "analyzer": analyzer});
+    let fields = json!({"t": text("doubling"), "all": text("keeping"), "plain": {"type": "text"}, "q": {"type": "percolator"}});
     node.must(200, "PUT", "/s", Some(&json!({"settings": {"analysis": analysis}, "mappings": {"properties": fields}})));
     node.must(201, "PUT", "/s/_doc/1?refresh=true", Some(&json!({"plain": "ferry", "q": {"match_all": {}}})));
     for (target, body) in [

@@ -9,8 +9,8 @@ const DIALLED: [&str; 5] = ["mobile", "cell", "contact", "account", "card"];
 const PHONES: [&str; 5] = ["phone", "telephone", "tel", "telefon", "fax"];
 /// What may be joined to the word, as in `appversion`.
 const VERSIONED: [&str; 12] = ["", "app", "api", "os", "sw", "fw", "build", "file", "product", "software", "firmware", "programm"];
-const AMOUNTS: &str = "price cost amount total sum balance fee rate value weight debit credit profit tax payment hour preis betrag prix precio \
-                       salary salaries income revenue sales budget population inhabitant employee visitor view";
+const AMOUNTS: &str = "price cost amount total sum balance fee rate value weight debit credit profit tax payment hour preis betrag prix \
+                       precio salary salaries income revenue sales budget population inhabitant employee visitor view";
 const COORDINATES: &str = "lat latitude lon lng longitude";
 const BIRTHS: [&str; 5] = ["birth", "born", "dob", "birthday", "birthdate"];
 const DEADLINES: [&str; 7] = ["expiry", "expires", "expiration", "maturity", "due", "until", "deadline"];
