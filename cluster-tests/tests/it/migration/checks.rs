@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_cluster_tests::client::Request;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
+const AUTO_CREATE: &str = "action.auto_create_index";
+
 fn one_index(old: &TestNode) {
     create(old, "a", 1, 0);
     write(old, "a", 0..30, "first");
@@ -25,6 +27,14 @@ fn make_anew(old: &TestNode) {
     old.must(200, "DELETE", "/a", None);
     create(old, "a", 1, 0);
     old.must(201, "PUT", "/a/_doc/only", Some(&json!({})));
+}
+
+fn set_auto_create(old: &TestNode, level: &str, value: &str) {
+    old.must(200, "PUT", "/_cluster/settings", Some(&json!({level: {AUTO_CREATE: value}})));
+}
+
+fn auto_create(old: &TestNode, level: &str) -> String {
+    old.must(200, "GET", "/_cluster/settings?flat_settings=true", None)[level][AUTO_CREATE].as_str().unwrap_or_default().to_owned()
 }
 
 fn wait_until_given_way(node: &TestNode) {
@@ -136,12 +146,18 @@ fn the_fence_is_lifted_without_tandem_which_gives_way_when_it_returns() {
     let (old, mut node) = moved("", |old| {
         one_index(old);
         old.must(200, "PUT", "/a/_settings", Some(&json!({"gc_deletes": "5m"})));
-        old.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"action.auto_create_index": "-secret*,+*"}})));
+        set_auto_create(old, "persistent", "-secret*,+*");
+        set_auto_create(old, "transient", "true");
         before = settings(old);
     });
     node.kill();
     migrate(&old.node, 4, &["unfence"]);
     assert!(!takes_writes(&old.node));
+    old.node.must(404, "POST", "/tomorrow/_doc", Some(&json!({})));
+    let fenced = auto_create(&old.node, "persistent");
+    set_auto_create(&old.node, "persistent", &fenced.replace(",-*,", ",+audit*,-*,"));
+    migrate(&old.node, 1, &["unfence", "--yes"]);
+    set_auto_create(&old.node, "persistent", &fenced);
     for _ in 0..2 {
         migrate(&old.node, 0, &["unfence", "--yes"]);
         assert_eq!(settings(&old.node), before);
@@ -169,8 +185,15 @@ fn an_alias_that_has_left_the_migration_stops_a_rollback() {
     swap("a-1", "b");
     assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("the alias [a] cannot go back: it leads to [b]"));
     old.node.must(200, "GET", "/a-1/_alias/a", None);
+    // The fence of new names outlasts a value that overrides it, and the loss of its record. A person's rule outlasts the fence.
+    set_auto_create(&old.node, "transient", "true");
+    old.node.must(200, "DELETE", "/_ingest/pipeline/tandem-fence-*", None);
     swap("b", "a-2");
+    eventually(LIMIT, "the transient value is fenced", || auto_create(&old.node, "transient") != "true");
+    old.node.must(404, "POST", "/a-3/_doc", Some(&json!({})));
+    set_auto_create(&old.node, "persistent", &format!("-secret*,{}", auto_create(&old.node, "persistent")));
     migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(["persistent", "transient"].map(|level| auto_create(&old.node, level)), ["-secret*,+*", "true"]);
     assert!(takes_writes(&old.node) && !takes_writes(&node));
 }
 

@@ -31,6 +31,7 @@ pub mod lifecycle;
 pub mod lineage;
 pub mod lost_parts;
 pub mod migration;
+pub mod name_fence;
 pub mod nesting;
 pub mod node_filters;
 pub mod notifications;

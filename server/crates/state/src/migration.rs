@@ -187,8 +187,8 @@ pub struct Wave {
 pub struct FenceRecord {
     /// The indices, by their names there.
     pub indices: BTreeMap<String, FencedIndex>,
-    /// The fence of new names.
-    pub names: Option<FencedNames>,
+    /// Whether a [fence of new names](crate::name_fence) may stand. Only then does lifting need the cluster settings.
+    pub fences_names: bool,
     /// Whether a person has begun to lift the fence. The migration then gives way.
     pub is_lifted: bool,
 }
@@ -202,17 +202,6 @@ pub struct FencedIndex {
     pub settings: Map<String, Value>,
 }
 
-/// The setting `action.auto_create_index` of a [`FenceRecord`].
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct FencedNames {
-    /// `persistent` or `transient`.
-    pub scope: String,
-    /// Its value under the fence.
-    pub rule: String,
-    /// Its value before; null if it was not set.
-    pub former: Value,
-}
-
 impl FenceRecord {
     /// Reads the record from its pipeline.
     pub fn from_pipeline(pipeline: &Value) -> Option<Self> {
@@ -223,21 +212,6 @@ impl FenceRecord {
     pub fn to_pipeline(&self) -> Value {
         let description = serde_json::to_string(self).unwrap_or_default();
         Value::from_iter([("description", Value::from(description)), ("processors", Value::Array(Vec::new()))])
-    }
-}
-
-impl FencedNames {
-    /// The setting.
-    pub const KEY: &'static str = "action.auto_create_index";
-
-    /// Returns its value in the flat answer of `GET /_cluster/settings`.
-    pub fn value_in<'a>(&self, settings: &'a Value) -> &'a Value {
-        &settings[&self.scope][Self::KEY]
-    }
-
-    /// Returns the body of a `PUT /_cluster/settings` that gives it a value.
-    pub fn update(&self, value: Value) -> Value {
-        Value::from_iter([(self.scope.as_str(), Value::from_iter([(Self::KEY, value)]))])
     }
 }
 

@@ -8,11 +8,10 @@ use super::survey::{self, OldIndex, Survey, Update, counterpart, is_name_pattern
 use crate::Method;
 use serde_json::{Map, Value};
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
-use tandem_common::{Error, Result, pattern};
+use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
-use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, FencedNames, Migration, Phase};
-
-const SETTINGS: &str = "/_cluster/settings?flat_settings=true";
+use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, Migration, Phase};
+use tandem_state::name_fence::{self, Selections};
 
 fn path(started_millis: i64) -> String {
     format!("/_ingest/pipeline/{FENCE_RECORD}{started_millis}")
@@ -80,32 +79,61 @@ pub(super) async fn raise(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> 
 
 #[tandem_common::boxed]
 async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Result<()> {
-    let (connection, migration, stored) = (&work.connection, &*work.migration, read(work, work.migration.started_millis).await?);
+    let (connection, migration) = (&work.connection, &*work.migration);
+    // A person marks the record before the names are freed, so in this order they are not fenced again.
+    let settings = read_settings(work).await;
+    let stored = read(work, migration.started_millis).await?;
     // Only a new cut-over overrules a person.
     if stored.as_ref().is_some_and(|record| record.is_lifted) && migration.phase != Phase::StoppingWrites {
         return Ok(());
     }
     let mut record = FenceRecord { is_lifted: false, ..stored.clone().unwrap_or_default() };
     note_indices(&mut record, old, migration, strays);
-    let query = if record.names.is_none() { "&include_defaults=true" } else { "" };
-    let settings = connection.fetch(&format!("{SETTINGS}{query}")).await;
-    if let (None, Ok(settings)) = (&record.names, &settings) {
-        record.names = fenced_names(&migration.patterns, settings);
-    }
+    record.fences_names |= settings.is_ok();
     if stored.as_ref() != Some(&record) {
         connection.json(Method::PUT, &path(migration.started_millis), Some(&record.to_pipeline())).await?;
     }
     let blocks: Vec<Update> = strays.iter().map(|there| there.lacking(&write_block())).collect();
     survey::put_settings(connection, blocks).await?;
-    let settings = settings?;
-    match &record.names {
-        Some(names) if *names.value_in(&settings) == names.former => {
-            connection.json(Method::PUT, SETTINGS, Some(&names.update(names.rule.as_str().into()))).await.map(drop)
+    let selections = selections(work).await?;
+    change_names(work, &settings?, |settings| name_fence::raising(settings, &selections)).await
+}
+
+/// Reads the cluster settings. The defaults are long, and matter only while no persistent value replaces them.
+#[tandem_common::boxed]
+async fn read_settings(work: &Work<'_>) -> Result<Value> {
+    let settings = work.connection.fetch(name_fence::PATH).await?;
+    if !settings["persistent"][name_fence::KEY].is_null() {
+        return Ok(settings);
+    }
+    work.connection.fetch(&format!("{}&include_defaults=true", name_fence::PATH)).await
+}
+
+/// Returns the patterns of this migration, and of the finished waves whose fences are to stand.
+#[tandem_common::boxed]
+async fn selections(work: &Work<'_>) -> Result<Selections> {
+    let mut selections = Selections::from([(work.migration.started_millis, work.migration.patterns.clone())]);
+    for wave in &work.migration.ledger.finished {
+        if read_if_allowed(work, wave.started_millis).await?.is_some_and(|record| !record.is_lifted) {
+            selections.insert(wave.started_millis, wave.patterns.clone());
         }
-        Some(names) if *names.value_in(&settings) != names.rule.as_str() => {
-            Err(Error::illegal_argument(format!("[{}] was changed there; set it to [{}]", FencedNames::KEY, names.rule)))
-        }
-        _ => Ok(()),
+    }
+    for patterns in selections.values_mut() {
+        patterns.retain(|one| is_name_pattern(one.strip_prefix('-').unwrap_or(one)));
+    }
+    Ok(selections)
+}
+
+/// Sends the update that the settings lack, and fails if they still lack one then.
+async fn change_names(work: &Work<'_>, settings: &Value, lacking: impl Fn(&Value) -> Result<Option<Value>>) -> Result<()> {
+    let Some(update) = lacking(settings)? else { return Ok(()) };
+    if work.connection.json(Method::PUT, name_fence::PATH, Some(&update)).await?["acknowledged"] != true {
+        return Err(Error::Timeout { reason: format!("not every node of the old cluster has taken [{}]", name_fence::KEY) });
+    }
+    let now = read_settings(work).await?;
+    match lacking(&now)? {
+        Some(_) => Err(failed(format!("the old cluster has not kept the change of [{}]", name_fence::KEY))),
+        None => Ok(()),
     }
 }
 
@@ -127,6 +155,8 @@ pub(super) async fn note_ahead(work: &Work<'_>, name: &str, mut fenced: FencedIn
 }
 
 fn note_indices(record: &mut FenceRecord, old: &Survey, migration: &Migration, strays: &[&OldIndex]) {
+    // The block of a stray index is taken for ours if the record that would tell was deleted.
+    let is_lost = record.indices.is_empty() && migration.phase != Phase::StoppingWrites;
     record.indices.retain(|name, fenced| {
         migration.ledger.creating.contains_key(name) || old.values().any(|there| there.name == *name && there.target.uuid == fenced.uuid)
     });
@@ -137,54 +167,10 @@ fn note_indices(record: &mut FenceRecord, old: &Survey, migration: &Migration, s
         }
     }
     for there in strays {
-        let settings = Map::from_iter([(BLOCKS_WRITE.key.to_owned(), there.target.settings[BLOCKS_WRITE.key].clone())]);
+        let block = if is_lost { Value::Null } else { there.target.settings[BLOCKS_WRITE.key].clone() };
+        let settings = Map::from_iter([(BLOCKS_WRITE.key.to_owned(), block)]);
         record.indices.entry(there.name.clone()).or_insert_with(|| FencedIndex { uuid: there.target.uuid.clone(), settings });
     }
-}
-
-/// Returns the fence for a cluster with these settings; `None` if no write creates an index there anyway. Pure.
-fn fenced_names(patterns: &[String], settings: &Value) -> Option<FencedNames> {
-    let scope = if settings["transient"][FencedNames::KEY].is_null() { "persistent" } else { "transient" };
-    let in_force = [scope, "defaults"].into_iter().find_map(|scope| settings[scope][FencedNames::KEY].as_str()).unwrap_or("true");
-    Some(FencedNames { scope: scope.to_owned(), rule: rule(patterns, in_force)?, former: settings[scope][FencedNames::KEY].clone() })
-}
-
-/// Returns a pattern, and its form for date math: OpenSearch matches `<logs-{now/d}>` before it resolves it. Pure.
-fn with_date_math(pattern: &str) -> [String; 2] {
-    [pattern.to_owned(), format!("<{pattern}>")]
-}
-
-/// Returns an `action.auto_create_index` that refuses the selected names, and allows no name that `former` refuses. Its first pattern that
-/// matches decides. Pure.
-fn rule(patterns: &[String], former: &str) -> Option<String> {
-    let former: Vec<&str> = match former {
-        "false" => return None,
-        "true" => vec!["+*"],
-        list => list.split(',').map(str::trim).filter(|one| !one.is_empty()).collect(),
-    };
-    let as_before = |exempt: String| {
-        let mut rules = Vec::new();
-        for one in &former {
-            let (sign, bare) = (if one.starts_with('-') { '-' } else { '+' }, one.trim_start_matches(['-', '+']));
-            if pattern::matches(bare, &exempt) {
-                rules.push(format!("{sign}{exempt}"));
-                break;
-            }
-            rules.extend(pattern::matches(&exempt, bare).then(|| format!("{sign}{bare}")));
-        }
-        rules
-    };
-    let excluded = patterns.iter().filter_map(|one| one.strip_prefix('-')).filter(|one| is_name_pattern(one));
-    let mut rules: Vec<String> = excluded.flat_map(with_date_math).flat_map(as_before).collect();
-    let (dotted, others): (Vec<&String>, Vec<&String>) =
-        patterns.iter().filter(|one| is_name_pattern(one)).partition(|one| one.starts_with('.'));
-    rules.extend(dotted.iter().flat_map(|one| with_date_math(one)).map(|one| format!("-{one}")));
-    if others.iter().any(|one| one.starts_with('*')) {
-        rules.extend(with_date_math(".*").into_iter().flat_map(as_before));
-    }
-    rules.extend(others.iter().flat_map(|one| with_date_math(one)).map(|one| format!("-{one}")));
-    rules.extend(former.iter().map(|one| (*one).to_owned()));
-    Some(rules.join(","))
 }
 
 /// Gives the old cluster back all that the fence and the blocks have replaced, and deletes the record.
@@ -204,52 +190,17 @@ pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
     }
     survey::put_settings(connection, updates).await?;
     super::creating::let_templates_rule(work).await?;
-    let Some(record) = record else { return Ok(()) };
-    if let Some(names) = &record.names {
-        let settings = connection.fetch(SETTINGS).await?;
-        if *names.value_in(&settings) == names.rule.as_str() {
-            connection.json(Method::PUT, SETTINGS, Some(&names.update(names.former.clone()))).await?;
-        }
+    match connection.fetch(name_fence::PATH).await {
+        // A user who may not read the settings has not changed them either.
+        Err(error) if is_lasting(&error) && !record.as_ref().is_some_and(|record| record.fences_names) => {}
+        settings => change_names(work, &settings?, |settings| name_fence::lifting(settings, &[migration.started_millis])).await?,
+    }
+    if record.is_none() {
+        return Ok(());
     }
     // A record that stays describes the settings as they are.
     match connection.json(Method::DELETE, &path(migration.started_millis), None).await {
         Err(error) if !is_lasting(&error) => Err(error),
         _ => Ok(()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_rule_refuses_the_selected_names_and_leaves_the_others_as_they_were() {
-        for (patterns, former, expected) in [
-            (&["logs-*", "a"][..], "true", Some("-logs-*,-<logs-*>,-a,-<a>,+*")),
-            (&["*", "-old*", ".mine"][..], "true", Some("+old*,+<old*>,-.mine,-<.mine>,+.*,+<.*>,-*,-<*>,+*")),
-            (&["*", "-old*"][..], ".watches,+old-1,-*", Some("+old-1,-old*,-<old*>,+.watches,-.*,-<.*>,-*,-<*>,.watches,+old-1,-*")),
-            (&["*"][..], "false", None),
-        ] {
-            let patterns: Vec<String> = patterns.iter().map(|one| (*one).to_owned()).collect();
-            assert_eq!(rule(&patterns, former).as_deref(), expected, "{patterns:?} over {former}");
-        }
-    }
-
-    #[test]
-    fn a_name_with_date_math_is_fenced_as_the_name_that_it_stands_for() {
-        for (patterns, name, is_allowed) in [
-            (&["logs-*"][..], "<logs-{now/d}>", false),
-            (&["logs-*"][..], "<other-{now/d}>", true),
-            (&["*-prod"][..], "<{now/d}-prod>", false),
-            (&["a"][..], "<a>", false),
-            (&["a"][..], "<a-{now/d}>", true),
-            (&["*", "-old*"][..], "<old-{now/d}>", true),
-            (&["*"][..], "<.history-{now/d}>", true),
-        ] {
-            let patterns: Vec<String> = patterns.iter().map(|one| (*one).to_owned()).collect();
-            let rules = rule(&patterns, "true").unwrap_or_default();
-            let first = rules.split(',').find(|one| pattern::matches(one.trim_start_matches(['-', '+']), name));
-            assert_eq!(first.map(|one| one.starts_with('+')), Some(is_allowed), "{name} under {rules}");
-        }
     }
 }

@@ -12,7 +12,8 @@ use tandem_common::{Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::definitions::{Definitions, Kind};
-use tandem_state::migration::{FencedNames, selects_index};
+use tandem_state::migration::selects_index;
+use tandem_state::name_fence;
 
 /// Kinds and names that a plan has items for.
 type Planned<'a> = BTreeSet<(&'a str, &'a str)>;
@@ -132,7 +133,7 @@ async fn settings(state: &ClusterState, connection: &Connection, planned: &Plann
     for (key, value) in cluster_settings::read(connection).await? {
         let is_alike =
             planned.contains(&(cluster_settings::KIND, key.as_str())) || cluster_settings::value_here(state, &key) == Some(value);
-        let is_fence = is_fenced && key == FencedNames::KEY;
+        let is_fence = is_fenced && key == name_fence::KEY;
         names.extend((!is_alike && !is_fence).then_some(key));
     }
     Ok(vec![LeftBehind::named("cluster_settings", names, "set those that you need here")])

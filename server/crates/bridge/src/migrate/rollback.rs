@@ -92,9 +92,10 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     }
     let known = present_names(&work.services.cluster.state(), work.migration);
     let (old, _) = check(work).await?;
+    // Lifting needs the record, which a person may have deleted.
+    fence::raise(work, &old).await?;
     if present_names(&work.services.cluster.state(), work.migration) != known || !work.migration.ledger.creating.is_empty() {
         // Whether a new index has a block of its own is committed before it gets that of the rollback.
-        fence::raise(work, &old).await?;
         return Ok(Attempt::Waiting(String::new()));
     }
     require_writable(work).await?;

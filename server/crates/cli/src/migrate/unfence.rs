@@ -7,11 +7,12 @@ use crate::api::{Api, segment};
 use crate::output::Output;
 use crate::plan::{Consent, Plan};
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::process::ExitCode;
 use tandem_common::{Error, Result};
-use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, FencedNames};
+use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex};
+use tandem_state::name_fence;
 
-const SETTINGS: &str = "/_cluster/settings?flat_settings=true";
 /// The default pipeline of a fenced index.
 const FENCE: &str = "tandem-fence";
 const BLOCK: &str = "index.blocks.write";
@@ -21,7 +22,9 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
     let found = api.get(&format!("/_ingest/pipeline/{FENCE_RECORD}*")).await.or_else(null_if_missing)?;
     let mut records: Vec<(String, FenceRecord)> =
         entries(&found).filter_map(|(id, pipeline)| Some((id.to_owned(), FenceRecord::from_pipeline(pipeline)?))).collect();
-    if records.is_empty() {
+    let (ids, fences_names): (Vec<String>, bool) =
+        (records.iter().map(|(id, _)| id.clone()).collect(), records.iter().any(|(_, record)| record.fences_names));
+    if records.is_empty() && name_fence::standing(&settings(api, fences_names).await?)?.is_empty() {
         return Err(Error::ResourceNotFound { reason: format!("{} keeps no record of a fence; is it the old cluster?", api.url()) });
     }
     // A later fence has replaced the settings of an earlier one.
@@ -29,7 +32,7 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
     let names: Vec<String> = records.iter().flat_map(|(_, record)| record.indices.keys().cloned()).collect();
     let steps = vec![
         format!("Give these indices of {} their settings back: {}", api.url(), names.join(", ")),
-        format!("Give [{}] its value back", FencedNames::KEY),
+        format!("Remove Tandem's rules from [{}]", name_fence::KEY),
     ];
     let warning = "The writes that Tandem has not pushed are missing here. If it still runs, it takes writes until it sees this.";
     if !consent.is_given(&Plan { steps, warnings: vec![warning.to_owned()], ..Plan::default() }, output)? {
@@ -41,7 +44,17 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
             templates.push(id);
         }
     }
+    let mut lost: Vec<String> =
+        Box::pin(free_names(api, fences_names)).await?.iter().map(|start| format!("{FENCE_RECORD}{start}")).collect();
+    lost.retain(|id| !ids.contains(id));
     Box::pin(require_none_fenced(api)).await?;
+    if !lost.is_empty() {
+        let reason = format!(
+            "new names are free, but the records [{}] were deleted, so their indices keep their settings; reset their [{BLOCK}]",
+            lost.join(", ")
+        );
+        return Err(Error::IllegalState { reason });
+    }
     if !templates.is_empty() {
         let reason = format!(
             "{} takes writes again, but this user may not delete the index templates [{}]; if one exists, it overrules the other \
@@ -53,6 +66,26 @@ pub(super) async fn run(api: &Api, consent: &Consent, output: Output) -> Result<
     }
     output.print_line(&Value::from_iter([("indices", names)]), &format!("{} takes writes again.", api.url()));
     Ok(ExitCode::SUCCESS)
+}
+
+/// Reads the cluster settings. A user need not be allowed to, unless a record says that names are fenced.
+async fn settings(api: &Api, fences_names: bool) -> Result<Value> {
+    api.get(name_fence::PATH)
+        .await
+        .or_else(|error| if !fences_names && matches!(error.status(), 400..=405) { Ok(Value::Null) } else { Err(error) })
+}
+
+/// Lifts all fences of new names, and returns the starts of their migrations.
+async fn free_names(api: &Api, fences_names: bool) -> Result<Vec<i64>> {
+    let before = settings(api, fences_names).await?;
+    let starts = name_fence::standing(&before)?;
+    if let Some(update) = name_fence::lifting(&before, &starts)? {
+        put(api, name_fence::PATH, &update).await?;
+        if !name_fence::standing(&api.get(name_fence::PATH).await?)?.is_empty() {
+            return Err(Error::IllegalState { reason: format!("[{}] still has a fence; repeat the command", name_fence::KEY) });
+        }
+    }
+    Ok(starts)
 }
 
 /// Fails if an index that should take writes still has a fence. A user who may not list the indices relies on the records.
@@ -88,7 +121,7 @@ fn null_if_missing(error: Error) -> Result<Value> {
     if error.status() == 404 { Ok(Value::Null) } else { Err(error) }
 }
 
-/// Lifts one fence. Returns whether its template is known to be gone.
+/// Lifts the fence of the indices of one record. Returns whether its template is known to be gone.
 async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<bool> {
     let (path, record) = (format!("/_ingest/pipeline/{}", segment(id)), FenceRecord { is_lifted: true, ..record });
     put(api, &path, &record.to_pipeline()).await?;
@@ -96,13 +129,7 @@ async fn lift(api: &Api, id: &str, record: FenceRecord) -> Result<bool> {
     for (name, fenced) in &record.indices {
         restore(api, name, fenced).await?;
     }
-    if let Some(names) = &record.names {
-        let settings = api.get(SETTINGS).await?;
-        if *names.value_in(&settings) == names.rule.as_str() {
-            put(api, SETTINGS, &names.update(names.former.clone())).await?;
-        }
-    }
-    put(api, &path, &FenceRecord { is_lifted: true, ..FenceRecord::default() }.to_pipeline()).await?;
+    put(api, &path, &FenceRecord { indices: BTreeMap::new(), ..record }.to_pipeline()).await?;
     Ok(is_template_gone)
 }
 
