@@ -47,6 +47,9 @@ pub struct Mark {
     pub gap: Option<Gap>,
     /// Whether the shards were read at one instant. Otherwise each is at a checkpoint of its own, at most an interval apart.
     pub is_moment: bool,
+    /// The interval of the archive, by which a reader judges a silence after this mark; 0 if it is not known.
+    #[serde(default)]
+    pub interval_millis: u32,
     /// The feature level of the cluster. One below it cannot restore the mark.
     pub feature_level: u32,
     /// The cluster state that it was made from.

@@ -6,7 +6,7 @@ use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_common::{Error, Result};
 
-/// For how long after the newest mark a cluster may just have been idle.
+/// For how long after the newest mark a cluster may just have been idle, besides an interval.
 pub(crate) const IDLE_MILLIS: i64 = 62_000;
 /// How far the clocks of two clusters may differ.
 pub(super) const SKEW_MILLIS: i64 = 5_000;
@@ -20,6 +20,8 @@ pub struct Extent {
     pub oldest: MarkId,
     /// The last.
     pub newest: MarkId,
+    /// The interval that the last one names.
+    pub interval_millis: u32,
 }
 
 impl Extent {
@@ -31,19 +33,28 @@ impl Extent {
         while let Some(later) = shelf.marks_of_hour(newest.hour() + 1).await?.pop() {
             newest = later;
         }
-        let floor = match shelf.mark(newest).await {
-            Ok(mark) => mark.floor,
+        let (floor, interval_millis) = match shelf.mark(newest).await {
+            Ok(mark) => (mark.floor, mark.interval_millis),
             // Earlier marks may be whole. If one has expired, its restore names what is gone.
-            Err(Error::Corrupt { .. }) => None,
+            Err(Error::Corrupt { .. }) => (None, 0),
             Err(error) => return Err(error),
         };
         let first = shelf.full_marks().await?.first().copied();
-        Ok(Some(Extent { oldest: floor.or(first).unwrap_or(newest), newest }))
+        Ok(Some(Extent { oldest: floor.or(first).unwrap_or(newest), newest, interval_millis }))
     }
 
     /// Whether a time is within it, or so soon after it that the cluster may have been idle.
     pub(super) fn covers(self, millis: i64) -> bool {
-        (self.oldest.at_millis..=self.newest.at_millis.saturating_add(IDLE_MILLIS)).contains(&millis)
+        (self.oldest.at_millis..=self.newest.at_millis.saturating_add(self.idle_millis())).contains(&millis)
+    }
+
+    /// Whether the newest mark is so young at a time that its cluster seems to run.
+    pub(super) fn is_live_at(self, millis: i64) -> bool {
+        millis.saturating_sub(self.newest.at_millis) < 2 * self.idle_millis()
+    }
+
+    fn idle_millis(self) -> i64 {
+        IDLE_MILLIS + i64::from(self.interval_millis)
     }
 
     /// Describes it for a message.
@@ -119,5 +130,25 @@ impl Extent {
         let found = listed.into_iter().filter(|id| id.number == number && number >= self.oldest.number).max();
         let (timeline, first, last) = (&shelf.timeline, self.oldest.number, self.newest.number);
         found.ok_or_else(|| refusal(format!("timeline [{timeline}] has no mark [{number}]; its marks go from [{first}] to [{last}]")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_longer_interval_explains_a_longer_silence() {
+        let mark = MarkId { number: 1, at_millis: 0, tag: 0, is_full: true };
+        for (interval_millis, seconds, covers, is_live) in [
+            (1_000, 60, true, true),
+            (1_000, 100, false, true),
+            (1_000, 300, false, false),
+            (300_000, 300, true, true),
+            (300_000, 800, false, false),
+        ] {
+            let (extent, millis) = (Extent { oldest: mark, newest: mark, interval_millis }, seconds * 1_000);
+            assert_eq!((extent.covers(millis), extent.is_live_at(millis)), (covers, is_live), "{interval_millis} {seconds}");
+        }
     }
 }

@@ -3,7 +3,7 @@
 //! A timeline that has taken the place of another is followed. Where two clusters have written side by side, only a person knows which is
 //! the real one.
 
-use super::reach::{Extent, IDLE_MILLIS, SKEW_MILLIS};
+use super::reach::{Extent, SKEW_MILLIS};
 use super::{READS_MAX, refusal};
 use crate::format::{Shelf, Timeline};
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub fn own_timeline(state: &ClusterState) -> Option<&str> {
 impl Line {
     async fn read(shelf: &Shelf) -> Result<Line> {
         let (record, extent) = (shelf.describe().await?, Extent::of(shelf).await?);
-        let is_live = extent.is_some_and(|extent| clock::wall_millis().saturating_sub(extent.newest.at_millis) < 2 * IDLE_MILLIS);
+        let is_live = extent.is_some_and(|extent| extent.is_live_at(clock::wall_millis()));
         Ok(Line { record, extent, is_live })
     }
 
@@ -182,7 +182,7 @@ mod tests {
             key_id: String::new(),
             parent: parent.map(|(timeline, cause)| Parent { timeline: timeline.into(), cause }),
         };
-        Line { record, extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to) }), is_live: to == NOW }
+        Line { record, extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to), interval_millis: 0 }), is_live: to == NOW }
     }
 
     fn chosen(lines: Vec<Line>, minute: Option<i64>, own: Option<&str>) -> String {

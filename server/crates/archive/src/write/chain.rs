@@ -25,11 +25,15 @@ pub(super) struct Chain {
     pub(super) floor: Option<MarkId>,
     /// Whether this writer has written a mark. Its first is a full one, by which a rival notices it.
     has_written: bool,
+    /// Whether the newest mark is a moment.
+    is_moment: bool,
+    /// The interval that it names.
+    interval_millis: u32,
     /// The last time at which the cluster was seen to be as the newest mark says.
     held_until_millis: i64,
     /// The cluster state at that time.
     held_state: Option<StatePosition>,
-    /// The last time at which the cluster was seen to be as a mark with every index says.
+    /// The last time at which the cluster was seen to be as a moment with every index says.
     whole_until_millis: Option<i64>,
     gaps: Vec<(i64, i64, String)>,
 }
@@ -67,6 +71,11 @@ impl Chain {
         catalogue.changes_from(&self.catalogue) == Changes::default()
     }
 
+    /// Whether the newest mark may stand for an idle time: a restore to a time needs a moment, and readers go by its interval.
+    pub(super) fn may_rest(&self, interval: Duration) -> bool {
+        self.is_moment && u128::from(self.interval_millis) == interval.as_millis()
+    }
+
     /// Whether the time before `view` is a gap. An equal catalogue does not rule that out: an index may have come and gone meanwhile.
     pub(super) fn has_missed(&self, view: &View, catalogue: &Catalogue, interval: Duration) -> bool {
         let silence = Duration::from_millis(u64::try_from(view.at_millis.saturating_sub(self.held_until_millis)).unwrap_or(0));
@@ -77,7 +86,7 @@ impl Chain {
     /// Records that the cluster was still as the newest mark says.
     pub(super) fn note_held(&mut self, at_millis: i64, state: Option<StatePosition>) {
         (self.held_until_millis, self.held_state) = (at_millis, state);
-        if self.catalogue.is_whole() {
+        if self.is_moment && self.catalogue.is_whole() {
             self.whole_until_millis = Some(at_millis);
         }
     }
@@ -112,6 +121,7 @@ impl Chain {
             floor,
             gap,
             is_moment: confirmed.is_moment,
+            interval_millis: u32::try_from(config.interval.as_millis()).unwrap_or(u32::MAX),
             feature_level: state.feature_level,
             state: state.position(),
             changes,
@@ -132,6 +142,7 @@ impl Chain {
     fn move_to(&mut self, mark: &Mark, catalogue: Catalogue) {
         self.newest_full = if mark.id.is_full { Some(mark.id) } else { mark.previous_full };
         (self.newest, self.floor, self.catalogue) = (Some(mark.id), mark.floor, catalogue);
+        (self.is_moment, self.interval_millis) = (mark.is_moment, mark.interval_millis);
         self.note_held(mark.id.at_millis, mark.state.clone());
     }
 

@@ -161,7 +161,8 @@ impl Writer {
         }
         // After a failure only a new mark shows that the repository is back, and replaces one that has landed all the same.
         let is_recent = self.obstacle.is_none() && self.written_at.is_some_and(|at| clock::now() <= at + IDLE_INTERVAL);
-        let (view, outcome) = if is_idle && is_recent { (survey, Outcome::Current) } else { self.write_mark(&survey).await? };
+        let rests = is_idle && is_recent && self.chain.may_rest(config_of(&survey.state)?.interval);
+        let (view, outcome) = if rests { (survey, Outcome::Current) } else { self.write_mark(&survey).await? };
         self.tend(&view).await;
         Ok(outcome)
     }
