@@ -116,9 +116,17 @@ fn register(node: &TestNode) {
     node.must(200, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": {"location": "r"}})));
 }
 
+/// Starts the archive, with the key of a dry run if it has none. Returns the answer to that dry run.
 fn start(node: &TestNode, retention: &str) -> Value {
     register(node);
-    node.must(200, "PUT", ARCHIVE, Some(&json!({"repository": "r", "interval": "100ms", "retention": retention, "check_every": "-1"})))
+    let mut body = json!({"repository": "r", "interval": "100ms", "retention": retention, "check_every": "-1", "dry_run": true});
+    let planned = node.must(200, "PUT", ARCHIVE, Some(&body));
+    body["dry_run"] = false.into();
+    if planned["key"].is_string() {
+        body["key"] = planned["key"].clone();
+    }
+    assert!(node.must(200, "PUT", ARCHIVE, Some(&body))["key"].is_null());
+    planned
 }
 
 fn create(node: &TestNode, index: &str, shards: u32, replicas: u32) {
@@ -198,7 +206,7 @@ fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
     for wrong in [json!({}), json!({"repository": "r", "interval": "1ms"}), json!({"repository": "r", "key": "short"}), json!({"x": 1})] {
         node.must(400, "PUT", ARCHIVE, Some(&wrong));
     }
-    assert!(node.must(200, "PUT", ARCHIVE, Some(&json!({"repository": "r", "dry_run": true})))["key"].is_null());
+    assert!(node.must(400, "PUT", ARCHIVE, Some(&json!({"repository": "r"}))).to_string().contains("needs a [key]"));
     node.must(404, "DELETE", ARCHIVE, None);
     let key = start(&node, "1d")["key"].as_str().unwrap().to_owned();
     assert!(start(&node, "1d")["key"].is_null());

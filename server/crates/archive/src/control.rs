@@ -47,9 +47,9 @@ pub struct StartRequest {
 pub struct Started {
     /// The settings.
     pub settings: StartArchive,
-    /// The id of the key; `None` in a dry run that would make one.
-    pub key_id: Option<String>,
-    /// The key, if this request has made it. No other response shows it.
+    /// The id of the key.
+    pub key_id: String,
+    /// A key to start with, in a dry run that knows none. The cluster does not keep it.
     pub made_key: Option<KeyText>,
     /// How many timelines the repository had.
     pub timelines: usize,
@@ -60,7 +60,8 @@ pub struct Started {
 /// Starts the archive, or changes its settings.
 ///
 /// # Errors
-/// The caller is no full administrator; this cluster is a standby; a setting is out of range; not every node can write the repository.
+/// The caller is no full administrator; this cluster is a standby; a setting is out of range; not every node can write the
+/// repository; the first start has no key.
 #[tandem_common::boxed]
 pub async fn start(services: &CcrServices, context: &Context, request: StartRequest) -> Result<Started> {
     require_full_admin(services, context, "starting the archive")?;
@@ -71,6 +72,12 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());
     let settings = settings_of(&state, &request, key.text())?;
     let repository = services.repositories.get(&state, &settings.repository).await?;
+    // A key that only a response shows is lost with that response, and the archive would run with a key that nobody has.
+    if is_made && !request.dry_run {
+        return Err(Error::illegal_argument(
+            "the first start needs a [key] of 32 bytes in base64: [dry_run] makes one. Keep it outside the cluster, and then start with it",
+        ));
+    }
     repository.require_writable("cannot archive to a readonly repository")?;
     repositories::verify(services, context, &settings.repository).await?;
     let (shelves, mut other_key_ids) = (Shelf::all(&repository).await?, BTreeSet::new());
@@ -81,9 +88,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     if !request.dry_run {
         submit(services, context, ArchiveCommand::Start(settings.clone())).await?;
     }
-    let key_id = (!is_made || !request.dry_run).then(|| key.id());
-    let made_key = (is_made && !request.dry_run).then(|| key.text());
-    Ok(Started { settings, key_id, made_key, timelines: shelves.len(), other_key_ids })
+    Ok(Started { settings, key_id: key.id(), made_key: is_made.then(|| key.text()), timelines: shelves.len(), other_key_ids })
 }
 
 /// Stops the archive. Nothing is deleted, and a later start goes on in the same timeline.

@@ -131,8 +131,8 @@ struct ArchiveStartedJson {
     retention: String,
     retention_millis: u64,
     check_every: String,
-    key_id: Option<String>,
-    /// Only if this request has made it. Keep it outside the cluster: no user or secret can be restored without it.
+    key_id: String,
+    /// Only in a dry run that knows no key: one to start with. Keep it outside the cluster: no user or secret can be restored without it.
     key: Option<String>,
     /// How many timelines the repository had.
     timelines: usize,
