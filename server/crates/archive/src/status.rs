@@ -41,7 +41,7 @@ pub enum Phase {
     Running,
     /// Marks are written, but the newest lacks an index.
     Incomplete,
-    /// The last attempt to write a mark has failed.
+    /// The last attempt to write a mark has failed, or the leader of this standby is not known to write any.
     Failing,
 }
 
@@ -106,6 +106,11 @@ pub async fn get(services: &CcrServices, context: &Context) -> Status {
     let (phase, progress) = match &config {
         None => (Phase::Off, Progress::default()),
         Some(config) if !config.is_on => (Phase::Stopped, Progress::default()),
+        // Only a leader at the level of the archive gives positions. Under an earlier one, these settings are left from before.
+        Some(_) if state.followed_standby_group().is_some_and(|group| state.position_of_rule(&group.rule).is_none()) => {
+            let error = "the leader of this standby runs a release without an archive, or has not answered yet";
+            (Phase::Failing, Progress { error: Some(error.to_owned()), ..Progress::default() })
+        }
         Some(_) if state.written_archive().is_none() => (Phase::Standby, Progress::default()),
         Some(config) => {
             let asked = match services.cluster.manager() {

@@ -61,7 +61,10 @@ async fn ask(services: &CcrServices, group: &Group) -> Result<Verdict> {
     let remote = peers::connection_to(services, &group.peer, ASK_LIMIT).await?;
     let (_, level) = peers::identify_with_level(services, &remote, ASK_LIMIT).await?;
     if level < feature_level::LAST_READINESS {
-        return Err(Error::illegal_argument(format!("[{}] runs an earlier release; ask for its readiness there", group.peer.name)));
+        // Its own readiness cannot say this, because that release knows no archive.
+        let ends_archive = group.options.standby && services.cluster.state().written_archive().is_some();
+        let (name, loss) = (&group.peer.name, if ends_archive { ", so the archive ends if it takes over" } else { "" });
+        return Err(Error::illegal_argument(format!("[{name}] runs an earlier release{loss}; ask for its readiness there")));
     }
     calls::call(services, (remote.alias(), &group.peer), GetReadiness(group.name.clone()), ANSWER_LIMIT).await
 }
