@@ -291,7 +291,11 @@ fn a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     }
     create(&east, "shop-1", 1, 0);
     write(&east, "shop-1", 0..10);
+    create(&east, "gone", 1, 0);
+    write(&east, "gone", 0..3);
     let key_id = start(&east, "1d")["key_id"].take();
+    folder.caught_up(&east);
+    east.must(200, "DELETE", "/gone", None);
     folder.caught_up(&east);
     let (first, mut group) = (timeline_of(&east), definition(&east, &west));
     group["standby"] = json!(true);
@@ -309,4 +313,11 @@ fn a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     let second: Timeline = record::decode(&key, &folder.read(&key)).unwrap();
     assert_eq!(second.parent.map(|parent| (parent.timeline, parent.cause)), Some((first.clone(), Succession::Failover)));
     assert!(key_id == second.key_id && folder.marks(&first) == of_east);
+
+    let events = west.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None)["events"].take();
+    assert!(events.as_array().unwrap().iter().any(|event| event["name"] == "gone"), "{events}");
+    let undo = json!({"at": "before_deletion", "indices": "gone"});
+    let undone = west.must(200, "POST", &format!("{ARCHIVE}/_repository/r/_restore?wait_for_completion=true"), Some(&undo));
+    assert_eq!(undone["plan"]["timeline"], first);
+    west.must(200, "GET", "/gone/_doc/2", None);
 }

@@ -63,11 +63,11 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let (from, to) = (call.params.text("from").map(time).transpose()?, call.params.text("to").map(time).transpose()?);
     let (repository, state) = (repository(&app, &call).await?, app.services.cluster.state());
     let survey = Survey::of(&repository).await?;
-    let (shelf, extent) = survey.open(repository, call.params.text("timeline"), to, own_timeline(&state)).await?;
-    let to = to.unwrap_or(i64::MAX).min(extent.newest.at_millis);
-    let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(extent.oldest.at_millis);
-    let found = events::between(&shelf, extent, from, to).await?;
-    Json::ok(&EventsJson::of(shelf.timeline, from, to, found))
+    let (newest, earlier) = survey.open(repository, call.params.text("timeline"), to, own_timeline(&state)).await?;
+    let to = to.unwrap_or(i64::MAX).min(newest.until_millis);
+    let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
+    let found = events::across(&newest, &earlier, from, to).await?;
+    Json::ok(&EventsJson::of(newest.shelf.timeline, from, to, found))
 }
 
 async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {

@@ -2,11 +2,12 @@
 
 use super::READS_MAX;
 use super::reach::Extent;
-use crate::format::{Event, MarkId, Shelf};
+use super::timelines::Period;
+use crate::format::{Event, EventKind, Gap, MarkId, Shelf};
 use std::collections::BTreeMap;
 use tandem_common::{Error, Result, join_in_batches};
 
-/// The events of a timeline.
+/// The events of some time.
 #[derive(Clone, Debug, Default)]
 pub struct Events {
     /// Oldest first.
@@ -18,7 +19,29 @@ pub struct Events {
 /// The events of the marks from a full one to the next, and that first mark.
 type Stretch = (Option<MarkId>, Vec<Event>);
 
-/// Lists the events between two times that can still be undone.
+/// Lists the events between two times in `newest` and the `earlier` timelines, which are newest first. The time from the end of one to
+/// the first mark of the next is a gap.
+#[tandem_common::boxed]
+pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_millis: i64) -> Result<Events> {
+    let (mut all, mut next) = (between(&newest.shelf, newest.extent, from_millis, to_millis).await?, newest.extent);
+    for period in earlier {
+        let (before, at_millis) = (period.extent.newest, next.oldest.at_millis);
+        if at_millis < from_millis {
+            break;
+        }
+        let mut found = between(&period.shelf, period.extent, from_millis, to_millis.min(period.until_millis)).await?;
+        if before.at_millis <= to_millis.min(period.until_millis) {
+            let gap = Gap { from_millis: before.at_millis, reason: "another timeline has begun".to_owned() };
+            found.events.push(Event { before, at_millis, kind: EventKind::Gap(gap) });
+        }
+        found.events.append(&mut all.events);
+        found.problems.append(&mut all.problems);
+        (all, next) = (found, period.extent);
+    }
+    Ok(all)
+}
+
+/// Lists the events of one timeline between two times that can still be undone.
 #[tandem_common::boxed]
 pub async fn between(shelf: &Shelf, extent: Extent, from_millis: i64, to_millis: i64) -> Result<Events> {
     let mut full = shelf.full_marks().await?;

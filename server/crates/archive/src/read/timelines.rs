@@ -38,6 +38,17 @@ pub fn own_timeline(state: &ClusterState) -> Option<&str> {
     Some(state.archive.config.as_ref()?.timeline.as_ref()?.id.as_str())
 }
 
+/// A timeline, for as long as it led.
+#[derive(Clone)]
+pub struct Period {
+    /// Its objects.
+    pub shelf: Shelf,
+    /// Its marks.
+    pub extent: Extent,
+    /// Its last time before the next timeline began, in epoch milliseconds.
+    pub until_millis: i64,
+}
+
 impl Line {
     async fn read(shelf: &Shelf) -> Result<Line> {
         let (record, extent) = (shelf.describe().await?, Extent::of(shelf).await?);
@@ -100,10 +111,14 @@ impl Survey {
         None
     }
 
+    /// Iterates over `head` and the timelines whose place it has taken, newest first.
+    fn family<'a>(&'a self, head: &'a Line) -> impl Iterator<Item = &'a Line> {
+        std::iter::successors(Some(head), move |&line| self.predecessor(line)).take(self.lines.len())
+    }
+
     /// Goes back from `head` to the timeline that led at a time.
     fn leader_at<'a>(&'a self, head: &'a Line, millis: i64) -> &'a Line {
-        let family = std::iter::successors(Some(head), |&line| self.predecessor(line)).take(self.lines.len());
-        family.reduce(|later, earlier| if later.record.began_millis <= millis { later } else { earlier }).unwrap_or(head)
+        self.family(head).reduce(|later, earlier| if later.record.began_millis <= millis { later } else { earlier }).unwrap_or(head)
     }
 
     /// Chooses the timeline for a time or, without one, for the latest state. `own` goes before all others. Pure.
@@ -134,7 +149,8 @@ impl Survey {
         }
     }
 
-    /// Opens the timeline that is `named`, or else the one that [`Self::choose`] finds.
+    /// Opens the timeline that is `named`, or else the one that [`Self::choose`] finds. Returns it, and those before it, newest first.
+    /// One that is named stands alone.
     ///
     /// # Errors
     /// As [`Self::choose`]; the timeline has no mark.
@@ -145,7 +161,7 @@ impl Survey {
         named: Option<&str>,
         at_millis: Option<i64>,
         own: Option<&str>,
-    ) -> Result<(Shelf, Extent)> {
+    ) -> Result<(Period, Vec<Period>)> {
         let timeline = match named {
             Some(id) => id,
             None => self.choose(at_millis, own)?.record.id.as_str(),
@@ -158,7 +174,15 @@ impl Survey {
             None if is_id => Extent::of(&shelf).await?,
             None => None,
         };
-        Ok((shelf, extent.ok_or_else(|| refusal(format!("the repository has no mark of timeline [{timeline}]")))?))
+        let extent = extent.ok_or_else(|| refusal(format!("the repository has no mark of timeline [{timeline}]")))?;
+        let family: Vec<&Line> = self.get(timeline).filter(|_| named.is_none()).into_iter().flat_map(|head| self.family(head)).collect();
+        let mut earlier = Vec::new();
+        for (next, line) in family.iter().zip(family.iter().skip(1)) {
+            let Some(extent) = line.extent else { continue };
+            let until_millis = extent.newest.at_millis.min(next.record.began_millis.saturating_sub(1));
+            earlier.push(Period { shelf: Shelf { timeline: line.record.id.clone(), ..shelf.clone() }, extent, until_millis });
+        }
+        Ok((Period { shelf, extent, until_millis: extent.newest.at_millis }, earlier))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::At;
 use super::selection::Selection;
-use crate::format::{Catalogue, EventKind, Key, MarkId, Secrets, is_plain};
+use crate::format::{Catalogue, Event, EventKind, Key, MarkId, Secrets, is_plain};
 use crate::read::refusal;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -153,16 +153,7 @@ impl Selection<'_> {
         if self.request.at != At::BeforeDeletion {
             return BTreeMap::from([(names.to_owned(), self.mark)]);
         }
-        let mut places = BTreeMap::new();
-        for event in &self.events {
-            if let EventKind::DefinitionDeleted { kind: deleted, name } = &event.kind
-                && deleted == kind.name()
-                && pattern::matches(names, name)
-            {
-                places.insert(name.clone(), event.before);
-            }
-        }
-        places
+        deleted(&self.events, kind, names)
     }
 
     /// Returns the definitions of a kind whose names match. The administrator has to be named.
@@ -184,6 +175,25 @@ impl Selection<'_> {
             self.request.key.clone().or(own).ok_or_else(|| refusal(format!("users and other secrets need the archive's [key]{hint}")))?;
         key.open(&self.shelf.timeline, sealed)
     }
+}
+
+/// Whether the events have a deletion of any definition that is `named`.
+pub(super) fn any_deleted(events: &[Event], named: &[String]) -> bool {
+    named.iter().filter_map(|wanted| parse(wanted).ok()).any(|(kind, names)| !deleted(events, kind, names).is_empty())
+}
+
+/// Returns the deleted definitions of a kind whose names match, each with the mark before its latest deletion.
+fn deleted(events: &[Event], kind: Kind, names: &str) -> BTreeMap<String, MarkId> {
+    let mut places = BTreeMap::new();
+    for event in events {
+        if let EventKind::DefinitionDeleted { kind: of, name } = &event.kind
+            && of == kind.name()
+            && pattern::matches(names, name)
+        {
+            places.insert(name.clone(), event.before);
+        }
+    }
+    places
 }
 
 /// Parses `kind/name`.

@@ -215,6 +215,13 @@ fn check_name(state: &ClusterState, name: &str, source: &str) -> Result<()> {
     Ok(())
 }
 
+/// Whether the events have a deletion of any index that is `named`.
+pub(super) fn any_deleted(events: &[Event], named: &[String]) -> bool {
+    let options = IndicesOptions { allow_no_indices: true, ignore_unavailable: true, ..IndicesOptions::default() };
+    let (offered, wanted) = (deleted(events, named), IndexNames { names: named.to_vec(), options });
+    !named.is_empty() && select(&Vec::from_iter(offered.keys()), &wanted).is_ok_and(|selected| !selected.is_empty())
+}
+
 /// Returns the latest deletion of each index. A deletion of documents counts only for an index that is `named` without a pattern, and a
 /// deleted data stream brings back only the indices that went with it.
 fn deleted(events: &[Event], named: &[String]) -> Offered {

@@ -1,9 +1,9 @@
 //! Finds the timeline and the marks of a restore, and keeps the catalogues that it has read.
 
-use super::{At, RestoreRequest};
+use super::{At, RestoreRequest, definitions, indices};
 use crate::format::{Catalogue, Event, MarkId, Shelf};
 use crate::read::reach::Extent;
-use crate::read::timelines::{Survey, own_timeline};
+use crate::read::timelines::{Period, Survey, own_timeline};
 use crate::read::{events, refusal};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,19 +32,32 @@ impl<'a> Selection<'a> {
     pub(super) async fn of(state: &'a ClusterState, repository: Arc<Repository>, request: &'a RestoreRequest) -> Result<Selection<'a>> {
         let survey = Survey::of(&repository).await?;
         let time = if let At::Time(millis) = request.at { Some(millis) } else { None };
-        let (shelf, extent) =
+        let (mut period, earlier) =
             survey.open(repository, request.timeline.as_deref(), time, own_timeline(state).filter(|_| !request.is_whole())).await?;
         let (mut warnings, mut events) = (Vec::new(), Vec::new());
-        let mark = match (request.mark, time) {
-            (Some(number), _) => extent.mark_numbered(&shelf, number).await?,
-            (None, Some(millis)) => extent.mark_at(&shelf, millis, &mut warnings).await?,
-            (None, None) => extent.newest,
+        let mut mark = match (request.mark, time) {
+            (Some(number), _) => period.extent.mark_numbered(&period.shelf, number).await?,
+            (None, Some(millis)) => period.extent.mark_at(&period.shelf, millis, &mut warnings).await?,
+            (None, None) => period.extent.newest,
         };
         if request.at == At::BeforeDeletion {
-            let found = events::between(&shelf, extent, i64::MIN, mark.at_millis).await?;
-            warnings.extend(found.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
-            events = found.events;
+            events = events_until(&period, mark.at_millis, &mut warnings).await?;
+            // A restore reads one timeline: the newest in which any of its things was deleted.
+            for former in earlier {
+                let found = events_until(&former, former.until_millis, &mut warnings).await?;
+                if !has_deletion(&found, request) {
+                    continue;
+                }
+                if has_deletion(&events, request) {
+                    let timeline = &former.shelf.timeline;
+                    warnings.push(format!("timeline [{timeline}] has earlier deletions that match; name it as [timeline] to undo those"));
+                } else {
+                    (mark, events) = (former.extent.newest, found);
+                    period = former;
+                }
+            }
         }
+        let Period { shelf, extent, .. } = period;
         let mut others = String::new();
         for other in survey.written().filter(|line| line.record.id != shelf.timeline) {
             let overlaps = other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
@@ -77,4 +90,15 @@ impl<'a> Selection<'a> {
             At::Latest | At::Time(_) => format!("timeline [{timeline}] has no {what} at [{}]{others}", iso_time(self.mark.at_millis)),
         })
     }
+}
+
+async fn events_until(period: &Period, millis: i64, warnings: &mut Vec<String>) -> Result<Vec<Event>> {
+    let found = events::between(&period.shelf, period.extent, i64::MIN, millis).await?;
+    warnings.extend(found.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
+    Ok(found.events)
+}
+
+/// Whether the events have a deletion of anything that the request names.
+fn has_deletion(events: &[Event], request: &RestoreRequest) -> bool {
+    indices::any_deleted(events, &request.indices) || definitions::any_deleted(events, &request.definitions)
 }
