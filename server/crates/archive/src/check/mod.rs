@@ -1,8 +1,9 @@
-//! The check, which proves the archive from its repository alone: the newest mark has the definitions of the cluster, every object that
-//! it needs is there, and some shards that are rebuilt from it have the digests of their live primaries.
+//! The check, which proves the archive from its repository alone: the newest mark has the definitions and the metadata of the cluster,
+//! every object that it needs is there, and some shards that are rebuilt from it have the digests of their live primaries.
 //!
 //! A shard that has failed is part of every later sample until it passes, so a lucky draw never hides a fault.
 
+mod metadata;
 mod newest;
 mod schedule;
 mod shard;
@@ -115,17 +116,27 @@ fn select(state: &ClusterState, names: Vec<String>) -> Result<BTreeSet<IndexUuid
     if named.is_empty() { Err(Error::illegal_argument("none of these indices is archived")) } else { Ok(named) }
 }
 
-/// Waits for a mark that has the definitions and the `wanted` indices, and checks that no object of it is missing. Returns its number.
+/// Waits for a mark that has the definitions and the `wanted` indices with their metadata, and checks that no object of it is missing.
+/// Returns its number.
 #[tandem_common::boxed]
 async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u64, Catalogue)> {
     let mut marks = newest::Marks::new(services)?;
-    let mut earlier = definitions(services).await?;
+    let (began, mut earlier) = (services.cluster.state(), definitions(services).await?);
     loop {
         let (shelf, id, catalogue) = marks.next().await?;
         let state = services.cluster.state();
         let is_whole = |uuid: &IndexUuid| catalogue.positions.get(uuid).is_some_and(|position| position.lacks.is_none());
         if let Some(index) = wanted.iter().filter(|uuid| !is_whole(uuid)).find_map(|uuid| state.index_by_uuid(uuid)) {
             marks.object(format!("the newest mark lacks [{}]", index.name));
+            continue;
+        }
+        let other_metadata = |uuid: &IndexUuid| {
+            let (stored, now) = (catalogue.indices.get(uuid)?, state.index_by_uuid(uuid)?);
+            let part = metadata::difference(stored, began.index_by_uuid(uuid)?, now)?;
+            Some(format!("the newest mark has other {part} of [{}] than the cluster", now.name))
+        };
+        if let Some(objection) = wanted.iter().find_map(other_metadata) {
+            marks.object(objection);
             continue;
         }
         // The mark may be of a time before or after a change.
