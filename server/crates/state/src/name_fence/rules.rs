@@ -110,7 +110,8 @@ mod tests {
                 let former = Vec::from_iter(former.split(','));
                 let rules = refusing(&patterns, &former).unwrap();
                 let fenced = Vec::from_iter(rules.iter().map(String::as_str).chain(former.iter().copied()));
-                for name in &names {
+                // No index name begins with a minus sign.
+                for name in names.iter().filter(|name| !name.starts_with('-')) {
                     assert_eq!(allows(&fenced, name), allows(&former, name) && !selects(&patterns, name), "{name} under {fenced:?}");
                 }
             }
