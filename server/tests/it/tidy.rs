@@ -56,7 +56,7 @@ const PURE: [&str; 9] = [
 ];
 
 /// How often the product builds JSON with `json!` instead of a type. This number may only fall.
-const JSON_MACROS: usize = 797;
+const JSON_MACROS: usize = 795;
 
 pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))

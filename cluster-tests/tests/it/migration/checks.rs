@@ -10,12 +10,12 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 const AUTO_CREATE: &str = "action.auto_create_index";
 
-fn one_index(old: &TestNode) {
+pub(super) fn one_index(old: &TestNode) {
     create(old, "a", 1, 0);
     write(old, "a", 0..30, "first");
 }
 
-fn takes_writes(node: &TestNode) -> bool {
+pub(super) fn takes_writes(node: &TestNode) -> bool {
     node.client().json("POST", "/a/_doc?timeout=50ms", Some(&json!({}))).unwrap().0 == 201
 }
 
@@ -29,15 +29,15 @@ fn make_anew(old: &TestNode) {
     old.must(201, "PUT", "/a/_doc/only", Some(&json!({})));
 }
 
-fn set_auto_create(old: &TestNode, level: &str, value: &str) {
+pub(super) fn set_auto_create(old: &TestNode, level: &str, value: &str) {
     old.must(200, "PUT", "/_cluster/settings", Some(&json!({level: {AUTO_CREATE: value}})));
 }
 
-fn auto_create(old: &TestNode, level: &str) -> String {
+pub(super) fn auto_create(old: &TestNode, level: &str) -> String {
     old.must(200, "GET", "/_cluster/settings?flat_settings=true", None)[level][AUTO_CREATE].as_str().unwrap_or_default().to_owned()
 }
 
-fn wait_until_given_way(node: &TestNode) {
+pub(super) fn wait_until_given_way(node: &TestNode) {
     eventually(LIMIT, "the migration gives way", || {
         node.client().json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == "rolled_back")
     });

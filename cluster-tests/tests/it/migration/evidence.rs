@@ -151,7 +151,9 @@ fn a_comparison_counts_beyond_the_limit_of_a_search_and_fails_if_it_has_compared
         side.must(200, "POST", "/a/_refresh", None);
     }
     let file = node.data().join("searches.json");
-    for (index, expected) in [("a", "hits.total: [15000] there, [10100] here"), ("misspelt", "nothing was compared")] {
+    for (index, expected) in
+        [("a", "hits.total: [15000] there, [10100] here"), ("misspelt", "nothing was compared"), ("misspelt*", "nothing was compared")]
+    {
         std::fs::write(&file, json!({"index": index, "body": {"size": 0}}).to_string()).unwrap();
         let printed = migrate(&node, 3, &["compare", file.to_str().unwrap()]);
         assert!(printed.contains(expected), "{printed}");

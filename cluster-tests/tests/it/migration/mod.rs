@@ -3,6 +3,7 @@
 mod changes;
 mod checks;
 mod dated;
+mod drift;
 mod evidence;
 mod left_behind;
 mod many;

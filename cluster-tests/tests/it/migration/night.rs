@@ -60,7 +60,8 @@ fn only_the_cluster_that_leads_creates_tomorrows_index() {
     }
     assert_eq!(sources(&old.node, "logs-05.07").len(), 2);
     assert_eq!(cluster_settings(), before);
-    assert_eq!(status_of(&old.node, "GET", "/_ingest/pipeline/tandem-fence-*"), 404);
+    let record = old.node.must(200, "GET", "/_ingest/pipeline/tandem-fence-*", None).to_string();
+    assert!(record.contains(r#"\"is_lifted\":true"#) && !record.contains("logs-"), "{record}");
 }
 
 pub(super) fn delete_before_the_cutover(bug: &str) {

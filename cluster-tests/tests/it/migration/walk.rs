@@ -224,7 +224,8 @@ fn a_plan_names_every_refusal_and_compare_every_difference() {
     node.must(404, "GET", "/_plugins/_ism/policies/keep", None);
     let file = node.data().join("searches.json");
     old.node.must(201, "PUT", "/taken/_doc/1?refresh=true", Some(&json!({})));
-    let searches = [json!({"index": "a", "body": {"sort": "n", "aggs": {"n": {"sum": {"field": "n"}}}}}), json!({"index": "taken"})];
+    let searches =
+        [json!({"index": "a", "body": {"sort": "n", "aggs": {"n": {"sum": {"field": "n"}}}}}), json!({"index": "taken", "body": {}})];
     std::fs::write(&file, searches.map(|search| search.to_string()).join("\n")).unwrap();
     let printed = migrate(&node, 3, &["compare", file.to_str().unwrap()]);
     assert!(printed.contains("hits.total: [1] there, [0] here") && printed.contains("1 same, 1 different"), "{printed}");

@@ -106,9 +106,10 @@ export function StaysBehind({ plan }) {
 /** @param {{searches: Compared[]}} props */
 export function Comparison({ searches }) {
   /** @param {Compared} compared */
-  const result = ({ difference, refused_by_both: refusal, overlap }) => {
+  const result = ({ difference, refused_by_both: refusal, unequal_estimate: estimate, overlap }) => {
     if (difference) return difference;
     if (refusal) return `Both refuse it: ${refusal}`;
+    if (estimate) return `Close; ${estimate}`;
     return overlap === undefined ? "Same" : `Same; ${Math.round(100 * overlap)}% of the top hits in common`;
   };
   const rows = searches.map((one, place) => [place + 1, count(one.old_took_millis), count(one.new_took_millis), result(one)]);

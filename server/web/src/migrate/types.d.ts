@@ -34,6 +34,7 @@ export type MigrationPlan = { server: string; refused: number; items: PlanItem[]
 export type Compared = {
   difference?: string;
   refused_by_both?: string;
+  unequal_estimate?: string;
   overlap?: number;
   old_took_millis?: number;
   new_took_millis?: number;

@@ -1,6 +1,6 @@
 //! Sends the same searches to the old cluster and to this one, and names what differs.
 
-use super::difference::{first_difference, overlap};
+use super::difference::{first_difference, first_unequal_estimate, overlap};
 use super::require_administrator;
 use crate::connection::exact_total;
 use crate::{Connection, Method, encode};
@@ -32,6 +32,8 @@ pub struct Search {
 pub struct Compared {
     /// The first difference, if there is one.
     pub difference: Option<String>,
+    /// If there is none: the first estimate, such as a percentile, that is close but not the same.
+    pub unequal_estimate: Option<String>,
     /// For a ranking by score, or a page that ends in a tie: the share of the old cluster's hits that are among ours.
     pub overlap: Option<f64>,
     /// The error of the old cluster, if both refuse the search.
@@ -123,7 +125,11 @@ fn judge(body: &Value, followers: &BTreeSet<String>, old: Result<Value>, new: Re
         (Ok(_), Err(error)) => return differing(format!("only this cluster refuses it: {error}")),
         (Err(error), Ok(_)) => return differing(format!("only the old cluster refuses it: {error}")),
     };
-    let difference = if is_partial(&old) {
+    let difference = if old["_shards"]["total"] == 0 {
+        Some("no index of the old cluster matches, so nothing was compared".to_owned())
+    } else if new["_shards"]["total"] == 0 {
+        Some("no index of this cluster matches".to_owned())
+    } else if is_partial(&old) {
         Some("the old cluster has answered only in part".to_owned())
     } else if is_partial(&new) {
         Some("this cluster has answered only in part".to_owned())
@@ -132,8 +138,10 @@ fn judge(body: &Value, followers: &BTreeSet<String>, old: Result<Value>, new: Re
     } else {
         first_difference(body, followers, &old, &new)
     };
+    let unequal_estimate = if difference.is_none() { first_unequal_estimate(body, followers, &old, &new) } else { None };
     Compared {
         difference,
+        unequal_estimate,
         overlap: overlap(body, &old, &new),
         refused_by_both: None,
         old_took_millis: old["took"].as_u64(),
@@ -174,6 +182,7 @@ mod tests {
             (whole(), with("_shards", json!({"total": 2, "successful": 1}))),
             (whole(), with("_shards", json!({"total": 2, "successful": 2, "failed": 1}))),
             (with("hits", json!({"total": {"value": 9, "relation": "gte"}})), whole()),
+            (with("_shards", json!({"total": 0, "successful": 0})), with("_shards", json!({"total": 0, "successful": 0}))),
             (refusal(429), refusal(400)),
         ] {
             assert!(judge(&json!({}), &BTreeSet::new(), old, new).difference.is_some());

@@ -129,10 +129,11 @@ fn flagged_aliases(there: &OldIndex) -> Vec<String> {
 
 /// Blocks writes in the old cluster, also to names that are new.
 #[tandem_common::boxed]
-pub(super) async fn stop_writes(work: &Work<'_>) -> Result<Attempt> {
+pub(super) async fn stop_writes(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     // The status names what is missing of it once the writes have moved.
     fence::raise(work, &old).await?;
+    let work = &*work;
     let blocked = peculiar::replace_read_only(work, &old).await?;
     let (mut names, mut have_ended) = (survey::names_there(&old, work.migration), true);
     names.retain(|name| !blocked.contains(name));

@@ -1,14 +1,19 @@
 //! The fence of the old cluster as a whole: no write creates a selected index there, and it keeps what the fence has replaced.
 //!
+//! Each look compares what the old cluster has with what it should have, puts right what safely can be, and names the rest: [`raise`] while
+//! this cluster leads, and [`keep_down`] while the old one does.
+//!
 //! The record is stored before anything that it describes is changed. `action.auto_create_index` does not stop a request that creates an
 //! index by name, so such an index is blocked when it is noticed.
 
 use super::phases::{Work, failed, is_lasting};
-use super::survey::{self, OldIndex, Survey, Update, counterpart, is_name_pattern};
+use super::survey::{self, OldIndex, Survey, Update, counterpart};
+use super::{fenced_indices, fenced_names, waves, way_back};
 use crate::Method;
 use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use tandem_common::Result;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
-use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::migration::{FENCE_RECORD, FenceRecord, FencedIndex, Migration, Phase};
 use tandem_state::name_fence::{self, Selections};
@@ -22,8 +27,9 @@ pub(super) fn write_block() -> Map<String, Value> {
     Map::from_iter([(BLOCKS_WRITE.key.to_owned(), Value::from("true"))])
 }
 
+/// Reads the record of the migration that has started at that time.
 #[tandem_common::boxed]
-async fn read(work: &Work<'_>, started_millis: i64) -> Result<Option<FenceRecord>> {
+pub(super) async fn read(work: &Work<'_>, started_millis: i64) -> Result<Option<FenceRecord>> {
     match work.connection.fetch(&path(started_millis)).await {
         Ok(answer) => Ok(answer.as_object().and_then(|pipelines| pipelines.values().next()).and_then(FenceRecord::from_pipeline)),
         Err(error) if error.status() == 404 => Ok(None),
@@ -37,7 +43,7 @@ async fn read_if_allowed(work: &Work<'_>, started_millis: i64) -> Result<Option<
     read(work, started_millis).await.or_else(|error| if is_lasting(&error) { Ok(None) } else { Err(error) })
 }
 
-/// Whether a person has lifted the fence, so that the old cluster takes writes.
+/// Whether a person or a rollback has lifted the fence, so that the old cluster takes writes.
 #[tandem_common::boxed]
 pub(super) async fn is_lifted(work: &Work<'_>) -> Result<bool> {
     is_lifted_of(work, work.migration.started_millis).await
@@ -63,29 +69,43 @@ fn strays<'a>(state: &ClusterState, old: &'a Survey, migration: &Migration) -> V
     old.iter().filter(|(name, there)| is_stray(name, &there.target.uuid) && !is_pushed(there)).map(|(_, there)| there).collect()
 }
 
-/// Brings the record up to date, and fences new names. Returns what a person should know of the fence.
+/// Brings the record up to date, and fences the indices and new names. Returns what a person should know of the fence.
 #[tandem_common::boxed]
-pub(super) async fn raise(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
+pub(super) async fn raise(work: &mut Work<'_>, old: &Survey) -> Result<Vec<String>> {
+    let mut problems = Vec::from_iter(fenced_indices::mend(work, old).await?);
     let strays = strays(&work.services.cluster.state(), old, work.migration);
     let advice = "this cluster lacks its documents, so reindex them here, and delete it there";
-    let mut problems: Vec<String> =
-        strays.iter().map(|there| format!("[{}] was created in the old cluster after the cut-over; {advice}", there.name)).collect();
+    problems.extend(strays.iter().map(|there| format!("[{}] was created in the old cluster after the cut-over; {advice}", there.name)));
     match try_raise(work, old, &strays).await {
         Err(error) if is_lasting(&error) => problems.push(format!("the fence of the old cluster is not complete: {error}")),
-        raised => raised?,
+        raised => problems.extend(raised?),
     }
     Ok(problems)
 }
 
+/// Keeps the old cluster free of the fence of this migration, and fenced for the finished waves. Returns what a person should know of that.
 #[tandem_common::boxed]
-async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Result<()> {
+pub(super) async fn keep_down(work: &Work<'_>, old: &Survey) -> Vec<String> {
+    let settings = if work.migration.ledger.finished.is_empty() {
+        work.connection.fetch(name_fence::PATH).await
+    } else {
+        fenced_names::read_settings(work).await
+    };
+    let kept = keep_with_waves(work, settings, Selections::new()).await;
+    let mut problems = kept.unwrap_or_else(|error| vec![format!("the fences of the old cluster may not be as they should: {error}")]);
+    problems.extend(fenced_indices::still_fenced(old, work.migration));
+    problems
+}
+
+#[tandem_common::boxed]
+async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Result<Vec<String>> {
     let (connection, migration) = (&work.connection, &*work.migration);
     // A person marks the record before the names are freed, so in this order they are not fenced again.
-    let settings = read_settings(work).await;
+    let settings = fenced_names::read_settings(work).await;
     let stored = read(work, migration.started_millis).await?;
     // Only a new cut-over overrules a person.
     if stored.as_ref().is_some_and(|record| record.is_lifted) && migration.phase != Phase::StoppingWrites {
-        return Ok(());
+        return Ok(Vec::new());
     }
     let mut record = FenceRecord { is_lifted: false, ..stored.clone().unwrap_or_default() };
     note_indices(&mut record, old, migration, strays);
@@ -95,45 +115,54 @@ async fn try_raise(work: &Work<'_>, old: &Survey, strays: &[&OldIndex]) -> Resul
     }
     let blocks: Vec<Update> = strays.iter().map(|there| there.lacking(&write_block())).collect();
     survey::put_settings(connection, blocks).await?;
-    let selections = selections(work).await?;
-    change_names(work, &settings?, |settings| name_fence::raising(settings, &selections)).await
+    let indices = way_back::selected(&work.services.cluster.state(), migration);
+    let own = fenced_names::selection(&migration.patterns, &indices, &migration.ledger.aliases);
+    keep_with_waves(work, settings, Selections::from([(migration.started_millis, own)])).await
 }
 
-/// Reads the cluster settings. The defaults are long, and matter only while no persistent value replaces them.
+/// Fences the `wanted` names and those of the finished waves, and looks at the indices of those. `settings` were read before any record.
 #[tandem_common::boxed]
-async fn read_settings(work: &Work<'_>) -> Result<Value> {
-    let settings = work.connection.fetch(name_fence::PATH).await?;
-    if !settings["persistent"][name_fence::KEY].is_null() {
-        return Ok(settings);
-    }
-    work.connection.fetch(&format!("{}&include_defaults=true", name_fence::PATH)).await
-}
-
-/// Returns the patterns of this migration, and of the finished waves whose fences are to stand.
-#[tandem_common::boxed]
-async fn selections(work: &Work<'_>) -> Result<Selections> {
-    let mut selections = Selections::from([(work.migration.started_millis, work.migration.patterns.clone())]);
+async fn keep_with_waves(work: &Work<'_>, settings: Result<Value>, mut wanted: Selections) -> Result<Vec<String>> {
+    let mut problems = Vec::new();
     for wave in &work.migration.ledger.finished {
-        if read_if_allowed(work, wave.started_millis).await?.is_some_and(|record| !record.is_lifted) {
-            selections.insert(wave.started_millis, wave.patterns.clone());
+        let Some(record) = read_if_allowed(work, wave.started_millis).await? else { continue };
+        if !record.is_lifted {
+            let indices = waves::indices(&work.services.cluster.state(), wave);
+            wanted.insert(wave.started_millis, fenced_names::selection(&wave.patterns, &indices, &BTreeSet::new()));
+        }
+        // In the other phases writers may be waiting.
+        if work.migration.phase.is_settled() {
+            problems.extend(fenced_indices::open_of_wave(work, wave, &record).await?);
         }
     }
-    for patterns in selections.values_mut() {
-        patterns.retain(|one| is_name_pattern(one.strip_prefix('-').unwrap_or(one)));
-    }
-    Ok(selections)
+    let settings = match settings {
+        // Following needs no right to read them.
+        Err(error) if is_lasting(&error) && wanted.is_empty() => return Ok(problems),
+        settings => settings?,
+    };
+    problems.extend(fenced_names::keep(work, settings, &wanted).await?);
+    Ok(problems)
 }
 
-/// Sends the update that the settings lack, and fails if they still lack one then.
-async fn change_names(work: &Work<'_>, settings: &Value, lacking: impl Fn(&Value) -> Result<Option<Value>>) -> Result<()> {
-    let Some(update) = lacking(settings)? else { return Ok(()) };
-    if work.connection.json(Method::PUT, name_fence::PATH, Some(&update)).await?["acknowledged"] != true {
-        return Err(Error::Timeout { reason: format!("not every node of the old cluster has taken [{}]", name_fence::KEY) });
+/// Leaves a record that says that the migration is over. It tells a cluster that is started from older data to give way, and any cluster
+/// that rules of this migration which come back can be removed.
+#[tandem_common::boxed]
+pub(super) async fn mark_lifted(work: &Work<'_>) -> Result<()> {
+    let record = match read(work, work.migration.started_millis).await {
+        Err(error) if is_lasting(&error) => return Ok(()),
+        record => record?.unwrap_or_default(),
+    };
+    if record.is_lifted {
+        return Ok(());
     }
-    let now = read_settings(work).await?;
-    match lacking(&now)? {
-        Some(_) => Err(failed(format!("the old cluster has not kept the change of [{}]", name_fence::KEY))),
-        None => Ok(()),
+    store_if_allowed(work, &FenceRecord { is_lifted: true, ..record }).await
+}
+
+#[tandem_common::boxed]
+async fn store_if_allowed(work: &Work<'_>, record: &FenceRecord) -> Result<()> {
+    match work.connection.json(Method::PUT, &path(work.migration.started_millis), Some(&record.to_pipeline())).await {
+        Err(error) if !is_lasting(&error) => Err(error),
+        _ => Ok(()),
     }
 }
 
@@ -147,11 +176,8 @@ pub(super) async fn note_ahead(work: &Work<'_>, name: &str, mut fenced: FencedIn
     let earlier = record.indices.remove(name).filter(|earlier| earlier.uuid == fenced.uuid);
     fenced.settings.extend(earlier.map(|earlier| earlier.settings).unwrap_or_default());
     record.indices.insert(name.to_owned(), fenced);
-    match work.connection.json(Method::PUT, &path(work.migration.started_millis), Some(&record.to_pipeline())).await {
-        // `raise` reports a refusal.
-        Err(error) if !is_lasting(&error) => Err(error),
-        _ => Ok(()),
-    }
+    // `raise` reports a refusal.
+    store_if_allowed(work, &record).await
 }
 
 fn note_indices(record: &mut FenceRecord, old: &Survey, migration: &Migration, strays: &[&OldIndex]) {
@@ -193,7 +219,9 @@ pub(super) async fn lift(work: &Work<'_>, old: &Survey) -> Result<()> {
     match connection.fetch(name_fence::PATH).await {
         // A user who may not read the settings has not changed them either.
         Err(error) if is_lasting(&error) && !record.as_ref().is_some_and(|record| record.fences_names) => {}
-        settings => change_names(work, &settings?, |settings| name_fence::lifting(settings, &[migration.started_millis])).await?,
+        settings => {
+            _ = fenced_names::change(work, settings?, |settings| name_fence::lifting(settings, &[migration.started_millis])).await?;
+        }
     }
     if record.is_none() {
         return Ok(());

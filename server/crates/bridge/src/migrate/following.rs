@@ -6,7 +6,7 @@
 use super::phases::{Attempt, Work, failed};
 use super::step::Step;
 use super::survey::{self, OldIndex, Survey};
-use super::{definition_sync, inventory, staying_aliases};
+use super::{definition_sync, fence, inventory, staying_aliases};
 use crate::follower;
 use crate::streams::Streams;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,8 +31,9 @@ pub(super) struct Lacking {
 #[tandem_common::boxed]
 pub(super) async fn keep_up(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
+    let of_fence = fence::keep_down(work, &old).await;
     let Lacking { mut problems, definitions, .. } = follow_all(work, &old).await?;
-    problems.extend(definitions);
+    problems.extend(definitions.into_iter().chain(of_fence));
     Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
 }
 

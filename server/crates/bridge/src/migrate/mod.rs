@@ -22,6 +22,9 @@ mod deleted;
 mod difference;
 mod evidence;
 mod fence;
+mod fenced_indices;
+mod fenced_names;
+mod finish;
 mod following;
 mod generations;
 mod in_use;
@@ -325,7 +328,8 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
     .await
 }
 
-/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again.
+/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again. The step is given up if
+/// another client has written to the old cluster.
 ///
 /// # Errors
 /// This cluster does not take the writes.

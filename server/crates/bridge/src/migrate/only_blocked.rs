@@ -13,7 +13,7 @@ use tandem_state::migration::{Ledger, WriteMark};
 
 /// Returns the marks of those of the old indices that have an active shard, by their names there.
 #[tandem_common::boxed]
-async fn marks(connection: &Connection, names: &BTreeSet<String>) -> Result<BTreeMap<String, WriteMark>> {
+pub(super) async fn marks(connection: &Connection, names: &BTreeSet<String>) -> Result<BTreeMap<String, WriteMark>> {
     let mut marks = BTreeMap::new();
     for list in lists(names) {
         let stats = connection.fetch(&format!("/{list}/_stats/docs?level=shards&ignore_unavailable=true")).await?;

@@ -1,7 +1,7 @@
 //! Migrations as a workflow: what each phase does, how long it may wait, and where it retreats to.
 
 use super::step::{self, Step};
-use super::{cutover, entering, following, keep_readable, rollback, store, way_back};
+use super::{cutover, entering, finish, following, keep_readable, rollback, store, way_back};
 use crate::Connection;
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -72,7 +72,7 @@ impl Workflow for Migrations {
     }
 
     fn running(state: &ClusterState) -> Vec<(&String, &Arc<Migration>)> {
-        state.migrations.iter().filter(|(_, migration)| !matches!(migration.phase, Phase::RolledBack | Phase::Finished)).collect()
+        state.migrations.iter().filter(|(_, migration)| migration.phase != Phase::Finished).collect()
     }
 
     fn position(migration: &Migration) -> Position<Phase> {
@@ -143,7 +143,7 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
     let attempted = match work.migration.phase {
         Phase::Following => following::keep_up(&mut work).await,
         Phase::CatchingUp => super::evidence::catch_up(&mut work).await,
-        Phase::StoppingWrites => cutover::stop_writes(&work).await,
+        Phase::StoppingWrites => cutover::stop_writes(&mut work).await,
         Phase::Draining => cutover::drain(&mut work).await,
         Phase::Unblocking => cutover::unblock(&work).await,
         Phase::Promoting => cutover::promote(&work).await,
@@ -152,8 +152,9 @@ async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migr
         Phase::DrainingPush => rollback::drain(&mut work, waited).await,
         Phase::Reopening => rollback::reopen(&mut work).await,
         Phase::Restoring => rollback::restore(&mut work).await,
-        Phase::Finishing => rollback::finish(&mut work).await,
-        Phase::RolledBack | Phase::Finished => Ok(Attempt::Settled),
+        Phase::Finishing => finish::attempt(&mut work).await,
+        Phase::RolledBack => rollback::watch(&work).await,
+        Phase::Finished => Ok(Attempt::Settled),
     };
     keep_readable(services, work.migration);
     attempted

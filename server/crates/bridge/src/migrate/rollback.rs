@@ -1,4 +1,4 @@
-//! The steps that take the way back, or close it.
+//! The steps that take the way back.
 //!
 //! All that can be refused or can fail comes before the first request that opens the old cluster. Until then a rollback retreats. From
 //! then on it keeps trying, because this cluster cannot know whether the other takes writes.
@@ -34,7 +34,7 @@ const PENDING_MAX: u64 = 5_000;
 /// An attempt is dropped when the `drain_timeout` has passed, but has at least this long.
 const ATTEMPT_MIN: Duration = Duration::from_secs(5);
 /// How long a step waits for an old cluster that it can do without.
-const COURTESY_LIMIT: Duration = Duration::from_secs(2);
+pub(super) const COURTESY_LIMIT: Duration = Duration::from_secs(2);
 
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
@@ -293,6 +293,9 @@ pub(super) async fn reopen(work: &mut Work<'_>) -> Result<Attempt> {
 #[tandem_common::boxed]
 async fn unblock(work: &Work<'_>) -> Result<()> {
     let fenced = async {
+        if fence::is_lifted(work).await? {
+            return Ok(());
+        }
         let old = survey::take(work).await?;
         way_back::fence_again(work, &old).await
     };
@@ -320,7 +323,21 @@ pub(super) async fn restore(work: &mut Work<'_>) -> Result<Attempt> {
     set_aside::note_clones(work).await;
     way_back::remove_pushes(work).await?;
     deleted::note_versions(work).await;
+    // The mark would overrule a person who calls the rollback off, so it comes last. If it fails, the next phase puts it.
+    let is_current = work.services.cluster.state().migrations.get(work.connection.alias()).is_some_and(|now| now.phase == Phase::Restoring);
+    if is_current {
+        let _ = clock::timeout(COURTESY_LIMIT, fence::mark_lifted(work)).await;
+    }
     Ok(Attempt::Done(Phase::RolledBack))
+}
+
+/// Keeps the old cluster open after a rollback.
+#[tandem_common::boxed]
+pub(super) async fn watch(work: &Work<'_>) -> Result<Attempt> {
+    fence::mark_lifted(work).await?;
+    let old = survey::take(work).await?;
+    let problems = fence::keep_down(work, &old).await;
+    Ok(if problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
 }
 
 #[tandem_common::boxed]
@@ -348,35 +365,6 @@ async fn open(work: &mut Work<'_>) -> Result<()> {
     }
     let old = survey::take(work).await?;
     fence::lift(work, &old).await
-}
-
-/// Ends the pushes, and leaves the old cluster blocked. It may be gone already, so its failure is only noted.
-#[tandem_common::boxed]
-pub(super) async fn finish(work: &mut Work<'_>) -> Result<Attempt> {
-    let is_lifted = matches!(clock::timeout(COURTESY_LIMIT, fence::is_lifted(work)).await, Some(Ok(true)));
-    if is_lifted {
-        return way_back::give_way(work).await;
-    }
-    way_back::remove_pushes(work).await?;
-    let problems = block_for_good(work).await.unwrap_or_else(|error| vec![format!("not every old index is blocked for writes: {error}")]);
-    work.migration.failure = (!problems.is_empty()).then(|| problems.join("; "));
-    Ok(Attempt::Done(Phase::Finished))
-}
-
-/// Returns what a person should know of the fence.
-#[tandem_common::boxed]
-async fn block_for_good(work: &mut Work<'_>) -> Result<Vec<String>> {
-    let (old, migration, mut updates) = (survey::take(work).await?, &*work.migration, Vec::new());
-    for name in migration.indices.keys() {
-        updates.extend(counterpart(&old, migration, name).map(|there| way_back::blocked(migration, name, there)));
-    }
-    survey::put_settings(&work.connection, updates).await?;
-    let problems = fence::raise(work, &old).await?;
-    if work.migration.pushes {
-        way_back::send_aliases(work, &old).await?;
-        set_aside::note_clones(work).await;
-    }
-    Ok(problems)
 }
 
 /// Frees the names of the copies that a rollback has left, for a new start. None is destroyed. One that is not known to have gone back to

@@ -6,11 +6,12 @@ use super::phases::Work;
 use super::plan::Item;
 use super::way_back::{is_led_here, selected};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use tandem_common::{IndexUuid, Result, pattern};
-use tandem_state::ClusterState;
 use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::migration::{Migration, Phase, Wave, selects, selects_index};
 use tandem_state::streams::split_backing_name;
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// Returns the patterns of the waves that are finished, given the last migration. Pure.
 pub(super) fn finished(last: &Migration) -> BTreeSet<String> {
@@ -30,6 +31,12 @@ pub(super) fn records(state: &ClusterState, last: &Migration) -> Vec<Wave> {
     waves
 }
 
+/// Returns the indices here that belong to a finished wave. Pure.
+pub(super) fn indices(state: &ClusterState, wave: &Wave) -> Vec<Arc<IndexMetadata>> {
+    let selected = state.indices.values().filter(|index| selects_index(&wave.patterns, &index.name));
+    selected.filter(|index| is_led_here(state, index) && !wave.own.contains(&index.uuid)).cloned().collect()
+}
+
 /// Makes the waves whose fences a person has lifted part of this migration, so that they give way with it and can be moved again.
 #[tandem_common::boxed]
 pub(super) async fn take_in_lifted(work: &mut Work<'_>) -> Result<()> {
@@ -38,10 +45,8 @@ pub(super) async fn take_in_lifted(work: &mut Work<'_>) -> Result<()> {
             continue;
         }
         let (state, migration) = (work.services.cluster.state(), &mut *work.migration);
-        for index in state.indices.values().filter(|index| selects_index(&wave.patterns, &index.name) && is_led_here(&state, index)) {
-            if !wave.own.contains(&index.uuid) {
-                migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
-            }
+        for index in indices(&state, &wave) {
+            migration.indices.entry(index.name.clone()).or_default().uuid = Some(index.uuid.clone());
         }
         migration.patterns = united(&migration.patterns, &wave.patterns);
         migration.ledger.waves.retain(|one| !wave.patterns.contains(one));

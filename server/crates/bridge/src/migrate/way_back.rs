@@ -278,7 +278,7 @@ pub(super) async fn remove_pushes(work: &Work<'_>) -> Result<()> {
     for_each(names, |name| async move { push::remove(work.services, &work.context, &name).await }).await.map(drop)
 }
 
-/// Leaves the writes to the old cluster, whose fence a person has lifted. No index there is known to have all documents.
+/// Leaves the writes to the old cluster, whose record says that the fence is lifted. No index there is known to have all documents.
 #[tandem_common::boxed]
 pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
     waves::take_in_lifted(work).await?;
@@ -293,6 +293,8 @@ pub(super) async fn give_way(work: &mut Work<'_>) -> Result<Attempt> {
     remove_pushes(work).await?;
     note_versions(work).await;
     work.migration.ledger.old_uuids.clear();
-    work.migration.failure = Some("the fence was lifted in the old cluster, which may lack the last writes that were made here".to_owned());
+    let failure = "the fence was lifted in the old cluster, by [unfence] or by a rollback that this cluster's data does not know of; so the \
+                   indices here are blocked, and the old cluster may lack the last writes that were made here";
+    work.migration.failure = Some(failure.to_owned());
     Ok(Attempt::Done(Phase::RolledBack))
 }

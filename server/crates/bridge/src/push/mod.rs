@@ -6,6 +6,7 @@
 mod bulk;
 pub(super) mod leniency;
 pub(super) mod mapping;
+pub(super) mod other_writers;
 mod overview;
 pub(super) mod target;
 mod task;

@@ -1,8 +1,7 @@
 //! The task that pushes one primary, and the loop that keeps one running for each.
 
 use super::bulk::Batch;
-use super::target::{self, refused};
-use super::{LEASE, change, leniency, mapping};
+use super::{LEASE, change, leniency, mapping, other_writers, target};
 use crate::Connection;
 use crate::push::PushMemory;
 use crate::retries::PUSH;
@@ -153,14 +152,6 @@ impl Task {
             Err(error) if error.is_status() && error.status() == 400 => return Err(Error::UnavailableShards { reason: error.to_string() }),
             there => there?,
         };
-        let explained = push.offsets.get(number as usize).map(|offset| offset + primary.history().max_seq_no.0);
-        match there.get(&number).zip(explained) {
-            Some((there, explained)) if *there > explained => Err(refused(format!(
-                "another client has written to [{}][{number}], at least [{}] times, and this cluster does not have those writes",
-                push.target,
-                there - explained
-            ))),
-            _ => Ok(()),
-        }
+        there.get(&number).map_or(Ok(()), |there| other_writers::check(push, number, *there, primary.history().max_seq_no.0))
     }
 }

@@ -44,8 +44,11 @@ pub(super) async fn run(migration: &Migration, file: &Path) -> Result<ExitCode> 
     }
     drop(progress);
     let different = outcomes.iter().filter(|outcome| !outcome["difference"].is_null()).count();
-    let is_incomplete = !unread.is_empty() || outcomes.iter().any(|outcome| !outcome["refused_by_both"].is_null());
-    let json = json!({"same": outcomes.len() - different, "different": different, "unread_lines": unread, "searches": outcomes});
+    let close = outcomes.iter().filter(|outcome| !outcome["unequal_estimate"].is_null()).count();
+    let is_incomplete =
+        !unread.is_empty() || outcomes.len() < searches.len() || outcomes.iter().any(|outcome| !outcome["refused_by_both"].is_null());
+    let same = outcomes.len() - different - close;
+    let json = json!({"same": same, "close": close, "different": different, "unread_lines": unread, "searches": outcomes});
     migration.output.print(&json, &page(&json));
     Ok(trouble_if(different > 0 || is_incomplete))
 }
@@ -55,6 +58,7 @@ fn page(compared: &Value) -> Page {
         let (tone, result) = match (outcome["difference"].as_str(), outcome["refused_by_both"].as_str(), outcome["overlap"].as_f64()) {
             (Some(difference), ..) => (Tone::Bad, difference.to_owned()),
             (_, Some(reason), _) => (Tone::Warning, format!("both refuse it: {reason}")),
+            _ if outcome["unequal_estimate"].is_string() => (Tone::Warning, format!("close; {}", text(&outcome["unequal_estimate"]))),
             (.., Some(overlap)) => (Tone::Plain, format!("same; {:.0}% of the top hits in common", overlap * 100.0)),
             _ => (Tone::Plain, "same".to_owned()),
         };
@@ -69,20 +73,27 @@ fn page(compared: &Value) -> Page {
     page.gap();
     if let [first, ..] = items(&compared["unread_lines"]) {
         let lines = counted(items(&compared["unread_lines"]).len() as u64, "line");
-        page.toned(Tone::Warning, &format!("{lines} without a search, first line {first}"));
+        page.toned(
+            Tone::Warning,
+            &format!(r#"{lines} without a search, first line {first}; one has "index" and "body", and nothing else"#),
+        );
     }
     let refused = items(&compared["searches"]).iter().filter(|outcome| !outcome["refused_by_both"].is_null()).count();
     if refused > 0 {
         page.toned(Tone::Warning, &format!("{refused} of those that count as the same were refused by both, so nothing was compared"));
     }
-    page.line(&format!("{} same, {} different", compared["same"], compared["different"]));
+    let close = if compared["close"] == 0 { String::new() } else { format!(", {} with estimates that are only close", compared["close"]) };
+    page.line(&format!("{} same, {} different{close}", compared["same"], compared["different"]));
     page
 }
 
 /// Reads a line of our own format, of a slow log in JSON, or of one in text.
 fn search_of(line: &str) -> Option<Value> {
     let (index, body) = match serde_json::from_str::<Value>(line) {
-        Ok(own) if own["index"].is_string() => return Some(json!({"index": own["index"], "body": own.get("body").unwrap_or(&json!({}))})),
+        // What stands beside the body, such as a query, would not be sent.
+        Ok(own) if own["index"].is_string() && own["body"].is_object() && own.as_object()?.len() == 2 => {
+            (own["index"].as_str()?.to_owned(), own["body"].clone())
+        }
         Ok(entry) => {
             let field = |name: &str| entry[name].as_str().or_else(|| entry[format!("elasticsearch.slowlog.{name}")].as_str());
             let source = field("source")?;
@@ -117,6 +128,8 @@ mod tests {
         ] {
             assert_eq!(search_of(line), Some(json!({"index": "orders", "body": {"size": 1}})), "{line}");
         }
-        assert_eq!(search_of("[n1] started"), None);
+        for line in ["[n1] started", r#"{"index": "a"}"#, r#"{"index": "a", "query": {}}"#, r#"{"index": "a", "body": {}, "size": 1}"#] {
+            assert_eq!(search_of(line), None, "{line}");
+        }
     }
 }

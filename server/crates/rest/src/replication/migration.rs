@@ -154,7 +154,8 @@ async fn finish(app: App, call: Call) -> Result<Json<MigrationJson>> {
 
 fn searches(call: &Call) -> Result<Vec<Search>> {
     let one = |search: &Value| {
-        let index = search["index"].as_str().filter(|index| !index.is_empty())?.to_owned();
+        let is_known = search.as_object()?.keys().all(|key| key == "index" || key == "body");
+        let index = search["index"].as_str().filter(|index| is_known && !index.is_empty())?.to_owned();
         Some(Search {
             index,
             body: search.get("body").map_or_else(|| Some(Value::Object(Map::new())), |body| body.is_object().then(|| body.clone()))?,
@@ -167,7 +168,7 @@ fn searches(call: &Call) -> Result<Vec<Search>> {
         }
         searches = field.value.as_array().and_then(|searches| searches.iter().map(one).collect());
     }
-    searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body]"))
+    searches.ok_or_else(|| Error::invalid_request("searches must be a list of objects with [index] and [body], and nothing else"))
 }
 
 async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> {
@@ -182,8 +183,10 @@ async fn compare_searches(app: App, call: Call) -> Result<Json<ComparisonJson>> 
     };
     let compared = Box::pin(compare::compare(&app.services, &context, &alias, &searches, here)).await?;
     let different = compared.iter().filter(|one| one.difference.is_some()).count();
+    let close = compared.iter().filter(|one| one.unequal_estimate.is_some()).count();
     Json::ok(&ComparisonJson {
-        same: compared.len() - different,
+        same: compared.len() - different - close,
+        close,
         different,
         searches: compared.into_iter().map(ComparedJson::of).collect(),
     })
@@ -340,6 +343,7 @@ impl MigratedIndexJson {
 #[response]
 struct ComparisonJson {
     same: usize,
+    close: usize,
     different: usize,
     searches: Vec<ComparedJson>,
 }
@@ -347,6 +351,7 @@ struct ComparisonJson {
 #[response]
 struct ComparedJson {
     difference: Option<String>,
+    unequal_estimate: Option<String>,
     overlap: Option<f64>,
     refused_by_both: Option<String>,
     old_took_millis: Nullable<u64>,
@@ -354,7 +359,7 @@ struct ComparedJson {
 }
 
 impl ComparedJson {
-    fn of(Compared { difference, overlap, refused_by_both, old_took_millis, new_took_millis }: Compared) -> Self {
-        Self { difference, overlap, refused_by_both, old_took_millis, new_took_millis }
+    fn of(Compared { difference, unequal_estimate, overlap, refused_by_both, old_took_millis, new_took_millis }: Compared) -> Self {
+        Self { difference, unequal_estimate, overlap, refused_by_both, old_took_millis, new_took_millis }
     }
 }

@@ -8,7 +8,7 @@ mod part;
 mod tests;
 
 use crate::connection::exact_total;
-use part::{Kind, Part};
+use part::{ESTIMATE, Kind, Part};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use tandem_common::budget;
@@ -23,6 +23,11 @@ const SHOWN_CHARS_MAX: usize = 80;
 /// Returns the first difference between the responses to `search`. Only `followers` are known to have the old cluster's versions.
 pub(super) fn first_difference(search: &Value, followers: &BTreeSet<String>, old: &Value, new: &Value) -> Option<String> {
     differ("", old, new, Part::response(search, followers))
+}
+
+/// For responses without such a difference: returns the first estimate that is close, but not the same.
+pub(super) fn first_unequal_estimate(search: &Value, followers: &BTreeSet<String>, old: &Value, new: &Value) -> Option<String> {
+    differ("", old, new, Part::response(search, followers).with_equal_estimates())
 }
 
 /// Recurses as deep as parsed JSON can be.
@@ -47,6 +52,9 @@ fn differ(path: &str, old: &Value, new: &Value, part: Part<'_>) -> Option<String
             return pairs.find_map(|(place, (old, new))| differ(&format!("{path}[{place}]"), old, new, part.at(place)));
         }
         (Kind::Rounded(tolerance), ..) => old == new || is_close(old, new, tolerance),
+        (Kind::Estimate, ..) => {
+            old == new || old.as_f64().zip(new.as_f64()).is_some_and(|(old, new)| (old - new).abs() <= ESTIMATE * old.abs())
+        }
         _ => old == new || is_close(old, new, 0.0),
     };
     (!is_equal).then(|| describe(path, Some(old), Some(new)))

@@ -12,15 +12,16 @@ const FINE: f64 = 1e-9;
 const COARSE: f64 = 1e-6;
 /// That of scores, which are computed with 32 bits.
 const SCORE: f64 = 1e-4;
+/// That of estimates, which depend on the order in which a sketch has got its values.
+pub(super) const ESTIMATE: f64 = 0.02;
+/// The aggregations with that tolerance.
+const ESTIMATES: [&str; 3] = ["percentiles", "percentile_ranks", "median_absolute_deviation"];
 /// The aggregations with the tolerance [`FINE`].
 const SUMS: [&str; 7] = ["sum", "avg", "weighted_avg", "stats", "geo_bounds", "scripted_metric", "cumulative_sum"];
 /// Those with the tolerance [`COARSE`], beside the pipelines whose type ends in `_bucket`.
-const DERIVED: [&str; 14] = [
+const DERIVED: [&str; 11] = [
     "extended_stats",
     "matrix_stats",
-    "percentiles",
-    "percentile_ranks",
-    "median_absolute_deviation",
     "geo_centroid",
     "significant_terms",
     "significant_text",
@@ -41,6 +42,8 @@ pub(super) enum Kind {
     Ignored,
     /// Its fractions may differ by this share.
     Rounded(f64),
+    /// Its numbers may differ by the share [`ESTIMATE`], also whole ones.
+    Estimate,
     /// A number of matches, in either of its forms.
     Total,
     /// Names in any order.
@@ -75,6 +78,8 @@ pub(super) struct Part<'a> {
     pub(super) request: &'a Value,
     /// How the scores of its hits are compared.
     scores: Kind,
+    /// How estimates are compared.
+    estimates: Kind,
     search: &'a Value,
     followers: &'a BTreeSet<String>,
 }
@@ -85,7 +90,12 @@ impl<'a> Part<'a> {
         let is_reproducible =
             search["rescore"].is_null() && !query.contains("random") && !query.contains("rewrite") && needs_no_statistics(&search["query"]);
         let scores = if is_reproducible { Kind::Rounded(SCORE) } else { Kind::Ignored };
-        Self { kind: Kind::Response, request: search, scores, search, followers }
+        Self { kind: Kind::Response, request: search, scores, estimates: Kind::Estimate, search, followers }
+    }
+
+    /// Lets estimates differ only by rounding.
+    pub(super) fn with_equal_estimates(self) -> Self {
+        Self { estimates: Kind::Rounded(COARSE), ..self }
     }
 
     pub(super) fn with(self, kind: Kind) -> Self {
@@ -130,8 +140,8 @@ impl<'a> Part<'a> {
 
             (Kind::Aggregation, _) => return self.in_aggregation(key, old, new),
             (Kind::Buckets, _) => Kind::Aggregation,
-            (Kind::Rounded(_), _) if formats_other_number(key, old, new) => Kind::Ignored,
-            (Kind::Rounded(_), _) => self.kind,
+            (Kind::Rounded(_) | Kind::Estimate, _) if formats_other_number(key, old, new) => Kind::Ignored,
+            (Kind::Rounded(_) | Kind::Estimate, _) => self.kind,
 
             (Kind::SuggestionsByName, _) => return Self { kind: Kind::Suggestion, request: &request[key], ..self },
             (Kind::Suggestion, "options") => match request.get("completion") {
@@ -161,6 +171,7 @@ impl<'a> Part<'a> {
             "key" if !is_of_histogram => Kind::Exact,
             "keys" | "meta" | "min" | "max" => Kind::Exact,
             _ if formats_other_number(key, old, new) => Kind::Ignored,
+            _ if keys(self.request).any(|name| ESTIMATES.contains(&name)) => self.estimates,
             _ => keys(self.request).find_map(tolerance).map_or(Kind::Exact, Kind::Rounded),
         })
     }
@@ -175,7 +186,7 @@ impl<'a> Part<'a> {
                 _ => Kind::Exact,
             },
             Kind::Buckets => Kind::Aggregation,
-            Kind::Rounded(_) | Kind::Suggestion | Kind::Correction => self.kind,
+            Kind::Rounded(_) | Kind::Estimate | Kind::Suggestion | Kind::Correction => self.kind,
             _ => Kind::Exact,
         })
     }

@@ -142,6 +142,18 @@ fn only_the_computed_fractions_of_an_aggregation_are_rounded() {
 }
 
 #[test]
+fn an_estimate_that_is_close_is_neither_a_difference_nor_the_same() {
+    let search = json!({"aggs": {"a": {"percentiles": {}}}});
+    for (old, new, expected) in
+        [(1.14, 1.14, (false, false)), (1.138_89, 1.14, (false, true)), (100.0, 101.0, (false, true)), (1.1, 1.14, (true, true))]
+    {
+        let [old, new] = [old, new].map(|number| under("aggregations/a/values/1.0", json!(number)));
+        let estimate = first_unequal_estimate(&search, &BTreeSet::new(), &old, &new);
+        assert_eq!((found(&search, &old, &new).is_some(), estimate.is_some()), expected, "{old}, {new}");
+    }
+}
+
+#[test]
 fn the_rest_of_a_response_is_compared_but_for_how_it_was_run() {
     let suggesters = json!({"t": {"term": {}}, "c": {"completion": {}}});
     let search = json!({"suggest": suggesters, "aggs": {"a": {"sum": {}}}});

@@ -1,0 +1,106 @@
+//! The fences are compared with what the old cluster has, and not taken from a record.
+
+use super::checks::{auto_create, one_index, set_auto_create, takes_writes, wait_until_given_way};
+use super::old::Old;
+use super::walk::migrate;
+use super::{LIMIT, MIGRATION, create, moved, node_beside};
+use serde_json::{Value, json};
+use tandem_cluster_tests::process::{TestNode, copy_folder, eventually};
+
+fn open_a(old: &Old) {
+    old.node.must(200, "PUT", "/a/_settings", Some(&json!({"number_of_replicas": 0, "default_pipeline": null})));
+}
+
+/// Makes the migration look at the old cluster, which it does when an index is created here.
+fn wake(node: &TestNode, index: &str) {
+    create(node, index, 1, 0);
+}
+
+fn wait_until_named(node: &TestNode, text: &str) {
+    eventually(LIMIT, text, || node.must(200, "GET", MIGRATION, None)["detail"].to_string().contains(text));
+    assert!(migrate(node, 3, &["status"]).contains(text));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_finish() {
+    let (old, node) = moved("", one_index);
+    let settings = || old.node.must(200, "GET", "/a/_settings", None);
+    let fenced = settings();
+    old.intercept(|request| (request.method == "PUT" && request.target == "/a/_settings").then_some((403, Value::Null)));
+    open_a(&old);
+    wake(&node, ".first");
+    wait_until_named(&node, "the fence cannot be put back");
+    old.intercept(|_| None);
+    eventually(LIMIT, "the fence is back", || settings() == fenced);
+    old.node.must(503, "DELETE", "/a/_doc/1?timeout=50ms", None);
+
+    // The task of the push does not get to see the write.
+    old.intercept(|_| Some((503, Value::Null)));
+    eventually(LIMIT, "a write gets in", || {
+        open_a(&old);
+        takes_writes(&old.node)
+    });
+    old.intercept(|request| (request.target == "/a/_stats/docs?level=shards").then_some((503, Value::Null)));
+    for _ in 0..2 {
+        assert!(migrate(&node, 1, &["finish", "--yes"]).contains("resume the push, and finish again"));
+    }
+    assert!(!takes_writes(&old.node));
+    old.intercept(|_| None);
+    node.must(200, "POST", "/_plugins/_replication/a/_push/_resume", None);
+    migrate(&node, 0, &["finish", "--yes"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not_return() {
+    let old = Old::start();
+    let node = node_beside(&old, "");
+    let (document, rules) = (json!({}), || auto_create(&old.node, "persistent"));
+    old.node.must(200, "PUT", "/a", Some(&json!({"aliases": {"w": {}}})));
+    create(&old.node, "b", 1, 0);
+    for step in ["start a* --wait", "cutover --yes", "finish --yes", "start b* --wait"] {
+        migrate(&node, 0, &Vec::from_iter(step.split(' ')));
+    }
+    let of_first = rules();
+    old.node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"action.auto_create_index": null}})));
+    old.node.must(200, "PUT", "/a/_settings", Some(&json!({"blocks.write": null})));
+    wake(&node, ".first");
+    wait_until_named(&node, "[a] of the finished wave [a*] takes writes");
+    eventually(LIMIT, "the names of the first wave are fenced again", || rules() == of_first);
+    old.node.must(200, "DELETE", "/a", None);
+    for name in ["a-tomorrow", "w"] {
+        old.node.must(404, "POST", &format!("/{name}/_doc"), Some(&document));
+    }
+
+    migrate(&node, 0, &["cutover", "--yes"]);
+    let saved = rules();
+    for (step, index) in [(&["rollback", "--yes"], ".second"), (&["start", "--wait"], ".third")] {
+        migrate(&node, 0, step);
+        set_auto_create(&old.node, "persistent", &saved);
+        wake(&node, index);
+        eventually(LIMIT, "only the rules of the first wave stand", || rules() == of_first);
+    }
+    old.node.must(201, "POST", "/b-tomorrow/_doc", Some(&document));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_cluster_that_is_started_from_its_data_of_before_a_rollback_gives_way() {
+    let (old, mut node) = moved("", one_index);
+    let (folder, data) = (tempfile::tempdir().unwrap(), node.data());
+    let copy = folder.path().join("copy");
+    node.kill();
+    copy_folder(&data, &copy);
+    node.restart();
+    eventually(LIMIT, "this cluster takes the writes", || takes_writes(&node));
+    migrate(&node, 0, &["rollback", "--yes"]);
+    node.kill();
+    std::fs::remove_dir_all(&data).unwrap();
+    copy_folder(&copy, &data);
+    node.restart();
+    wait_until_given_way(&node);
+    assert!(migrate(&node, 3, &["status"]).contains("a rollback that this cluster's data does not know of"));
+    assert!(takes_writes(&old.node) && !takes_writes(&node));
+    old.node.must(201, "POST", "/tomorrow/_doc", Some(&json!({})));
+}
