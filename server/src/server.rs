@@ -132,7 +132,11 @@ impl Server {
         let end = clock::now() + grace_period;
         services.drain.turn_not_ready();
         // The last tenth is for the requests that arrive while recoveries are awaited.
-        let handover = services.cluster.prepare_to_leave(end - grace_period / 10);
+        let handover = async {
+            // When all nodes stop together, the cluster may have no quorum later.
+            self.node.flush_archive().await;
+            services.cluster.prepare_to_leave(end - grace_period / 10).await;
+        };
         clock::timeout(grace_period, futures::future::join(handover, services.drain.finished(delay))).await;
         self.rest_tasks.stop(end.saturating_duration_since(clock::now())).await;
     }
@@ -140,6 +144,7 @@ impl Server {
     /// Hands the primaries over, then flushes and closes the node. Requests of clients that are still in flight get little time.
     pub async fn stop(self) {
         self.rest_tasks.stop(CUT_LIMIT).await;
+        self.node.flush_archive().await;
         self.node.leave().await;
         let orderly = async {
             self.transport_tasks.stop(DRAIN_LIMIT).await;

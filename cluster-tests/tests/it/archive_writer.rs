@@ -199,6 +199,68 @@ fn a_mark_before_its_packs_is_found() {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_last_writes() {
+    let folder = Folder::new();
+    let mut node = TestNode::start_with(NODE, "flush", &[&folder.setting()]);
+    let flush = |node: &TestNode| node.must(200, "POST", &format!("{ARCHIVE}/_flush"), None)["complete"] == true;
+    start(&node, "1d");
+    node.must(200, "PUT", ARCHIVE, Some(&json!({"interval": "5m"})));
+    for index in ["orders", "quiet", "unlucky"] {
+        create(&node, index, 1, 0);
+    }
+    eventually(LIMIT, "the archive has the indices", || flush(&node));
+    let timeline = timeline_of(&node);
+    let count = |marks: &[Mark], index: &str| folder.replay(marks).1.keys().filter(|(name, _)| name == index).count();
+
+    let template =
+        json!({"index_patterns": ["stream"], "data_stream": {}, "template": {"settings": {"index.translog.durability": "async"}}});
+    node.must(200, "PUT", "/_index_template/stream", Some(&template));
+    node.must(201, "POST", "/stream/_doc", Some(&json!({"@timestamp": 1})));
+    node.must(200, "DELETE", "/_data_stream/stream", None);
+    assert_eq!(count(&folder.marks(&timeline), ".ds-stream-000001"), 1);
+    let removal = json!({"actions": [{"remove_index": {"index": "brief"}}]});
+    for (method, target, body, documents) in [("POST", "/_aliases", Some(&removal), 7), ("DELETE", "/brief", None, 45)] {
+        create(&node, "brief", 2, 0);
+        write(&node, "brief", 0..documents);
+        node.must(200, method, target, body);
+        assert_eq!(count(&folder.marks(&timeline), "brief"), documents as usize);
+    }
+    let marks = folder.marks(&timeline).len();
+    write(&node, "orders", 0..900);
+    node.must(200, "DELETE", "/quiet", None);
+    assert_eq!(folder.marks(&timeline).len(), marks, "the archive had all of that index");
+
+    assert!(flush(&node));
+    let whole = folder.marks(&timeline).last().unwrap().id.at_millis;
+    for numbers in [0..90, 90..900] {
+        node.bulk("orders", &numbers.map(|n| format!("{}\n", json!({"delete": {"_id": n.to_string()}}))).collect::<String>()).unwrap();
+        assert!(flush(&node));
+    }
+
+    let away = folder.0.path().join("away");
+    std::fs::rename(folder.path("tandem"), &away).unwrap();
+    write(&node, "unlucky", 0..1);
+    node.must(200, "DELETE", "/unlucky", None);
+    assert!(!flush(&node));
+    std::fs::rename(&away, folder.path("tandem")).unwrap();
+    eventually(LIMIT, "the repository is back", || flush(&node));
+    let events = node.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None)["events"].take();
+    let of = |name: &str| events.as_array().unwrap().iter().rfind(|event| event["name"] == name).unwrap();
+    assert_eq!((&of("orders")["documents"], &of("orders")["before_millis"]), (&json!(900), &json!(whole)));
+    assert_eq!(["brief", "quiet", "unlucky"].map(|name| of(name)["may_lack_writes"] == true), [false, false, true]);
+
+    write(&node, "orders", 0..10);
+    node.stop_in_order();
+    assert_eq!(count(&folder.marks(&timeline), "orders"), 10);
+    node.restart();
+    write(&node, "orders", 10..20);
+    assert_eq!(node.must(200, "DELETE", ARCHIVE, None)["complete"], true);
+    assert_eq!(count(&folder.marks(&timeline), "orders"), 20);
+    node.must(400, "POST", &format!("{ARCHIVE}/_flush"), None);
+}
+
+#[test]
 fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
     let folder = Folder::new();
     let node = TestNode::start_secured(NODE, "sealed", &[&folder.setting()]);

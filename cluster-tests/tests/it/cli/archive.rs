@@ -74,6 +74,7 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
     at(&copy, "archive turn-on --yes").ends_with(0);
     assert!(findings(&copy, "restored_cluster").is_empty());
 
+    at(&node, "archive flush").ends_with(0).says(&["has all that was acknowledged"]);
     at(&node, "archive stop").ends_with(4);
     at(&node, "archive stop --yes").ends_with(0);
     at(&node, "archive check").ends_with(1).says(&["writes no archive"]);

@@ -1,7 +1,8 @@
-//! Starts and stops the archive. Both need a full administrator: the archive takes every document and password hash, and whoever can
+//! Starts, flushes and stops the archive. All need a full administrator: the archive takes every document and password hash, and whoever can
 //! delete data must not also be able to end it.
 
 use crate::format::{Key, Shelf};
+use crate::write;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -57,6 +58,13 @@ pub struct Started {
     pub other_key_ids: BTreeSet<String>,
 }
 
+/// How a flush has ended.
+#[derive(Clone, Debug)]
+pub struct Flushed {
+    /// Why the archive may lack something that was acknowledged before.
+    pub problem: Option<String>,
+}
+
 /// Starts the archive, or changes its settings.
 ///
 /// # Errors
@@ -91,14 +99,34 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     Ok(Started { settings, key_id: key.id(), made_key: is_made.then(|| key.text()), timelines: shelves.len(), other_key_ids })
 }
 
-/// Stops the archive. Nothing is deleted, and a later start goes on in the same timeline.
+/// Archives all that was acknowledged so far, without waiting for the interval.
+///
+/// # Errors
+/// The caller is no full administrator; this cluster writes no archive.
+#[tandem_common::boxed]
+pub async fn flush(services: &CcrServices, context: &Context) -> Result<Flushed> {
+    require_full_admin(services, context, "flushing the archive")?;
+    flush_if_on(services, context)
+        .await?
+        .ok_or_else(|| Error::illegal_argument("this cluster writes no archive: it is not started, or this is a standby"))
+}
+
+async fn flush_if_on(services: &CcrServices, context: &Context) -> Result<Option<Flushed>> {
+    let is_on = services.cluster.read_index(context).await?.written_archive().is_some();
+    Ok(if is_on { Some(Flushed { problem: write::flush::now(services).await }) } else { None })
+}
+
+/// Flushes the archive unless it is stopped already, and stops it whatever the outcome. Nothing is deleted, and a later start goes on in the
+/// same timeline.
 ///
 /// # Errors
 /// The caller is no full administrator; this cluster is a standby, or has never had an archive.
 #[tandem_common::boxed]
-pub async fn stop(services: &CcrServices, context: &Context) -> Result<()> {
+pub async fn stop(services: &CcrServices, context: &Context) -> Result<Option<Flushed>> {
     require_full_admin(services, context, "stopping the archive")?;
-    submit(services, context, ArchiveCommand::Stop).await
+    let flushed = flush_if_on(services, context).await?;
+    submit(services, context, ArchiveCommand::Stop).await?;
+    Ok(flushed)
 }
 
 /// Commits a command with a fresh timeout, because the repository may have used up the request's.

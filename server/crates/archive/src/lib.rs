@@ -21,7 +21,7 @@ use tandem_action::ask::Handler;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.
-pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS, write::requests::HANDLERS, check::HANDLERS];
+pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS, write::requests::HANDLERS, write::flush::HANDLERS, check::HANDLERS];
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {

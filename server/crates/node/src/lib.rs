@@ -212,6 +212,11 @@ impl Node {
         &self.services.cluster.local_node().name
     }
 
+    /// Lets the archive take what was acknowledged so far, within a few seconds.
+    pub async fn flush_archive(&self) {
+        tandem_archive::write::flush::before_shutdown(&self.services).await;
+    }
+
     /// Leaves the cluster, which hands this node's primaries to their replicas. The shards stay open until [`Self::stop`].
     #[tandem_common::boxed]
     pub async fn leave(&self) {

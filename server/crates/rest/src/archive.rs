@@ -1,18 +1,20 @@
-//! Starts, stops and describes the archive of this cluster: `/_plugins/_archive`.
+//! Starts, flushes, stops and describes the archive of this cluster: `/_plugins/_archive`.
 
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::framework::typed::{Json, response};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use std::time::Duration;
-use tandem_archive::control::{self, StartRequest, Started};
+use tandem_archive::control::{self, Flushed, StartRequest, Started};
 use tandem_archive::status::{self, Status};
+use tandem_archive::write;
 use tandem_common::env::clock;
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
 use tandem_security::access;
 use tandem_state::archive::{Check, KeyText};
+use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 
 const ARCHIVE: &str = "/_plugins/_archive";
 const CHANGE: &[&[&str]] = &[&["cluster_manager_timeout"]];
@@ -22,6 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::PUT], ARCHIVE, Action("cluster:admin/plugins/archive/start"), CHANGE, start),
         Route::typed(&[Method::DELETE], ARCHIVE, Action("cluster:admin/plugins/archive/stop"), CHANGE, stop),
+        Route::typed(&[Method::POST], "/_plugins/_archive/_flush", Action("cluster:admin/plugins/archive/flush"), &[], flush),
         Route::typed(&[Method::GET], ARCHIVE, Action("cluster:monitor/plugins/archive/status"), &[], get),
     ]
 }
@@ -69,9 +72,24 @@ async fn start(app: App, call: Call) -> Result<Json<ArchiveStartedJson>> {
     })
 }
 
-async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
-    control::stop(&app.services, &call.context).await?;
-    Json::acknowledged()
+async fn stop(app: App, call: Call) -> Result<Json<ArchiveFlushedJson>> {
+    Json::ok(&ArchiveFlushedJson::of(control::stop(&app.services, &call.context).await?))
+}
+
+async fn flush(app: App, call: Call) -> Result<Json<ArchiveFlushedJson>> {
+    Json::ok(&ArchiveFlushedJson::of(Some(control::flush(&app.services, &call.context).await?)))
+}
+
+/// Lets the archive take the last writes of the indices that a request is about to delete. A wrong name is left to the deletion to refuse.
+pub(crate) async fn before_deletion(app: &App, call: &mut Call, names: &IndexNames, purpose: Purpose) {
+    let indices = resolve::indices(&app.services.cluster.state(), names, purpose).unwrap_or_default();
+    write::flush::before_deletion(&app.services, &mut call.context, &indices).await;
+}
+
+/// Returns an expression for whatever has these names, also if it is closed or hidden.
+pub(crate) fn any_named(names: &[String]) -> IndexNames {
+    let options = IndicesOptions { ignore_unavailable: true, expand_closed: true, expand_hidden: true, ..IndicesOptions::default() };
+    IndexNames { names: names.to_vec(), options }
 }
 
 async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
@@ -138,6 +156,22 @@ struct ArchiveStartedJson {
     timelines: usize,
     /// The other keys that they are sealed with.
     other_key_ids: Vec<String>,
+}
+
+#[response]
+struct ArchiveFlushedJson {
+    acknowledged: bool,
+    /// Whether the archive has all that was acknowledged before the request. Absent if it was stopped already.
+    complete: Option<bool>,
+    /// Why not.
+    problem: Option<String>,
+}
+
+impl ArchiveFlushedJson {
+    fn of(flushed: Option<Flushed>) -> Self {
+        let complete = flushed.as_ref().map(|flushed| flushed.problem.is_none());
+        Self { acknowledged: true, complete, problem: flushed.and_then(|flushed| flushed.problem) }
+    }
 }
 
 #[response]

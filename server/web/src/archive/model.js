@@ -48,10 +48,10 @@ export function verdictOf(name, status) {
 }
 
 /** @param {Event} event */
-export function describe({ type, name, reason, documents }) {
+export function describe({ type, name, reason, documents, may_lack_writes: mayLack }) {
   if (type === "gap") return `A gap: ${reason}`;
   if (type === "documents") return `${plural(documents, "document")} of ${name} deleted`;
-  return `The ${type.replaceAll("_", " ")} ${name} deleted`;
+  return `The ${type.replaceAll("_", " ")} ${name} deleted${mayLack ? "; its last writes may be missing" : ""}`;
 }
 
 /**

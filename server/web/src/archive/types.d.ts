@@ -19,7 +19,15 @@ export type Status = {
 export type Timeline = { id: string; cluster_name: string; is_live: boolean; from_millis?: number; to_millis?: number };
 
 /** A deletion or a gap. `before_millis` is the time to go back to. */
-export type Event = { type: string; name?: string; reason?: string; documents?: number; at_millis: number; before_millis: number };
+export type Event = {
+  type: string;
+  name?: string;
+  reason?: string;
+  documents?: number;
+  may_lack_writes?: boolean;
+  at_millis: number;
+  before_millis: number;
+};
 
 export type Snapshot = { snapshot: string; state: string; indices: string[]; start_time_in_millis: number };
 

@@ -11,7 +11,7 @@ use tandem_state::lifecycle::ManagedIndex;
 use tandem_state::streams::DataStream;
 
 /// Deletions of documents with at most this many milliseconds between them are one event.
-const SAME_EVENT_MILLIS: i64 = 10_000;
+pub(crate) const SAME_EVENT_MILLIS: i64 = 10_000;
 
 /// The cluster at one mark. `indices`, `positions` and `logs` have the same keys.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -168,6 +168,11 @@ impl Catalogue {
 }
 
 impl Event {
+    /// Whether `events` say that this index, deleted after the mark `before`, may have acknowledged writes that the mark lacks.
+    pub fn may_lack_writes(events: &[Event], index: &IndexUuid, before: MarkId) -> bool {
+        events.iter().any(|event| event.before == before && matches!(&event.kind, EventKind::MayLackWrites { uuid } if uuid == index))
+    }
+
     /// Appends it to earlier events, or joins it with the deletion of documents that it continues.
     pub fn add_to(&self, events: &mut Vec<Event>) {
         if let EventKind::DocumentsDeleted { uuid: index, count: more, .. } = &self.kind {

@@ -95,6 +95,11 @@ pub enum EventKind {
         /// Its UUID.
         uuid: IndexUuid,
     },
+    /// An index whose deletion the same mark tells of may have acknowledged writes that the mark before lacks.
+    MayLackWrites {
+        /// Its UUID.
+        uuid: IndexUuid,
+    },
     /// A definition was deleted. A data stream has the kind `data_stream`.
     DefinitionDeleted {
         /// The name of its kind.

@@ -21,6 +21,7 @@ mod shelf;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use catalogue::SAME_EVENT_MILLIS;
 pub use catalogue::{Base, Catalogue, Changes, Lack, Position, ShardLog, ShardPosition, StoredBase};
 pub use keys::MarkId;
 pub use mark::{Event, EventKind, Gap, Mark, Parent, Timeline};

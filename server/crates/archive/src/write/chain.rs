@@ -43,7 +43,8 @@ pub(super) struct News {
     /// Its floors are those of the previous mark.
     pub(super) catalogue: Catalogue,
     pub(super) packs: Vec<Pack>,
-    pub(super) events: Vec<EventKind>,
+    /// Each with the mark before it, if that is not the previous one.
+    pub(super) events: Vec<(EventKind, Option<MarkId>)>,
     /// The reason for a gap, if there turns out to be one.
     pub(super) obstacle: String,
     /// A random number for the key.
@@ -103,8 +104,9 @@ impl Chain {
         id.is_full = !self.has_written || is_first_whole || self.newest_full.is_none_or(is_due);
         let is_late = self.has_missed(&confirmed.view, &catalogue, config.interval);
         let gap = is_late.then_some(Gap { from_millis: self.held_until_millis, reason: obstacle });
-        events.extend(gap.clone().map(EventKind::Gap));
-        let events: Vec<Event> = events.into_iter().filter_map(|kind| Some(Event { before: self.newest?, at_millis, kind })).collect();
+        events.extend(gap.clone().map(|gap| (EventKind::Gap(gap), None)));
+        let events: Vec<Event> =
+            events.into_iter().filter_map(|(kind, before)| Some(Event { before: before.or(self.newest)?, at_millis, kind })).collect();
         let floor = raise_floor(&mut catalogue, id, self.floor, config);
         let (changes, earlier_events) = if id.is_full {
             (catalogue.changes_from(&Catalogue::default()), self.catalogue.events.clone())

@@ -1,33 +1,110 @@
 //! Finds the deletions between two marks. Pure.
 
 use super::definitions::Collected;
-use crate::format::{Catalogue, EventKind, Pack};
+use super::flush::Secured;
+use crate::format::{Catalogue, EventKind, MarkId, Pack, SAME_EVENT_MILLIS};
 use std::collections::BTreeMap;
 use tandem_common::IndexUuid;
 use tandem_state::definitions::{Difference, Kind, Mismatch};
 
 /// An index has lost documents in large numbers if one mark has this many deletes, and they are most of its operations.
 const DELETES_MIN: u64 = 100;
+/// How much earlier such a deletion may have begun. Without a bound, a steady trickle of deletes would take it back by days.
+const LEAD_MILLIS_MAX: i64 = 60_000;
 
-/// Returns the indices and data streams that are gone, and the indices that have lost many documents.
-pub(super) fn of_indices(before: &Catalogue, now: &Catalogue, packs: &[Pack]) -> Vec<EventKind> {
+/// The latest intervals of the indices that have had deletes, oldest first.
+#[derive(Default)]
+pub(super) struct Deletes(BTreeMap<IndexUuid, Vec<Step>>);
+
+/// The operations of an index between two marks.
+struct Step {
+    before: MarkId,
+    at_millis: i64,
+    counts: Counts,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Counts {
+    deletes: u64,
+    writes: u64,
+}
+
+impl Counts {
+    fn is_mass_deletion(self) -> bool {
+        self.deletes >= DELETES_MIN && self.deletes > self.writes
+    }
+}
+
+impl Deletes {
+    /// Returns the indices that have lost many documents since the mark `previous`, whose catalogue is `before`. Each has the mark before
+    /// the deletes that have led to it, if there were any.
+    pub(super) fn events(&self, before: &Catalogue, previous: Option<MarkId>, packs: &[Pack]) -> Vec<(EventKind, Option<MarkId>)> {
+        let event = |(uuid, counts): (&IndexUuid, Counts)| {
+            // The first operations of an index that is new in the archive may be much older than the previous mark.
+            let name = before.indices.get(uuid)?.name.clone();
+            let (began, earlier) = lead(self.0.get(uuid).map(Vec::as_slice).unwrap_or_default(), previous?.at_millis);
+            Some((EventKind::DocumentsDeleted { name, uuid: uuid.clone(), count: counts.deletes + earlier }, began))
+        };
+        count(packs).into_iter().filter(|(_, counts)| counts.is_mass_deletion()).filter_map(event).collect()
+    }
+
+    /// Records a mark that is written. `before` is the catalogue of the mark `previous`.
+    pub(super) fn note(&mut self, before: &Catalogue, previous: Option<MarkId>, at_millis: i64, packs: &[Pack]) {
+        let Some(previous) = previous else { return };
+        for (uuid, counts) in count(packs) {
+            // An event has told of these deletes, or the index cannot be restored to the time before them.
+            if counts.is_mass_deletion() || before.positions.get(uuid).is_none_or(|position| position.lacks.is_some()) {
+                self.0.remove(uuid);
+            } else if counts.deletes > 0 || self.0.contains_key(uuid) {
+                self.0.entry(uuid.clone()).or_default().push(Step { before: previous, at_millis, counts });
+            }
+        }
+        self.0.retain(|_, steps| {
+            steps.retain(|step| at_millis - step.at_millis <= LEAD_MILLIS_MAX);
+            steps.iter().any(|step| step.counts.deletes > 0)
+        });
+    }
+}
+
+/// Follows the deletes back from a time, until they pause. Returns the mark since which they most outnumber the writes, and their number.
+fn lead(steps: &[Step], mut from_millis: i64) -> (Option<MarkId>, u64) {
+    let (mut sum, mut surplus, mut found) = (Counts::default(), 0, (None, 0));
+    for step in steps.iter().rev() {
+        if from_millis - step.at_millis > SAME_EVENT_MILLIS {
+            break;
+        }
+        if step.counts.deletes > 0 {
+            from_millis = step.at_millis;
+        }
+        sum = Counts { deletes: sum.deletes + step.counts.deletes, writes: sum.writes + step.counts.writes };
+        if sum.deletes > sum.writes + surplus {
+            (surplus, found) = (sum.deletes - sum.writes, (Some(step.before), sum.deletes));
+        }
+    }
+    found
+}
+
+fn count(packs: &[Pack]) -> BTreeMap<&IndexUuid, Counts> {
+    let mut by_index = BTreeMap::<&IndexUuid, Counts>::new();
+    for span in packs.iter().flat_map(Pack::spans) {
+        let counts = by_index.entry(&span.index).or_default();
+        counts.deletes += span.deletes;
+        counts.writes += span.count().saturating_sub(span.deletes);
+    }
+    by_index
+}
+
+/// Returns the indices and data streams that are gone, and which of those indices may have had more than `before` has.
+pub(super) fn of_indices(before: &Catalogue, now: &Catalogue, secured: &Secured) -> Vec<EventKind> {
     let mut events = Vec::new();
     for index in before.indices.values().filter(|index| !now.indices.contains_key(&index.uuid)) {
         events.push(EventKind::IndexDeleted { name: index.name.clone(), uuid: index.uuid.clone() });
+        if before.positions.get(&index.uuid).is_none_or(|position| secured.get(&index.uuid) != Some(&position.shards)) {
+            events.push(EventKind::MayLackWrites { uuid: index.uuid.clone() });
+        }
     }
     for name in before.streams.keys().filter(|name| !now.streams.contains_key(*name)) {
         events.push(EventKind::DefinitionDeleted { kind: "data_stream".to_owned(), name: name.clone() });
-    }
-    let mut counts = BTreeMap::<&IndexUuid, (u64, u64)>::new();
-    for span in packs.iter().flat_map(Pack::spans) {
-        let (deletes, all) = counts.entry(&span.index).or_default();
-        (*deletes, *all) = (*deletes + span.deletes, *all + span.count());
-    }
-    for (uuid, (count, _)) in counts.into_iter().filter(|(_, (deletes, all))| *deletes >= DELETES_MIN && *deletes > *all / 2) {
-        // The first operations of an index that is new in the archive may be much older than the previous mark.
-        if let Some(index) = before.indices.get(uuid) {
-            events.push(EventKind::DocumentsDeleted { name: index.name.clone(), uuid: uuid.clone(), count });
-        }
     }
     events
 }
@@ -41,4 +118,29 @@ pub(super) fn of_definitions(before: &Collected, now: &Collected) -> Vec<EventKi
     let is_told = |one: &Difference| Kind::named(&one.kind).is_some_and(|kind| kind.is_restorable() && kind != Kind::ApiToken);
     let gone = differences.into_iter().filter(|one| one.mismatch == Mismatch::Missing && is_told(one));
     gone.map(|Difference { kind, name, .. }| EventKind::DefinitionDeleted { kind, name }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mass_deletion_begins_with_the_deletes_that_have_led_to_it() {
+        // Each interval is the second of its end, its deletes and its writes. The mass deletion follows second 30.
+        for (intervals, expected) in [
+            (vec![(30, 90, 0)], (Some(29), 90)),
+            (vec![(15, 5, 0), (24, 90, 0), (27, 0, 20)], (Some(14), 95)),
+            (vec![(5, 50, 0), (29, 90, 0)], (Some(28), 90)),
+            (vec![(15, 90, 0), (22, 0, 1)], (None, 0)),
+            (vec![(28, 1, 0), (29, 0, 500)], (None, 0)),
+        ] {
+            let step = |(second, deletes, writes): (i64, u64, u64)| Step {
+                before: MarkId { number: 0, at_millis: (second - 1) * 1_000, tag: 0, is_full: false },
+                at_millis: second * 1_000,
+                counts: Counts { deletes, writes },
+            };
+            let (began, deletes) = lead(&intervals.iter().copied().map(step).collect::<Vec<_>>(), 30_000);
+            assert_eq!((began.map(|mark| mark.at_millis / 1_000), deletes), expected, "{intervals:?}");
+        }
+    }
 }

@@ -6,6 +6,7 @@ mod chain;
 pub(crate) mod definitions;
 mod draft;
 mod events;
+pub mod flush;
 mod leases;
 pub(crate) mod moment;
 mod primaries;
@@ -17,6 +18,7 @@ mod tests;
 mod timeline;
 
 use crate::status::{Progress, Published};
+use flush::{Ended, Rounds};
 use round::{Outcome, Writer};
 use std::time::Duration;
 use tandem_action::ask::{Request, ask};
@@ -50,6 +52,7 @@ pub(crate) fn start(services: &CcrServices) {
             writers.reconcile(is_here.then_some(((), ())), |_, ()| run(services.clone()));
             if !is_here {
                 publish(&services, Progress::default());
+                services.memory::<Rounds>().forget();
             }
             if is_on { MANAGER_INTERVAL } else { OFF_INTERVAL }
         };
@@ -58,25 +61,34 @@ pub(crate) fn start(services: &CcrServices) {
 }
 
 async fn run(services: CcrServices) {
-    let mut writer = None;
+    let (mut writer, rounds) = (None, services.memory::<Rounds>());
     loop {
         let (began, state) = (clock::now(), services.cluster.state());
         let Some(config) = state.written_archive().cloned() else { return };
         drop(state);
+        rounds.begin();
         let outcome = attempt(&services, &mut writer).await;
         let error = outcome.as_ref().err().map(ToString::to_string);
         let has_failed_before = services.memory::<Published>().0.lock().error.is_some();
         if let Some(error) = error.as_ref().filter(|_| !has_failed_before) {
             log::warn!(repository = config.repository, %error, "the archive is interrupted");
         }
-        publish(&services, Progress { error, ..writer.as_ref().map(Writer::progress).unwrap_or_default() });
+        let progress = Progress { error: error.clone(), ..writer.as_ref().map(Writer::progress).unwrap_or_default() };
+        let (is_behind, stores_bases) = (matches!(outcome, Ok(Outcome::Behind)), progress.bases_running > 0);
+        publish(&services, progress);
+        rounds.end(Ended { catalogue: writer.as_ref().map(Writer::catalogue).unwrap_or_default(), error, is_behind, stores_bases });
         let pause = match outcome {
             Ok(Outcome::Current) => config.interval.saturating_sub(clock::now().saturating_duration_since(began)),
             Ok(Outcome::Behind) => continue,
             Err(_) => FAILURE_PAUSE,
         };
         let is_changed = |state: &ClusterState| state.written_archive() != Some(&config);
-        services.cluster.wait_for(&context(pause), |state| is_changed(state).then_some(())).await;
+        let paused = context(pause);
+        tokio::select! {
+            biased;
+            _ = services.cluster.wait_for(&paused, |state| is_changed(state).then_some(())) => {}
+            () = rounds.wanted(began) => {}
+        }
     }
 }
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
-use tandem_common::{NodeId, Result, join_all};
+use tandem_common::{IndexUuid, NodeId, Result, join_all};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::{ClusterState, IndexMetadata};
@@ -45,6 +45,16 @@ pub(crate) fn archived(state: &ClusterState) -> impl Iterator<Item = &Arc<IndexM
 pub(super) async fn survey(services: &CcrServices, catalogue: &Catalogue) -> View {
     let (state, at_millis) = (services.cluster.state(), clock::wall_millis());
     let nodes = state.nodes.keys().cloned().collect();
+    View { seen: look(services, catalogue, &nodes, None).await, state, at_millis }
+}
+
+/// The same, but only asks the nodes with a primary of these indices.
+#[tandem_common::boxed]
+pub(super) async fn survey_of(services: &CcrServices, catalogue: &Catalogue, indices: &BTreeSet<IndexUuid>) -> View {
+    let (state, at_millis) = (services.cluster.state(), clock::wall_millis());
+    let mut by_node = primaries(&state, catalogue);
+    by_node.retain(|_, shards| shards.iter().any(|((uuid, _), _)| indices.contains(uuid)));
+    let nodes = by_node.into_keys().collect();
     View { seen: look(services, catalogue, &nodes, None).await, state, at_millis }
 }
 

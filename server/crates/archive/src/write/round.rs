@@ -6,11 +6,13 @@ use super::bases::Bases;
 use super::chain::{Chain, News};
 use super::definitions::{Collected, Collector};
 use super::draft::{Draft, has_closed, number_after};
+use super::events::{self, Deletes};
+use super::flush::Rounds;
 use super::moment::{self, View, archived};
 use super::requests::{PackOrder, Place, Retain, Wanted, WritePack};
 use super::retention::Expiry;
 use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
-use super::{Job, call, commit, events};
+use super::{Job, call, commit};
 use crate::format::keys::{self, HOUR_MILLIS};
 use crate::format::{Catalogue, Key, MarkId, Pack, Shelf};
 use crate::status::Progress;
@@ -61,6 +63,7 @@ pub(super) struct Writer {
     collector: Collector,
     /// The definitions of the newest mark.
     definitions: Option<Collected>,
+    deletes: Deletes,
     bases: Bases,
     expiry: Expiry,
     watch: Watch,
@@ -110,6 +113,7 @@ impl Writer {
             term: Some(term),
             chain,
             definitions,
+            deletes: Deletes::default(),
             bases: Bases::default(),
             expiry: Expiry::default(),
             written_at: None,
@@ -133,6 +137,11 @@ impl Writer {
 
     pub(super) fn must_leave(&self) -> bool {
         self.watch.must_leave
+    }
+
+    /// Returns a copy of the catalogue of the newest mark.
+    pub(super) fn catalogue(&self) -> Catalogue {
+        self.chain.catalogue.clone()
     }
 
     pub(super) fn progress(&self) -> Progress {
@@ -193,14 +202,17 @@ impl Writer {
         let mut catalogue = draft.finish(&packs, &self.bases.stored);
         definitions.put_into(&mut catalogue);
         (self.pack_problem, self.failed_nodes) = (problem, failed_nodes);
-        let mut events = events::of_indices(&self.chain.catalogue, &catalogue, &packs);
+        let mut events = events::of_indices(&self.chain.catalogue, &catalogue, &self.services.memory::<Rounds>().secured());
         events.extend(self.definitions.iter().flat_map(|before| events::of_definitions(before, &definitions)));
+        let mut events: Vec<_> = events.into_iter().map(|kind| (kind, None)).collect();
+        events.extend(self.deletes.events(&self.chain.catalogue, self.chain.newest, &packs));
         let silence = if self.written_at.is_some() { "the repository or a node was slow" } else { "the archive was not running" };
         let obstacle = self.obstacle.clone().unwrap_or_else(|| silence.to_owned());
         let news = News { catalogue, packs, events, obstacle, tag: rng::next_u64() as u32 };
         let (mark, catalogue) = self.chain.next(&confirmed, config_of(&view.state)?, news);
         self.watch.own.extend(mark.id.is_full.then_some(mark.id));
         self.shelf.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
+        self.deletes.note(&self.chain.catalogue, mark.previous, mark.id.at_millis, &mark.packs);
         self.chain.extend(&mark, catalogue);
         (self.definitions, self.written_at) = (Some(definitions), Some(clock::now()));
         Ok((confirmed.view, outcome))

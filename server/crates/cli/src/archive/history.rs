@@ -48,6 +48,10 @@ impl Deletions {
             page.gap();
             page.line(&format!("To bring an index back beside the present one: {}", api.command(&words)));
         }
+        for one in items(&found["events"]).iter().filter(|one| one["may_lack_writes"] == true) {
+            let (name, before) = (text(&one["name"]), time(&one["before_millis"]));
+            page.line(&format!("Writes to {name} after {before} may be missing: it was deleted before the archive had confirmed them."));
+        }
         let problems = texts(&found["problems"]);
         problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
         output.print(&found, &page);

@@ -13,7 +13,7 @@ pub(crate) use status::reasons;
 
 use crate::answer::texts;
 use crate::api::{Api, segment};
-use crate::output::Output;
+use crate::output::{Output, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::target::Target;
 use crate::words::quoted;
@@ -43,7 +43,9 @@ pub struct Arguments {
 enum Verb {
     /// Starts the archive or changes its options, and waits until the whole cluster can be restored
     Start(start::Start),
-    /// Stops the archive; what it has written stays
+    /// Archives all that was acknowledged so far, without waiting for the interval
+    Flush,
+    /// Flushes and stops the archive; what it has written stays
     Stop(Consent),
     /// Shows to which times the cluster can be restored, and the last check
     Status,
@@ -70,6 +72,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let api = arguments.target.api()?;
     let outcome = match &arguments.verb {
         Verb::Start(start) => Box::pin(start.run(&api, output)).await,
+        Verb::Flush => Box::pin(flush(&api, output)).await,
         Verb::Stop(consent) => Box::pin(stop(&api, consent, output)).await,
         Verb::Status => Box::pin(status::run(&api, output)).await,
         Verb::Check(check) => Box::pin(check.run(&api, output)).await,
@@ -94,6 +97,21 @@ pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
     Error::named(error.type_name(), error.status(), reason)
 }
 
+async fn flush(api: &Api, output: Output) -> Result<ExitCode> {
+    Ok(report_flush(&api.call("POST", &format!("{API}/_flush"), None).await?, "", output))
+}
+
+/// Prints whether the archive has the last writes, and then `more`.
+fn report_flush(response: &Value, more: &str, output: Output) -> ExitCode {
+    let verdict = match response["problem"].as_str() {
+        Some(problem) => format!("The archive may lack the last writes: {problem}."),
+        None if response["complete"] == true => "The archive has all that was acknowledged.".to_owned(),
+        None => String::new(),
+    };
+    output.print_line(response, format!("{verdict} {more}").trim());
+    trouble_if(response["complete"] == false)
+}
+
 async fn stop(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> {
     let status = api.get(API).await?;
     let Some(repository) = status["repository"].as_str() else {
@@ -106,7 +124,7 @@ async fn stop(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> 
     };
     if consent.is_given(&plan, output)? {
         let again = api.command(&format!("archive start {}", quoted(repository)));
-        output.print_line(&api.call("DELETE", API, None).await?, &format!("The archive is stopped. To go on: {again}"));
+        return Ok(report_flush(&api.call("DELETE", API, None).await?, &format!("The archive is stopped. To go on: {again}"), output));
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -139,7 +139,7 @@ impl Attempt<'_> {
     }
 
     async fn delete(&mut self) -> Result<()> {
-        let (services, index, context) = (self.services, self.index, self.permitted("indices:admin/delete")?);
+        let (services, index, mut context) = (self.services, self.index, self.permitted("indices:admin/delete")?);
         if let Some(entry) = self.leader() {
             submit(services, &context, LifecycleCommand::DeletingFollowerOf(entry.leader_uuid.clone())).await?;
             tandem_following::api::stop(services, &context, &index.name).await?;
@@ -148,6 +148,8 @@ impl Attempt<'_> {
             self.roll_over(&super::policy::Rollover { any_of: Vec::new(), copy_alias: false, prevent_empty: false }).await?;
         }
         delete_index::refuse_blocked(&services.cluster.state(), index)?;
+        let present = Vec::from_iter(services.cluster.state().index_by_uuid(&index.uuid).cloned());
+        tandem_archive::write::flush::before_deletion(services, &mut context, &present).await;
         services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await.map(drop)
     }
 

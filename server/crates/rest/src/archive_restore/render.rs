@@ -59,6 +59,8 @@ struct ArchiveEventJson {
     before: String,
     before_millis: i64,
     documents: Option<u64>,
+    /// For an index: whether it may have acknowledged writes after `before`, which no restore brings back.
+    may_lack_writes: Option<bool>,
     reason: Option<String>,
 }
 
@@ -175,16 +177,23 @@ impl TimelinesJson {
 impl EventsJson {
     pub(super) fn of(timeline: String, from_millis: i64, to_millis: i64, found: Events) -> Self {
         let event = |Event { before, at_millis, kind }: Event| {
+            let mut may_lack_writes = None;
             let (r#type, name, documents, reason) = match kind {
-                EventKind::IndexDeleted { name, .. } => ("index".to_owned(), Some(name), None, None),
+                EventKind::IndexDeleted { name, uuid } => {
+                    may_lack_writes = Some(Event::may_lack_writes(&found.events, &uuid, before));
+                    ("index".to_owned(), Some(name), None, None)
+                }
+                EventKind::MayLackWrites { .. } => return None,
                 EventKind::DefinitionDeleted { kind, name } => (kind, Some(name), None, None),
                 EventKind::DocumentsDeleted { name, count, .. } => ("documents".to_owned(), Some(name), Some(count), None),
                 EventKind::Gap(gap) => ("gap".to_owned(), None, None, Some(gap.reason)),
             };
             let (at, before_millis) = (iso_time(at_millis), before.at_millis);
-            ArchiveEventJson { r#type, name, at, at_millis, before: iso_time(before_millis), before_millis, documents, reason }
+            let before = iso_time(before_millis);
+            Some(ArchiveEventJson { r#type, name, at, at_millis, before, before_millis, documents, may_lack_writes, reason })
         };
-        Self { timeline, from_millis, to_millis, events: found.events.into_iter().map(event).collect(), problems: found.problems }
+        let events = found.events.iter().cloned().filter_map(event).collect();
+        Self { timeline, from_millis, to_millis, events, problems: found.problems }
     }
 }
 

@@ -3,13 +3,13 @@
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED};
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
-use crate::{App, Call};
+use crate::{App, Call, archive};
 use http::Method;
 use serde_json::{Map, Value};
 use tandem_action::admin::aliases::{self, AliasAction};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result};
-use tandem_state::resolve::IndicesOptions;
+use tandem_state::resolve::{IndicesOptions, Purpose};
 
 const GET: &[&[&str]] = &[INDICES, &["local"]];
 const METHODS: &[Method] = &[Method::PUT, Method::POST];
@@ -86,9 +86,18 @@ async fn delete(app: App, call: Call) -> Result<Response> {
     Response::acknowledged(aliases::update(&app.services, &call.context, &[action]).await?.acknowledged)
 }
 
-async fn update(app: App, call: Call) -> Result<Response> {
+async fn update(app: App, mut call: Call) -> Result<Response> {
     let body = call.required_json()?;
     let actions = actions(&body)?;
+    let mut removed = Vec::new();
+    for action in &actions {
+        if let AliasAction::RemoveIndex { indices } = action {
+            removed.extend_from_slice(indices);
+        }
+    }
+    if !removed.is_empty() {
+        archive::before_deletion(&app, &mut call, &archive::any_named(&removed), Purpose::Delete).await;
+    }
     Response::acknowledged(aliases::update(&app.services, &call.context, &actions).await?.acknowledged)
 }
 

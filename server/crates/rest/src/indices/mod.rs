@@ -4,7 +4,7 @@ pub(crate) mod aliases;
 pub(crate) mod settings;
 pub(crate) mod templates;
 
-use super::{App, Call, replication};
+use super::{App, Call, archive, replication};
 use crate::documents::document::CopiesJson;
 use crate::framework::call::{CLUSTER_MANAGER, INDICES, OPEN_AND_CLOSED, OPEN_AND_CLOSED_TO_CHANGE};
 use crate::framework::respond::Response;
@@ -18,7 +18,7 @@ use tandem_action::admin::get_index::{self, IndexDescription};
 use tandem_action::admin::{delete_index, open_close, put_mapping};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Context, Error, Result};
-use tandem_state::resolve::{IndexNames, IndicesOptions};
+use tandem_state::resolve::{IndexNames, IndicesOptions, Purpose};
 
 const GET: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
 const MAPPING: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["local"]];
@@ -143,12 +143,13 @@ async fn get(app: App, call: Call) -> Result<Response> {
     Response::ok(&found.iter().map(|index| (index.index.clone(), shown(index))).collect::<Map<_, _>>())
 }
 
-async fn delete(app: App, call: Call) -> Result<Response> {
+async fn delete(app: App, mut call: Call) -> Result<Response> {
     // In other APIs an omitted name means all indices. Here it must not delete anything.
     if split_list(call.value("index")).is_empty() {
         return Err(Error::invalid_request("index / indices is missing"));
     }
     let indices = refuse_underscore(call.indices(OPEN_AND_CLOSED)?)?;
+    archive::before_deletion(&app, &mut call, &indices, Purpose::Delete).await;
     Response::acknowledged(delete_index::execute(&app.services, &call.context, indices).await?.acknowledged)
 }
 

@@ -4,7 +4,7 @@ use crate::documents::document::CopiesJson;
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
-use crate::{App, Call};
+use crate::{App, Call, archive};
 use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::streams::{data_streams, stats};
@@ -12,6 +12,7 @@ use tandem_common::settings::split_list;
 use tandem_common::{Action, Result, units};
 use tandem_state::ClusterState;
 use tandem_state::health::{self, Health};
+use tandem_state::resolve::Purpose;
 use tandem_state::streams::DataStream;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -31,8 +32,10 @@ async fn create(app: App, call: Call) -> Result<Response> {
     Response::acknowledged(data_streams::create(&app.services, &call.context, call.value("name")).await?.acknowledged)
 }
 
-async fn delete(app: App, call: Call) -> Result<Response> {
-    Response::acknowledged(data_streams::delete(&app.services, &call.context, &split_list(call.value("name"))).await?.acknowledged)
+async fn delete(app: App, mut call: Call) -> Result<Response> {
+    let names = split_list(call.value("name"));
+    archive::before_deletion(&app, &mut call, &archive::any_named(&names), Purpose::Metadata).await;
+    Response::acknowledged(data_streams::delete(&app.services, &call.context, &names).await?.acknowledged)
 }
 
 async fn get(app: App, call: Call) -> Result<Response> {

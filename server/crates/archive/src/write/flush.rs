@@ -1,0 +1,248 @@
+//! Asks the writer for a round before its time: ahead of a deletion, a stop or a shutdown, which would lose the last interval.
+//!
+//! Requests that wait together share a round, and a round that finds nothing new writes nothing. Every wait has a bound.
+
+use super::draft::Draft;
+use super::{call, moment};
+use crate::format::{Base, Catalogue, ShardPosition};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::admin::broadcast::{self, BroadcastAction};
+use tandem_action::ask::Request;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::settings::catalogue::TRANSLOG_DURABILITY;
+use tandem_common::{Context, Error, IndexUuid, Result, log};
+use tandem_following::CcrServices;
+use tandem_state::resolve::IndexNames;
+use tandem_state::{IndexMetadata, IndexState};
+use tokio::sync::watch;
+
+/// How long an operator waits for a flush.
+const FLUSH_LIMIT: Duration = Duration::from_secs(10);
+/// How long a deletion or a shutdown waits. It does not wait at all for a round that has already taken longer.
+const BRIEF_LIMIT: Duration = Duration::from_secs(3);
+/// How long of that the indices with `async` durability may take to sync.
+const SYNC_LIMIT: Duration = Duration::from_secs(2);
+/// The least time from one round to one that was asked for. It is the shortest interval.
+const SPACING: Duration = Duration::from_millis(100);
+/// The pause before another round, while a base is being stored.
+const BASE_PAUSE: Duration = Duration::from_millis(500);
+
+/// The indices of which the archive had all when their deletion was asked for, each with the positions of its shards then.
+pub(super) type Secured = BTreeMap<IndexUuid, Vec<ShardPosition>>;
+
+/// What the writer on this node shares with those who wait for it.
+#[derive(Default)]
+pub(super) struct Rounds(watch::Sender<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    /// The numbers of the last round that was asked for, that has begun, and that has ended.
+    wanted: u64,
+    begun: u64,
+    ended: u64,
+    running_since: Option<Instant>,
+    last: Arc<Ended>,
+    secured: Secured,
+}
+
+/// How a round has ended.
+#[derive(Default)]
+pub(super) struct Ended {
+    /// That of the newest mark.
+    pub(super) catalogue: Catalogue,
+    pub(super) error: Option<String>,
+    /// Whether it has left operations for the next one.
+    pub(super) is_behind: bool,
+    pub(super) stores_bases: bool,
+}
+
+tandem_action::requests! {
+    HANDLERS by ask_replication, |services: &CcrServices, context|
+
+    /// Archives all that was acknowledged so far.
+    Flush -> (), "Archive/Flush" => "Archive/Flushed" { within(FLUSH_LIMIT, everything(services)).await }
+    /// The same, unless the writer is in trouble.
+    FlushBriefly -> (), "Archive/FlushBriefly" => "Archive/Flushed" {
+        services.memory::<Rounds>().require_healthy()?;
+        within(BRIEF_LIMIT, everything(services)).await
+    }
+    /// Archives these indices, which are about to be deleted, unless the writer is in trouble.
+    Secure(indices: BTreeSet<IndexUuid>) -> (), "Archive/Secure" => "Archive/Secured" {
+        within(BRIEF_LIMIT, secure(services, &indices)).await
+    }
+}
+
+/// Archives all that was acknowledged so far. Returns why the newest mark may lack some of it.
+#[tandem_common::boxed]
+pub(crate) async fn now(services: &CcrServices) -> Option<String> {
+    // The cluster manager's own bound comes first, so that its reason arrives.
+    ask_manager(services, Flush, FLUSH_LIMIT + BRIEF_LIMIT).await.err().map(|error| error.to_string())
+}
+
+/// Tries to archive all that was acknowledged so far, if this cluster archives.
+#[tandem_common::boxed]
+pub async fn before_shutdown(services: &CcrServices) {
+    if services.cluster.state().written_archive().is_some()
+        && let Err(error) = ask_manager(services, FlushBriefly, BRIEF_LIMIT).await
+    {
+        log::info!(%error, "the archive has not confirmed the last writes before this node stops");
+    }
+}
+
+/// Tries to archive what these indices have acknowledged, if this cluster archives. The wait is added to the deadline of `context`, so
+/// that it cannot fail the deletion.
+#[tandem_common::boxed]
+pub async fn before_deletion(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) {
+    if indices.is_empty() || services.cluster.state().written_archive().is_none() {
+        return;
+    }
+    let (began, uuids) = (clock::now(), indices.iter().map(|index| index.uuid.clone()).collect());
+    if let Err(error) = ask_manager(services, Secure(uuids), BRIEF_LIMIT).await {
+        log::warn!(index = indices[0].name, indices = indices.len(), %error, "the archive may lack the last writes before a deletion");
+    }
+    context.deadline += clock::now().saturating_duration_since(began);
+}
+
+async fn ask_manager<R: Request<Services = CcrServices>>(services: &CcrServices, request: R, limit: Duration) -> Result<R::Response> {
+    let manager = services.cluster.manager().ok_or_else(|| Error::unreachable("there is no cluster manager".to_owned()))?;
+    call(services, &manager.id, request, limit).await
+}
+
+async fn within(limit: Duration, work: impl Future<Output = Result<()>>) -> Result<()> {
+    let outcome = clock::timeout(limit, work).await;
+    outcome.unwrap_or_else(|| Err(Error::Timeout { reason: "the repository or a node is slow".into() }))
+}
+
+#[tandem_common::boxed]
+async fn everything(services: &CcrServices) -> Result<()> {
+    let synced = sync(services, None).await;
+    services.memory::<Rounds>().catch_up(None).await.and(synced)
+}
+
+/// Flushes those of `indices`, by default of all, whose durability is `async`: they acknowledge writes above their global checkpoints.
+#[tandem_common::boxed]
+async fn sync(services: &CcrServices, indices: Option<&BTreeSet<IndexUuid>>) -> Result<()> {
+    let names: Vec<String> = moment::archived(&services.cluster.state())
+        .filter(|index| index.state == IndexState::Open && is_among(indices, &index.uuid))
+        .filter(|index| TRANSLOG_DURABILITY.get(&index.settings).eq_ignore_ascii_case("async"))
+        .map(|index| index.name.clone())
+        .collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let (context, names) = (super::context(SYNC_LIMIT), IndexNames { names, ..IndexNames::default() });
+    let mut header = broadcast::execute(services, &context, names, BroadcastAction::Flush).await?;
+    header.failures.pop().map_or(Ok(()), |failure| Err(*failure.reason))
+}
+
+fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
+    indices.is_none_or(|indices| indices.contains(uuid))
+}
+
+#[tandem_common::boxed]
+async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result<()> {
+    let rounds = services.memory::<Rounds>();
+    rounds.0.send_modify(|shared| shared.secured.retain(|uuid, _| !indices.contains(uuid)));
+    let synced = sync(services, Some(indices)).await;
+    let last = rounds.last();
+    if synced.is_ok() && note_secured(services, &last.catalogue, indices).await {
+        return Ok(());
+    }
+    rounds.require_healthy()?;
+    let outcome = rounds.catch_up(Some(indices)).await;
+    synced?;
+    // An index that still takes writes is not secured: those since the round go with it.
+    let last = rounds.last();
+    note_secured(services, &last.catalogue, indices).await;
+    outcome
+}
+
+/// Records those of `indices` that are just as `catalogue` says. Returns whether that is all of them that the archive takes.
+#[tandem_common::boxed]
+async fn note_secured(services: &CcrServices, catalogue: &Catalogue, indices: &BTreeSet<IndexUuid>) -> bool {
+    let view = moment::survey_of(services, catalogue, indices).await;
+    let next = Draft::new(catalogue, None, &view).finish(&[], &BTreeMap::new());
+    let (mut secured, mut has_all) = (Secured::new(), true);
+    for (uuid, position) in next.positions.iter().filter(|(uuid, _)| indices.contains(*uuid)) {
+        let is_same = catalogue.positions.get(uuid) == Some(position) && catalogue.indices.get(uuid) == next.indices.get(uuid);
+        if is_same && position.lacks.is_none() {
+            secured.insert(uuid.clone(), position.shards.clone());
+        } else {
+            has_all = false;
+        }
+    }
+    services.memory::<Rounds>().0.send_modify(|shared| shared.secured.extend(secured));
+    has_all
+}
+
+impl Rounds {
+    pub(super) fn begin(&self) {
+        self.0.send_modify(|shared| (shared.begun, shared.running_since) = (shared.begun + 1, Some(clock::now())));
+    }
+
+    pub(super) fn end(&self, ended: Ended) {
+        self.0.send_modify(|shared| {
+            shared.secured.retain(|uuid, shards| ended.catalogue.positions.get(uuid).is_some_and(|position| position.shards == *shards));
+            (shared.ended, shared.running_since, shared.last) = (shared.begun, None, Arc::new(ended));
+        });
+    }
+
+    /// Forgets what a writer knew that no longer runs on this node.
+    pub(super) fn forget(&self) {
+        self.0.send_modify(|shared| (shared.running_since, shared.last, shared.secured) = (None, Arc::default(), Secured::new()));
+    }
+
+    /// Returns when a round is asked for and may begin. The last one began at `began`.
+    pub(super) async fn wanted(&self, began: Instant) {
+        self.wait_for(|shared| shared.wanted > shared.begun).await;
+        clock::sleep((began + SPACING).saturating_duration_since(clock::now())).await;
+    }
+
+    pub(super) fn secured(&self) -> Secured {
+        self.0.borrow().secured.clone()
+    }
+
+    fn last(&self) -> Arc<Ended> {
+        Arc::clone(&self.0.borrow().last)
+    }
+
+    async fn wait_for(&self, is_so: impl Fn(&Shared) -> bool) {
+        let mut changes = self.0.subscribe();
+        changes.wait_for(is_so).await.map(drop).ok();
+    }
+
+    fn require_healthy(&self) -> Result<()> {
+        let is_slow = self.0.borrow().running_since.is_some_and(|since| clock::now() > since + BRIEF_LIMIT);
+        let trouble = self.last().error.clone().or_else(|| is_slow.then(|| "the repository or a node is slow".to_owned()));
+        trouble.map_or(Ok(()), |reason| Err(Error::IllegalState { reason }))
+    }
+
+    /// Waits for a round that begins after this call, and for more while they may bring what it lacks of `indices`, by default of all.
+    async fn catch_up(&self, indices: Option<&BTreeSet<IndexUuid>>) -> Result<()> {
+        loop {
+            let number = self.0.borrow().begun + 1;
+            self.0.send_modify(|shared| shared.wanted = shared.wanted.max(number));
+            self.wait_for(move |shared| shared.ended >= number).await;
+            let ended = self.last();
+            if let Some(reason) = ended.error.clone() {
+                return Err(Error::IllegalState { reason });
+            }
+            let Some((reason, awaits_base)) = first_lack(&ended.catalogue, indices) else { return Ok(()) };
+            if awaits_base && ended.stores_bases {
+                clock::sleep(BASE_PAUSE).await;
+            } else if !ended.is_behind {
+                return Err(Error::IllegalState { reason });
+            }
+        }
+    }
+}
+
+/// Returns why a catalogue lacks one of `indices`, and whether that one waits for a base.
+fn first_lack(catalogue: &Catalogue, indices: Option<&BTreeSet<IndexUuid>>) -> Option<(String, bool)> {
+    catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid)).find_map(|(uuid, position)| {
+        let (lack, index, logs) = (position.lacks.as_ref()?, catalogue.indices.get(uuid)?, catalogue.logs.get(uuid)?);
+        Some((format!("index [{}]: {}", index.name, lack.reason), logs.iter().any(|log| matches!(log.base, Base::Awaited(_)))))
+    })
+}
