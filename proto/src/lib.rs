@@ -10,6 +10,7 @@ mod codec;
 mod server;
 mod service;
 
+pub use client::Transport;
 pub use server::{Dispatch, ResponseStream, Server};
 
 pub mod history {

@@ -41,11 +41,15 @@ macro_rules! service {
         }
 
         #[doc = concat!("Calls `", $name, "`. Its options are those of `tonic::client::Grpc`.")]
-        pub struct $Client(tonic::client::Grpc<tonic::transport::Channel>);
+        pub struct $Client(tonic::client::Grpc<$crate::Transport>);
 
         impl $Client {
             pub fn new(channel: tonic::transport::Channel) -> Self {
-                Self(tonic::client::Grpc::new(channel))
+                Self::through($crate::Transport::new(channel))
+            }
+
+            pub fn through(transport: $crate::Transport) -> Self {
+                Self(tonic::client::Grpc::new(transport))
             }
 
             #[must_use]

@@ -10,6 +10,7 @@ mod ccr;
 mod ccr_cluster;
 mod cli;
 mod closed;
+mod compression;
 mod console;
 mod crash;
 mod damage;

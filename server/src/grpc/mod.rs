@@ -8,6 +8,7 @@
 //! - *How it is tested*: with two clusters in `cluster-tests`.
 
 mod cluster;
+mod compressing;
 mod enrolment;
 mod gate;
 mod history;
@@ -17,6 +18,7 @@ mod shard;
 mod sockets;
 
 use crate::invitation::Inviter;
+use compressing::Compressing;
 use gate::{Gate, OpenTo};
 use std::sync::Arc;
 use std::time::Duration;
@@ -66,7 +68,7 @@ pub(crate) async fn serve(
     let enrolment = EnrolmentServer::new(enrolment::EnrolmentHandlers { services: services.clone(), inviter })
         .max_decoding_message_size(enrolment::MESSAGE_BYTES_MAX);
     let history = HistoryServer::new(history::HistoryHandlers { services: services.clone(), stopping: stopping.clone() })
-        // Applies only to clients that accept gzip.
+        // For nodes of 0.10 that ask for it. Later ones get Zstandard.
         .send_compressed(CompressionEncoding::Gzip)
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
@@ -80,7 +82,7 @@ pub(crate) async fn serve(
     let region = RegionServer::new(region::RegionHandlers { services: services.clone(), dispatcher })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
-    let cluster = ClusterServer::new(cluster::ClusterHandlers { services, stopping: stopping.clone() })
+    let cluster = ClusterServer::new(cluster::ClusterHandlers { services: services.clone(), stopping: stopping.clone() })
         .max_decoding_message_size(MESSAGE_BYTES_MAX)
         .max_encoding_message_size(MESSAGE_BYTES_MAX);
     Server::builder()
@@ -89,11 +91,11 @@ pub(crate) async fn serve(
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
-        .add_service(InterceptedService::new(history, gate(OpenTo::NodesAndRemotes)))
-        .add_service(InterceptedService::new(search, gate(OpenTo::NodesAndRemotes)))
-        .add_service(InterceptedService::new(region, gate(OpenTo::NodesAndRemotes)))
+        .add_service(InterceptedService::new(Compressing::new(history, &services), gate(OpenTo::NodesAndRemotes)))
+        .add_service(InterceptedService::new(Compressing::new(search, &services), gate(OpenTo::NodesAndRemotes)))
+        .add_service(InterceptedService::new(Compressing::new(region, &services), gate(OpenTo::NodesAndRemotes)))
         .add_service(InterceptedService::new(cluster, gate(OpenTo::Coordination)))
-        .add_service(InterceptedService::new(shard, gate(OpenTo::Nodes)))
+        .add_service(InterceptedService::new(Compressing::new(shard, &services), gate(OpenTo::Nodes)))
         .add_service(InterceptedService::new(enrolment, gate(OpenTo::Strangers)))
         .serve_with_incoming_shutdown(sockets::accepted(listener, members.clone()), stopping.cancelled_owned())
         .await

@@ -5,6 +5,7 @@ mod requests;
 mod secured;
 
 use crate::NODE;
+use crate::compression::{carried, load};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -132,4 +133,14 @@ fn a_delayed_follower_forwards_writes_and_refuses_to_show_them() {
     west.must(201, "PUT", "/shop-orders/_doc/1", Some(&json!({})));
     west.must(404, "GET", "/shop-orders/_doc/1", None);
     east.must(200, "GET", "/shop-orders/_doc/1", None);
+}
+
+#[test]
+fn forwarded_writes_are_compressed() {
+    let (east, west) = east_and_west(&Value::Null);
+    allow_forwarder(&east, "w*");
+    let before = carried(&west, "sent", "leader");
+    let sources = load(&west, "shop-orders", "");
+    let sent = carried(&west, "sent", "leader") - before;
+    assert!(0 < sent && sent < sources / 5, "{sent} for {sources}");
 }

@@ -146,7 +146,9 @@ fn a_switch_that_cannot_finish_leaves_no_fence_and_one_that_can_survives_restart
     let link = Link::to(&mut regions.sides[0], Shape { delay: Duration::ZERO, megabits_per_second: 10_000 });
     regions.sides[0].kill();
     regions.sides[0].restart();
-    regions.sides[1].must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [link.address()]}})));
+    // The filter reads the requests.
+    let readable = json!({"cluster.remote.east.seeds": [link.address()], "cluster.remote.east.transport.compress": false});
+    regions.sides[1].must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": readable})));
     put_plain_group(&regions, &json!({}));
     // The follower never learns where the writes have stopped.
     link.filter(|sent| !sent.contains(r#"{"Stopped":"#));

@@ -105,7 +105,7 @@ impl ClusterService {
     pub async fn open_with(config: ClusterConfig, tls: Option<Arc<Tls>>, tasks: &Tasks) -> Result<Self> {
         let configured = decided_by_manager(&config.settings);
         check_cluster(&configured, "node")?;
-        let peers = Peers::new(&config.cluster_name).with_tls(tls.clone());
+        let peers = Peers::new(&config.cluster_name).with_tls(tls.clone()).with_compression(&config.settings);
         let (raft, origin) = copies::open_raft(&config, &peers).await?;
         // The folders of a running cluster are copied one after another, so some are older than the others know them.
         let accept_old_metadata = config.discovery.accept_old_metadata || origin.is_taking_identity;

@@ -76,6 +76,8 @@ pub const FOLLOWER_PLACEMENT: u32 = 11;
 pub const FORWARDED_REQUESTS: u32 = 11;
 /// Incarnations, by which voters tell a cluster from its copies; a new identity for a copy.
 pub const INCARNATIONS: u32 = 11;
+/// Requests between nodes and between clusters may be compressed with Zstandard.
+pub const COMPRESSED_REQUESTS: u32 = 11;
 /// Rehearsals, and the indices of their branches.
 pub const REHEARSALS: u32 = 11;
 /// A migration takes deletions and alias swaps in one step, fences new names here, and keeps a ledger.

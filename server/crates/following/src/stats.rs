@@ -33,6 +33,25 @@ pub struct ReplicationStats {
     /// How many connections the node has made to each remote cluster, by alias.
     #[serde(default)]
     pub connects: BTreeMap<String, u64>,
+    /// What those connections have carried, by alias.
+    #[serde(default)]
+    pub traffic: BTreeMap<String, RemoteTraffic>,
+}
+
+/// The bytes on the connections to a remote cluster, as on the wire.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemoteTraffic {
+    /// From that cluster.
+    pub received_bytes: u64,
+    /// To it.
+    pub sent_bytes: u64,
+}
+
+impl AddAssign for RemoteTraffic {
+    fn add_assign(&mut self, other: Self) {
+        self.received_bytes += other.received_bytes;
+        self.sent_bytes += other.sent_bytes;
+    }
 }
 
 /// The bootstrap progress of follower shards.
@@ -136,8 +155,17 @@ tandem_action::requests! {
             bulk_is_running: services.bulk.is_running(),
             copies: copies(services, &state),
             connects: services.remotes.list(&state).iter().map(|remote| (remote.alias().to_owned(), remote.contact().connects)).collect(),
+            traffic: traffic(services, &state),
         })
     }
+}
+
+fn traffic(services: &CcrServices, state: &ClusterState) -> BTreeMap<String, RemoteTraffic> {
+    let of_remotes = services.remotes.list(state).into_iter().map(|remote| {
+        let counts = remote.byte_counts();
+        (remote.alias().to_owned(), RemoteTraffic { received_bytes: counts.received(), sent_bytes: counts.sent() })
+    });
+    of_remotes.collect()
 }
 
 fn copies(services: &CcrServices, state: &ClusterState) -> Vec<(String, CopyingStats)> {
@@ -271,6 +299,8 @@ pub struct FollowerStatsResponse {
     pub copies: BTreeMap<String, CopyingStats>,
     /// How many connections were made to each remote cluster, by alias.
     pub connects: BTreeMap<String, u64>,
+    /// What those connections have carried, by alias.
+    pub traffic: BTreeMap<String, RemoteTraffic>,
     /// The leader alias of each follower index.
     pub aliases: BTreeMap<String, String>,
 }
@@ -285,16 +315,17 @@ impl FollowerStatsResponse {
 /// Returns the states and statistics of all follower indices.
 #[tandem_common::boxed]
 pub async fn follower_stats(services: &CcrServices, context: &Context) -> FollowerStatsResponse {
-    let (mut followers, mut copies, mut connects) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut followers, mut copies, mut connects, mut traffic) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for node in everywhere(services, context).await {
         followers.extend(node.followers);
         copies.extend(node.copies);
         connects.extend(node.connects);
+        traffic.extend(node.traffic);
     }
     let state = services.cluster.state();
     let aliases = state.replications.iter().map(|(index, entry)| (index.clone(), entry.leader_alias.clone())).collect();
-    let (copies, connects) = (by_index(copies.into_iter()), by_index(connects.into_iter()));
-    let mut stats = FollowerStatsResponse { copies, connects, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
+    let (copies, connects, traffic) = (by_index(copies.into_iter()), by_index(connects.into_iter()), by_index(traffic.into_iter()));
+    let mut stats = FollowerStatsResponse { copies, connects, traffic, aliases, ..derive_states(&state, by_index(followers.into_iter())) };
     let is_shown = roles::shown(services, context);
     stats.states.retain(|index, _| is_shown(index));
     stats.indices.retain(|index, _| is_shown(index));

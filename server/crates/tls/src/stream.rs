@@ -38,6 +38,14 @@ impl Stream {
         Self(Kind::Encrypted(Box::new(stream)))
     }
 
+    /// Returns the socket below any encryption.
+    pub fn socket_mut(&mut self) -> &mut TcpStream {
+        match &mut self.0 {
+            Kind::Plain(socket) | Kind::Tolerated(socket, _) => socket,
+            Kind::Encrypted(stream) => stream.get_mut().0,
+        }
+    }
+
     fn io(&mut self) -> io::Result<Pin<&mut dyn Io>> {
         let io: &mut dyn Io = match &mut self.0 {
             Kind::Plain(socket) => socket,

@@ -1,11 +1,15 @@
 //! gRPC connections and single calls, with their deadline, the caller's identity and the decoding of errors.
 
+use super::link::{Compression, Link};
 use super::{BATCH_KEY, BUDGETED_KEY, CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY, MESSAGE_BYTES_MAX, status};
 use hyper_util::rt::TokioIo;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::env::net::ByteCounts;
 use tandem_common::{Error, Result, budget};
 use tandem_tls::{Dialer, Stream};
+use tonic::codec::CompressionEncoding;
 use tonic::metadata::MetadataValue;
 use tonic::transport::{Channel, Endpoint, Uri};
 
@@ -40,14 +44,17 @@ pub struct Identity {
 /// A generated gRPC client.
 pub(super) trait Client: Sized {
     /// Creates a client with our message size limits.
-    fn over(channel: Channel) -> Self;
+    fn over(link: Link) -> Self;
 }
 
 macro_rules! client {
     ($client:ty) => {
         impl Client for $client {
-            fn over(channel: Channel) -> Self {
-                Self::new(channel).max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
+            fn over(link: Link) -> Self {
+                let reads_gzip = link.compression == Compression::ZstandardOrGzip;
+                let client = Self::through(link.into_transport());
+                let client = if reads_gzip { client.accept_compressed(CompressionEncoding::Gzip) } else { client };
+                client.max_decoding_message_size(MESSAGE_BYTES_MAX).max_encoding_message_size(MESSAGE_BYTES_MAX)
             }
         }
     };
@@ -61,7 +68,7 @@ client!(tandem_proto::shard::RemoteSearchClient);
 
 /// Makes one unary call.
 pub(super) async fn unary<C: Client, Q, A>(
-    channel: Channel,
+    link: impl Into<Link>,
     address: &str,
     identity: &Identity,
     limit: Duration,
@@ -69,7 +76,7 @@ pub(super) async fn unary<C: Client, Q, A>(
     rpc: impl AsyncFnOnce(C, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
 ) -> Result<A> {
     let request = request_of(message, identity, Some(limit));
-    match clock::timeout(limit + SILENCE_GRACE, rpc(C::over(channel), request)).await {
+    match clock::timeout(limit + SILENCE_GRACE, rpc(C::over(link.into()), request)).await {
         Some(Ok(response)) => Ok(response.into_inner()),
         Some(Err(status)) => Err(status::to_error(&status, address)),
         None => Err(Error::Timeout { reason: format!("[{address}] did not answer in time") }),
@@ -123,9 +130,13 @@ fn failed(address: &str, what: &str) -> Error {
     Error::no_connection(address, why.unwrap_or(what))
 }
 
-async fn dial(dialer: Dialer, uri: Uri) -> std::io::Result<TokioIo<Stream>> {
+async fn dial(dialer: Dialer, counts: Option<Arc<ByteCounts>>, uri: Uri) -> std::io::Result<TokioIo<Stream>> {
     let address = format!("{}:{}", uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(DEFAULT_PORT));
-    dialer.connect(&address).await.map(TokioIo::new)
+    let mut stream = dialer.connect(&address).await?;
+    if let Some(counts) = counts {
+        stream.socket_mut().count_in(counts);
+    }
+    Ok(TokioIo::new(stream))
 }
 
 /// With a ping schedule, the connection is also pinged while idle, so that firewalls do not drop it. The schedule never makes pings less
@@ -139,14 +150,26 @@ fn remote_endpoint(address: &str, ping_schedule: Option<Duration>) -> Result<End
 }
 
 /// Creates a further, lazy connection to a remote cluster.
-pub(super) fn connect_remote_when_called(address: &str, ping_schedule: Option<Duration>, dialer: Dialer) -> Result<Channel> {
-    Ok(remote_endpoint(address, ping_schedule)?.connect_with_connector_lazy(tower::service_fn(move |uri| dial(dialer.clone(), uri))))
+pub(super) fn connect_remote_when_called(
+    address: &str,
+    ping_schedule: Option<Duration>,
+    dialer: Dialer,
+    counts: Arc<ByteCounts>,
+) -> Result<Channel> {
+    let connector = tower::service_fn(move |uri| dial(dialer.clone(), Some(Arc::clone(&counts)), uri));
+    Ok(remote_endpoint(address, ping_schedule)?.connect_with_connector_lazy(connector))
 }
 
 /// Connects to a remote cluster.
-pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>, dialer: Dialer) -> Result<Channel> {
+pub(super) async fn connect(
+    address: &str,
+    ping_schedule: Option<Duration>,
+    dialer: Dialer,
+    counts: Option<Arc<ByteCounts>>,
+) -> Result<Channel> {
     let endpoint = remote_endpoint(address, ping_schedule)?;
-    match clock::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(tower::service_fn(move |uri| dial(dialer.clone(), uri)))).await {
+    let connector = tower::service_fn(move |uri| dial(dialer.clone(), counts.clone(), uri));
+    match clock::timeout(CONNECT_TIMEOUT, endpoint.connect_with_connector(connector)).await {
         Some(Ok(channel)) => Ok(channel),
         Some(Err(error)) => Err(failed(address, &source_of(&error))),
         None => Err(Error::unreachable(format!("[][{address}] connect_timeout[{}s]", CONNECT_TIMEOUT.as_secs()))),
@@ -155,7 +178,7 @@ pub(super) async fn connect(address: &str, ping_schedule: Option<Duration>, dial
 
 /// Creates a lazy connection, which the first call establishes and the next call re-establishes after a failure.
 pub(super) fn connect_when_called(address: &str, dialer: Dialer) -> Result<Channel> {
-    Ok(endpoint(address)?.connect_with_connector_lazy(tower::service_fn(move |uri| dial(dialer.clone(), uri))))
+    Ok(endpoint(address)?.connect_with_connector_lazy(tower::service_fn(move |uri| dial(dialer.clone(), None, uri))))
 }
 
 /// Returns the innermost cause, which is the most useful one in a message.

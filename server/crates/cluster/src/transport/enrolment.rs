@@ -18,7 +18,7 @@ type Client = EnrolmentClient;
 /// The node is unreachable, its certificate is not from the authority that the token names, or it rejects the token.
 #[tandem_common::boxed]
 pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
-    let channel = connect(address, None, Dialer::Enrolment(token.fingerprint.clone())).await?;
+    let channel = connect(address, None, Dialer::Enrolment(token.fingerprint.clone()), None).await?;
     let (request, nobody) = (wire::EnrolRequest { secret: token.secret.clone() }, Identity::default());
     let response =
         unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.enrol(request).await).await?;
@@ -31,7 +31,7 @@ pub async fn enrol(address: &str, token: &JoinToken) -> Result<Authority> {
 /// The node cannot be reached, or does not invite.
 #[tandem_common::boxed]
 pub async fn invite(address: &str, request: wire::InviteRequest) -> Result<wire::InviteResponse> {
-    let (channel, nobody) = (connect(address, None, Dialer::Pairing(String::new())).await?, Identity::default());
+    let (channel, nobody) = (connect(address, None, Dialer::Pairing(String::new()), None).await?, Identity::default());
     unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.invite(request).await).await
 }
 
@@ -41,6 +41,6 @@ pub async fn invite(address: &str, request: wire::InviteRequest) -> Result<wire:
 /// The node cannot be reached, or refuses the proof.
 #[tandem_common::boxed]
 pub async fn pair(address: &str, server_name: &str, request: wire::PairMessage) -> Result<wire::PairMessage> {
-    let (channel, nobody) = (connect(address, None, Dialer::Pairing(server_name.to_owned())).await?, Identity::default());
+    let (channel, nobody) = (connect(address, None, Dialer::Pairing(server_name.to_owned()), None).await?, Identity::default());
     unary(channel, address, &nobody, LIMIT, request, async |mut client: Client, request| client.pair(request).await).await
 }

@@ -2,6 +2,7 @@
 
 use super::channels::{Client as _, Identity, request_of, unary};
 use super::lanes::Lanes;
+use super::link::Link;
 use super::status;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
@@ -15,17 +16,14 @@ use tandem_proto::history as wire;
 use tandem_proto::history::HistoryClient;
 use tandem_proto::shard::RemoteSearchClient;
 use tandem_proto::shard::{AskRequest, AskResponse};
-use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
 
 /// A client for one node's `History` service.
 #[derive(Clone)]
 pub struct HistoryCalls {
     address: String,
-    pub(super) channel: Channel,
+    pub(super) link: Link,
     pub(super) identity: Identity,
-    /// The compression of responses, if any.
-    encoding: Option<CompressionEncoding>,
     /// Which of the connections to a remote cluster it uses, counted from 1; 0 for any other connection.
     pub(super) connection: u64,
     /// The connections for long calls to a remote cluster.
@@ -47,13 +45,13 @@ impl futures::Stream for Requests {
 }
 
 impl HistoryCalls {
-    pub(super) fn new(address: String, channel: Channel, identity: Identity) -> Self {
-        Self { address, channel, identity, encoding: None, connection: 0, lanes: None }
+    pub(super) fn new(address: String, link: Link, identity: Identity) -> Self {
+        Self { address, link, identity, connection: 0, lanes: None }
     }
 
     /// Returns the connection for a call that stays open, which must keep the `Arc` until it ends.
     fn lane(&self) -> Result<Arc<Channel>> {
-        self.lanes.as_ref().map_or_else(|| Ok(Arc::new(self.channel.clone())), |lanes| lanes.take())
+        self.lanes.as_ref().map_or_else(|| Ok(Arc::new(self.link.channel.clone())), |lanes| lanes.take())
     }
 
     /// Like [`Self::call`], for a request that the node answers only when there is news.
@@ -64,13 +62,12 @@ impl HistoryCalls {
         rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
     ) -> Result<A> {
         let lane = self.lane()?;
-        let calls = Self { channel: Channel::clone(&lane), ..self.clone() };
+        let calls = Self { link: self.link_over(&lane), ..self.clone() };
         calls.call(limit, message, rpc).await
     }
 
-    /// Returns a client that asks for responses in this encoding, from nodes that support it.
-    pub(super) fn encoded(self, encoding: Option<CompressionEncoding>) -> Self {
-        Self { encoding, ..self }
+    fn link_over(&self, lane: &Channel) -> Link {
+        Link::new(lane.clone(), self.link.compression)
     }
 
     /// The address of the node.
@@ -126,10 +123,7 @@ impl HistoryCalls {
         limit: Duration,
     ) -> Result<BoxStream<'static, Result<wire::ReadOperationsResponse>>> {
         let lane = self.lane()?;
-        let mut client = Client::over(Channel::clone(&lane));
-        if let Some(encoding) = self.encoding {
-            client = client.accept_compressed(encoding);
-        }
+        let mut client = Client::over(self.link_over(&lane));
         let address = self.address.clone();
         let request = request_of(Requests(requests), &self.identity, None);
         match clock::timeout(limit, client.follow_operations(request)).await {
@@ -218,16 +212,13 @@ impl HistoryCalls {
     /// Calls the `RemoteSearch` service of the same node, over the same connection.
     pub(super) async fn search(&self, request: AskRequest, limit: Duration) -> Result<AskResponse> {
         let rpc = async |mut client: RemoteSearchClient, request| {
-            if let Some(encoding) = self.encoding {
-                client = client.accept_compressed(encoding);
-            }
             // Not a broken connection, but a release from before this service, which the handshake must recognise as too old.
             client.ask(request).await.map_err(|status| match status.code() {
                 tonic::Code::Unimplemented => status::from_error(&Error::illegal_argument("the node has no cross-cluster search")),
                 _ => status,
             })
         };
-        unary(self.channel.clone(), &self.address, &self.identity, limit, request, rpc).await
+        unary(self.link.clone(), &self.address, &self.identity, limit, request, rpc).await
     }
 
     async fn call<Q, A>(
@@ -236,13 +227,6 @@ impl HistoryCalls {
         message: Q,
         rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
     ) -> Result<A> {
-        let rpc = async |client: Client, request| {
-            let client = match self.encoding {
-                Some(encoding) => client.accept_compressed(encoding),
-                None => client,
-            };
-            rpc(client, request).await
-        };
-        unary(self.channel.clone(), &self.address, &self.identity, limit, message, rpc).await
+        unary(self.link.clone(), &self.address, &self.identity, limit, message, rpc).await
     }
 }

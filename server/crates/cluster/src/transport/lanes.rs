@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::Result;
+use tandem_common::env::net::ByteCounts;
 use tandem_tls::Dialer;
 use tonic::transport::Channel;
 
@@ -19,13 +20,14 @@ pub(super) struct Lanes {
     address: String,
     ping_schedule: Option<Duration>,
     dialer: Dialer,
+    counts: Arc<ByteCounts>,
     /// A call holds a clone of its connection's `Arc`, so the reference count is the number of calls plus one.
     channels: Mutex<Vec<Arc<Channel>>>,
 }
 
 impl Lanes {
-    pub(super) fn new(first: Channel, address: String, ping_schedule: Option<Duration>, dialer: Dialer) -> Self {
-        Self { address, ping_schedule, dialer, channels: Mutex::new(vec![Arc::new(first)]) }
+    pub(super) fn new(first: Channel, address: String, ping_schedule: Option<Duration>, dialer: Dialer, counts: Arc<ByteCounts>) -> Self {
+        Self { address, ping_schedule, dialer, counts, channels: Mutex::new(vec![Arc::new(first)]) }
     }
 
     /// Returns a connection with room for a long call. The caller keeps the `Arc` until its call ends.
@@ -34,7 +36,8 @@ impl Lanes {
         if let Some(channel) = channels.iter().find(|channel| Arc::strong_count(channel) <= LONG_CALLS_MAX) {
             return Ok(Arc::clone(channel));
         }
-        let channel = Arc::new(connect_remote_when_called(&self.address, self.ping_schedule, self.dialer.clone())?);
+        let channel =
+            Arc::new(connect_remote_when_called(&self.address, self.ping_schedule, self.dialer.clone(), Arc::clone(&self.counts))?);
         channels.push(Arc::clone(&channel));
         Ok(channel)
     }

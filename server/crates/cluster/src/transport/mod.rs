@@ -8,9 +8,11 @@
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
 mod channels;
+pub mod compression;
 pub mod enrolment;
 mod history_calls;
 mod lanes;
+mod link;
 mod peers;
 mod region_calls;
 mod remote_cluster;
@@ -20,6 +22,7 @@ pub mod status;
 
 pub use channels::{Identity, REMOTE_SILENCE_MAX, with_port};
 pub use history_calls::HistoryCalls;
+pub use link::Compression;
 pub use peers::{Peers, ShardCalls};
 pub use remote_cluster::{Contact, RemoteCluster, RemoteClusters};
 pub use remote_settings::{RemoteMode, RemoteSettings, check_remotes, check_rest_remotes};

@@ -6,11 +6,13 @@
 
 use super::channels::{Identity, connect_when_called, request_of, unary};
 use super::history_calls::HistoryCalls;
+use super::link::{Compression, Link};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Result, SessionId};
+use tandem_common::settings::catalogue::TRANSPORT_COMPRESS;
+use tandem_common::{Result, SessionId, Settings};
 use tandem_proto::cluster::ClusterClient;
 use tandem_proto::shard::ShardClient;
 use tandem_proto::{cluster as wire, shard as shard_wire};
@@ -53,6 +55,8 @@ pub struct Peers {
 struct Inner {
     identity: Identity,
     dialer: Dialer,
+    /// The compression of the connections for documents.
+    compression: Compression,
     addresses: BTreeMap<u64, String>,
     /// Set in a copy with a new identity, whose Raft membership may still have addresses of the original.
     distrusts_stored: bool,
@@ -74,6 +78,12 @@ impl Peers {
     /// Makes every connection use TLS, if the node has it.
     pub(crate) fn with_tls(self, tls: Option<Arc<Tls>>) -> Self {
         self.inner.lock().dialer = tls.map_or(Dialer::Plain, Dialer::Node);
+        self
+    }
+
+    /// Makes the connections for documents compress, if the node's settings say so.
+    pub(crate) fn with_compression(self, settings: &Settings) -> Self {
+        self.inner.lock().compression = if TRANSPORT_COMPRESS.get(settings) { Compression::Zstandard } else { Compression::Off };
         self
     }
 
@@ -135,6 +145,14 @@ impl Peers {
         Ok((channel, identity))
     }
 
+    /// Returns the connection for documents.
+    fn documents(&self, address: &str) -> Result<(Link, Identity)> {
+        let (channel, identity) = self.channel(address, Purpose::Documents)?;
+        let inner = self.inner.lock();
+        let level = inner.state.as_ref().map_or(0, |state| state.borrow().feature_level);
+        Ok((Link::new(channel, inner.compression).with_requests_for(level), identity))
+    }
+
     async fn cluster<Q, A>(
         &self,
         address: &str,
@@ -184,8 +202,8 @@ impl Peers {
     /// # Errors
     /// The address is invalid.
     pub fn history(&self, address: &str) -> Result<HistoryCalls> {
-        let (channel, identity) = self.channel(address, Purpose::Documents)?;
-        Ok(HistoryCalls::new(address.to_owned(), channel, identity))
+        let (link, identity) = self.documents(address)?;
+        Ok(HistoryCalls::new(address.to_owned(), link, identity))
     }
 
     /// The shard service of a node.
@@ -209,9 +227,9 @@ macro_rules! shard_call {
         /// The node's own error; `connect_transport_exception` when it cannot be reached; a timeout.
         #[tandem_common::boxed]
         pub async fn $name(&self, request: shard_wire::$request, limit: Duration) -> Result<shard_wire::$response> {
-            let (channel, identity) = self.peers.channel(&self.address, Purpose::Documents)?;
+            let (link, identity) = self.peers.documents(&self.address)?;
             let rpc = async |mut client: ShardClient, request| client.$name(request).await;
-            unary(channel, &self.address, &identity, limit, request, rpc).await
+            unary(link, &self.address, &identity, limit, request, rpc).await
         }
     };
 }

@@ -68,7 +68,8 @@ impl RemoteCluster {
         let connected = clock::timeout(limit, self.calls()).await;
         let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
         let left = deadline.saturating_duration_since(clock::now());
-        let outcome = unary(calls.channel.clone(), calls.address(), &calls.identity, left, message, rpc).await;
+        let link = calls.link.clone().with_requests_for(self.told_level());
+        let outcome = unary(link, calls.address(), &calls.identity, left, message, rpc).await;
         self.noted(&calls, outcome).await
     }
 }

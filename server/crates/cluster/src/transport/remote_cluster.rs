@@ -4,21 +4,23 @@
 use super::channels::{Identity, connect};
 use super::history_calls::HistoryCalls;
 use super::lanes::Lanes;
+use super::link::Link;
 use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::env::net::ByteCounts;
 use tandem_common::{Backoff, Error, Result, Settings, feature_level, log, retry};
 use tandem_proto::history as wire;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tandem_state::ClusterState;
 use tandem_state::trust::trusted_clusters;
 use tandem_tls::{Dialer, RemoteTrust, Tls};
-use tonic::codec::CompressionEncoding;
 use tonic::transport::Channel;
 
 /// The backoff after no address could be reached.
@@ -61,6 +63,9 @@ pub struct RemoteCluster {
     connection: tokio::sync::Mutex<Connection>,
     contact: Mutex<Contact>,
     nodes: Mutex<Nodes>,
+    /// The feature level in the last response to `DescribeCluster`.
+    told_level: AtomicU32,
+    counts: Arc<ByteCounts>,
 }
 
 #[derive(Default)]
@@ -207,6 +212,8 @@ impl RemoteCluster {
             connection: tokio::sync::Mutex::default(),
             contact: Mutex::default(),
             nodes: Mutex::default(),
+            told_level: AtomicU32::new(0),
+            counts: Arc::default(),
         }
     }
 
@@ -254,6 +261,16 @@ impl RemoteCluster {
         self.contact.lock().clone()
     }
 
+    /// Returns the bytes that the connections of this node to the cluster have carried.
+    pub fn byte_counts(&self) -> &ByteCounts {
+        &self.counts
+    }
+
+    /// Returns the feature level that the cluster has last told; 0 before level 11.
+    pub(super) fn told_level(&self) -> u32 {
+        self.told_level.load(Ordering::Relaxed)
+    }
+
     /// Sends a `DescribeCluster` request and updates the connection status.
     ///
     /// # Errors
@@ -274,6 +291,7 @@ impl RemoteCluster {
         if self.settings.mode == RemoteMode::Sniff && !response.addresses.is_empty() {
             self.nodes.lock().addresses = response.addresses;
         }
+        self.told_level.store(response.feature_level, Ordering::Relaxed);
         Ok(response.feature_level)
     }
 
@@ -393,7 +411,7 @@ impl RemoteCluster {
 
     fn calls_over(&self, address: String, channel: Channel) -> HistoryCalls {
         let identity = Identity { cluster_uuid: self.cluster_uuid.clone(), cluster_name: self.cluster_name.clone(), is_member: false };
-        HistoryCalls::new(address, channel, identity).encoded(self.settings.compress.then_some(CompressionEncoding::Gzip))
+        HistoryCalls::new(address, Link::new(channel, self.settings.compression), identity)
     }
 
     /// Returns `outcome` unchanged. If the node was unreachable or timed out, drops the connection so that the next call reconnects.
@@ -423,7 +441,8 @@ impl RemoteCluster {
                     let mut contact = self.contact.lock();
                     contact.is_connected = true;
                     contact.connects += 1;
-                    let lanes = Lanes::new(channel.clone(), address.clone(), self.settings.ping_schedule, self.dialer.clone());
+                    let (dialer, counts) = (self.dialer.clone(), Arc::clone(&self.counts));
+                    let lanes = Lanes::new(channel.clone(), address.clone(), self.settings.ping_schedule, dialer, counts);
                     let mut calls = self.calls_over(address.clone(), channel);
                     calls.lanes = Some(Arc::new(lanes));
                     calls.connection = contact.connects;
@@ -439,7 +458,8 @@ impl RemoteCluster {
 
     /// Connects to `address` and checks that the node responds to the handshake, and that its cluster is not too old.
     async fn open(&self, address: &str) -> Result<Channel, OpenFailure> {
-        let channel = connect(address, self.settings.ping_schedule, self.dialer.clone()).await.map_err(OpenFailure::Unavailable)?;
+        let counts = Some(Arc::clone(&self.counts));
+        let channel = connect(address, self.settings.ping_schedule, self.dialer.clone(), counts).await.map_err(OpenFailure::Unavailable)?;
         let calls = self.calls_over(address.to_owned(), channel.clone());
         match self.greeted(&calls).await {
             Ok(level) => self.refuse_too_old(&calls, level).await.map(|()| channel).map_err(OpenFailure::Unavailable),

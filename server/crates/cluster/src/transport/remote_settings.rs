@@ -1,5 +1,6 @@
 //! Parses and validates the `cluster.remote.*` settings.
 
+use super::link::Compression;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{
@@ -67,8 +68,8 @@ pub struct RemoteSettings {
     pub connections_max: u32,
     /// A keep-alive ping is sent after this much silence, even with no call in flight.
     pub ping_schedule: Option<Duration>,
-    /// Whether responses are compressed.
-    pub compress: bool,
+    /// The compression of the calls.
+    pub compression: Compression,
     /// Whether a search skips this cluster when it is unavailable.
     pub skip_unavailable: bool,
 }
@@ -99,7 +100,11 @@ impl RemoteSettings {
             trusted_cas: REMOTE_TRUSTED.explicit_for(alias, settings).unwrap_or_default(),
             connections_max: connections.explicit_for(alias, settings).unwrap_or(default),
             ping_schedule: REMOTE_PING_SCHEDULE.explicit_for(alias, settings).flatten().filter(|time| !time.is_zero()),
-            compress: REMOTE_COMPRESS.explicit_for(alias, settings).unwrap_or_default(),
+            compression: match REMOTE_COMPRESS.explicit_for(alias, settings) {
+                None => Compression::Zstandard,
+                Some(true) => Compression::ZstandardOrGzip,
+                Some(false) => Compression::Off,
+            },
             skip_unavailable: REMOTE_SKIP_UNAVAILABLE.explicit_for(alias, settings).unwrap_or_default(),
         }
     }

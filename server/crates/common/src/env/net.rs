@@ -7,6 +7,7 @@ use std::fmt;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -33,7 +34,7 @@ enum Listening {
 }
 
 /// One end of a connection.
-pub struct TcpStream(Connected, Option<Direction>);
+pub struct TcpStream(Connected, Option<Direction>, Option<Arc<ByteCounts>>);
 
 enum Connected {
     Real(tokio::net::TcpStream),
@@ -64,6 +65,25 @@ pub struct TransportStats {
     pub tx_count: u64,
     /// The bytes sent.
     pub tx_bytes: u64,
+}
+
+/// The bytes that some connections have carried, as on the wire.
+#[derive(Debug, Default)]
+pub struct ByteCounts {
+    received: AtomicU64,
+    sent: AtomicU64,
+}
+
+impl ByteCounts {
+    /// The bytes received.
+    pub fn received(&self) -> u64 {
+        self.received.load(Ordering::Relaxed)
+    }
+
+    /// The bytes sent.
+    pub fn sent(&self) -> u64 {
+        self.sent.load(Ordering::Relaxed)
+    }
 }
 
 static SERVER_OPEN: AtomicU64 = AtomicU64::new(0);
@@ -265,7 +285,7 @@ impl Drop for TcpStream {
 
 impl TcpStream {
     fn of(connected: Connected) -> Self {
-        Self(connected, None)
+        Self(connected, None, None)
     }
 
     /// Counts this connection in [`transport_stats`].
@@ -277,7 +297,15 @@ impl TcpStream {
         self
     }
 
-    fn count(&self, [calls, total]: &[AtomicU64; 2], bytes: usize) {
+    /// Adds the further bytes of this connection to `counts`.
+    pub fn count_in(&mut self, counts: Arc<ByteCounts>) {
+        self.2 = Some(counts);
+    }
+
+    fn count(&self, [calls, total]: &[AtomicU64; 2], own: fn(&ByteCounts) -> &AtomicU64, bytes: usize) {
+        if let Some(counts) = &self.2 {
+            own(counts).fetch_add(bytes as u64, Ordering::Relaxed);
+        }
         if self.1.is_some() && bytes > 0 {
             calls.fetch_add(1, Ordering::Relaxed);
             total.fetch_add(bytes as u64, Ordering::Relaxed);
@@ -286,7 +314,7 @@ impl TcpStream {
 
     fn count_sent(&self, polled: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         if let Poll::Ready(Ok(bytes)) = &polled {
-            self.count(&SENT, *bytes);
+            self.count(&SENT, |counts| &counts.sent, *bytes);
         }
         polled
     }
@@ -323,7 +351,7 @@ impl AsyncRead for TcpStream {
             Connected::Real(stream) => Pin::new(stream).poll_read(context, buffer),
             Connected::Simulated(stream) => Pin::new(stream).poll_read(context, buffer),
         };
-        self.count(&RECEIVED, buffer.filled().len() - before);
+        self.count(&RECEIVED, |counts| &counts.received, buffer.filled().len() - before);
         polled
     }
 }

@@ -164,6 +164,11 @@ impl Text {
         self.series("bootstrap_recovered_bytes", "gauge", "Bytes of it that are here.", copies(|copy| copy.bytes_recovered));
         let connects = stats.connects.iter().map(|(alias, count)| (labels(&[("leader_alias", alias)]), count.to_string()));
         self.series("connects_total", "counter", "Connections made to another cluster, by all nodes.", connects);
+        let traffic = || stats.traffic.iter().map(|(alias, traffic)| (labels(&[("leader_alias", alias)]), traffic));
+        let received = traffic().map(|(labels, traffic)| (labels, traffic.received_bytes.to_string()));
+        self.series("received_bytes_total", "counter", "Bytes received on those connections, as on the wire.", received);
+        let sent = traffic().map(|(labels, traffic)| (labels, traffic.sent_bytes.to_string()));
+        self.series("sent_bytes_total", "counter", "Bytes sent on those connections, as on the wire.", sent);
         let lag = each(|f| (f.leader_checkpoint - f.follower_checkpoint).to_string());
         self.series("lag_operations", "gauge", "Operations that the leader has and the follower has not.", lag);
         self.series("lag_bytes", "gauge", "About how many bytes they take.", each(|f| f.bytes_behind.to_string()));

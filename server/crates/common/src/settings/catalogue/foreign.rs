@@ -118,7 +118,6 @@ mod warned {
             Node: "transport.netty.*", "", Text;
             Node: "transport.type", "", Text;
             Node: "transport.type.default", "netty4", Text;
-            Node: "transport.compress", "false", Bool;
             Node: "transport.connect_timeout", "30s", Text;
             Node: "transport.connections_per_node.*", "", Text;
             Node: "transport.ping_schedule", "-1", Text;

@@ -74,6 +74,8 @@ settings! {
     TRANSPORT_BIND_HOST: String = "transport.bind_host", "", Text;
     /// The port that other nodes connect to; -1 for the bound one.
     TRANSPORT_PUBLISH_PORT: i64 = "transport.publish_port", "-1", Int { min: -1, max: 65535 };
+    /// Compresses the calls of this node to others of its cluster with Zstandard: writes, recoveries and searches.
+    TRANSPORT_COMPRESS: bool = "transport.compress", "false", Bool;
     /// The old name of transport.port.
     OLD_TRANSPORT_PORT: String = "transport.tcp.port", "", Text;
     /// The addresses of the transport port, if other than network.host.

@@ -14,8 +14,8 @@ settings! {
     REMOTE_PROXY_ADDRESS: String = "cluster.remote.*.proxy_address", "", Text;
     /// The interval of keep-alive pings on an idle connection.
     REMOTE_PING_SCHEDULE: Option<Duration> = "cluster.remote.*.transport.ping_schedule", "-1", Time;
-    /// Compresses the responses of a remote cluster.
-    REMOTE_COMPRESS: bool = "cluster.remote.*.transport.compress", "false", Bool;
+    /// Compresses the calls to a remote cluster with Zstandard. A cluster of 0.10 uses gzip, and only if this is set explicitly.
+    REMOTE_COMPRESS: bool = "cluster.remote.*.transport.compress", "true", Bool;
     /// One HTTP/2 connection carries all calls to a remote node.
     REMOTE_NODE_CONNECTIONS: u32 = "cluster.remote.*.node_connections", "3", int(1), NoEffect;
     /// One HTTP/2 connection carries all calls to a remote node.
