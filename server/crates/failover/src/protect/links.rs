@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use tandem_action::admin::cluster_settings;
 use tandem_action::certificates::trusted;
 use tandem_cluster::transport::{RemoteMode, RemoteSettings};
-use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_SEEDS, WITNESS_ALLOWED_CLUSTERS};
+use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS};
 use tandem_common::{Context, Result, join_all};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -141,6 +141,10 @@ impl Links {
         };
         if !to.facts.fingerprints.is_empty() {
             self.settings.insert(REMOTE_FINGERPRINTS.key_for(&alias), to.facts.fingerprints.clone().into());
+            // A witness is no trusted cluster here, and a certificate from a file need not come with the authority that is pinned.
+            if request.witness.as_ref().is_some_and(|witness| witness.cluster_uuid == to.cluster_uuid) {
+                self.settings.insert(REMOTE_TRUSTED.key_for(&alias), to.facts.trusted_cas.clone().into());
+            }
         }
         share.steps.push(format!("{} connects to {} at {}, as {alias}.", state.cluster_name, to.cluster_name, addresses.join(", ")));
         alias
