@@ -70,4 +70,5 @@ if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   step "model of the archive" scripts/check/archive.sh
   step OpenAPI scripts/check/openapi-check.sh "$binary"
   step packages scripts/check/package-check.sh
+  step Kubernetes scripts/check/kubernetes.sh --small "$binary"
 fi

@@ -26,6 +26,7 @@ PARTS = 3
 # Their commands need a container engine or a build. These scripts do the same, but not word for word.
 LEFT_OUT = {
     "docs/start/containers.md": "scripts/check/compose-check.sh",
+    "docs/start/kubernetes.md": "scripts/check/kubernetes.sh",
     "docs/start/packages.md": "scripts/check/package-check.sh",
     "docs/internals/testing.md": "scripts/check.sh",
 }

@@ -85,6 +85,9 @@ fi
 if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has cargo-deny; then
   missing+=("cargo-deny: cargo install --locked cargo-deny")
 fi
+if [[ ${TANDEM_ROUNDS:-} == full ]] && ! { has helm && has kubectl && has kube-apiserver && has etcd; }; then
+  missing+=("Helm 4, kubectl, kube-apiserver and etcd on the PATH: conda-forge has kubernetes-helm, kubernetes-client, kubernetes-server and etcd")
+fi
 
 if [[ ${#missing[@]} -gt 0 ]]; then
   {

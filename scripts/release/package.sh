@@ -32,6 +32,7 @@ install_into() {
   install -m 644 server/web/dist/LICENSES.txt "$1/share/doc/tandem/console-licenses.txt"
   gzip -9n < CHANGELOG.md > "$1/share/doc/tandem/changelog.gz"
   cp --no-preserve=mode "$packaging"/monitoring/{alerts.yml,dashboard.json} "$packaging/statefulset.yaml" "$1/share/tandem"
+  cp -r --no-preserve=mode "$packaging/helm" "$1/share/tandem"
   copy_dictionaries "$1"
 }
 

@@ -1,0 +1,61 @@
+# docs/start/kubernetes.md explains these values.
+
+# `region` is a cluster with data. `witness` is one node that only votes on failover.
+role: region
+# Default: the name of the release. Clusters that replicate need different names.
+clusterName: ""
+
+image:
+  # No registry has the image: push your own, and name it here.
+  repository: tandem
+  # Default: the chart's version. It must begin with a whole version, so that a restart never upgrades a node.
+  tag: ""
+  # sha256:..., which counts instead of the tag.
+  digest: ""
+  pullSecrets: []
+
+# The names of two secrets that you create. Defaults: RELEASE-admin and RELEASE-tls.
+adminSecret: ""
+tlsSecret: ""
+
+region:
+  replicas: 3
+  storage: 20Gi
+  # A node sizes its buffers and circuit breakers by the limit.
+  resources:
+    requests: {cpu: 500m, memory: 2Gi}
+    limits: {memory: 2Gi}
+witness:
+  storage: 1Gi
+  resources:
+    requests: {cpu: 100m, memory: 512Mi}
+    limits: {memory: 512Mi}
+storageClass: ""
+
+ports: {https: 9200, transport: 9300}
+# For clients.
+service: {type: ClusterIP, annotations: {}}
+# For clusters that cannot reach the pods.
+transportService: {enabled: false, type: LoadBalancer, annotations: {}}
+
+# How long a restarted pod is ready before the next one is stopped.
+minReadySeconds: 30
+shutdown:
+  # The longest that a stopping node takes new requests, for Services and load balancers to notice.
+  delaySeconds: 15
+  # The longest that it waits for replicas that recover from its only copy of a shard.
+  gracePeriodSeconds: 600
+
+# Further settings of the nodes, such as `path.repo: /backups`.
+settings: {}
+
+# As in the specification of a pod.
+env: []
+volumes: []
+volumeMounts: []
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+serviceAccountName: ""
+podAnnotations: {}
