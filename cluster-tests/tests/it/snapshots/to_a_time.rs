@@ -192,6 +192,70 @@ fn deleted_documents_indices_and_definitions_are_listed_and_come_back() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+fn the_latest_deletion_is_undone_at_once_and_the_others_are_named() {
+    let store = Store::new();
+    let node = store.node("at-once");
+    store.register(&node, json!({}));
+    start_archive(&node);
+    let books = |count: u64| {
+        create_index(&node, "books", 1, 0);
+        write(&node, "books", 0..count, 32);
+        archived(&node);
+        node.documents("books")
+    };
+    let undo = json!({"at": "before_deletion", "indices": "books"});
+    let first = books(20);
+    node.must(200, "DELETE", "/books", None);
+    archived(&node);
+    let listed = node.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None);
+    let deletion = listed["events"].as_array().unwrap().iter().find(|event| event["type"] == "index").unwrap_or_else(|| panic!("{listed}"));
+    let (second, advice) = (books(3), format!("give [at] as [{}]", deletion["before"].as_str().unwrap()));
+    refused(&node, 400, &undo, &advice);
+
+    node.must(200, "PUT", ARCHIVE, Some(&json!({"interval": "2s"})));
+    archived(&node);
+    node.must(200, "DELETE", "/books", None);
+    let warnings = restored(&node, "done", &undo)["plan"]["warnings"].to_string();
+    assert_same(&node.documents("books"), &second);
+    assert!(warnings.contains(&advice), "{warnings}");
+    restored(&node, "done", &as_copy(deletion["before_millis"].as_i64().unwrap(), "books", "first"));
+    assert_same(&node.documents("first"), &first);
+    start_archive(&node);
+    archived(&node);
+    write(&node, "books", 3..9, 32);
+    restored(&node, "done", &json!({"at": "now", "indices": "books", "rename_pattern": ".+", "rename_replacement": "present"}));
+    assert_same(&node.documents("present"), &node.documents("books"));
+
+    node.must(200, "DELETE", ARCHIVE, None);
+    node.must(200, "DELETE", "/books", None);
+    refused(&node, 400, &undo, "is not archived");
+}
+
+#[test]
+fn the_repository_moves_only_while_the_archive_is_stopped_and_its_past_is_found_again() {
+    let store = Store::folder();
+    let node = store.node("moved");
+    let put = |status: u16, settings: Value| node.must(status, "PUT", "/_snapshot/r", Some(&json!({"type": "fs", "settings": settings})));
+    put(200, json!({"location": "r"}));
+    start_archive(&node);
+    create_index(&node, "books", 1, 0);
+    write(&node, "books", 0..5, 32);
+    let (then, documents) = (archived(&node), node.documents("books"));
+    put(400, json!({"location": "typo"}));
+    put(400, json!({"location": "r", "readonly": true}));
+    put(200, json!({"location": "./r/", "max_restore_bytes_per_sec": "90mb"}));
+    for location in ["other", "r"] {
+        node.must(200, "DELETE", ARCHIVE, None);
+        put(200, json!({"location": location}));
+        start_archive(&node);
+        archived(&node);
+    }
+    restored(&node, "done", &as_copy(then, "books", "copy"));
+    assert_same(&node.documents("copy"), &documents);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
     let store = Store::folder();
     let node = store.node("damage");

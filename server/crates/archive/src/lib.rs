@@ -12,6 +12,7 @@
 pub mod check;
 pub mod control;
 pub mod format;
+pub mod place;
 pub mod read;
 pub mod restore;
 pub mod status;

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::ask;
+use tandem_common::env::clock;
 use tandem_common::{Context, Error};
 use tandem_following::CcrServices;
 use tandem_state::archive::{ArchiveConfig, Check};
@@ -70,6 +71,8 @@ pub struct Progress {
     pub base_bytes: u64,
     /// How many operations a restore of the newest mark replays.
     pub replay_operations: u64,
+    /// The time of the cluster manager when it answered.
+    pub now_millis: Option<i64>,
 }
 
 impl Phase {
@@ -95,7 +98,12 @@ tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
     /// What the writer on the cluster manager knows.
-    GetProgress -> Progress, "Archive/Progress" => "Archive/Progress" { Ok(services.memory::<Published>().0.lock().clone()) }
+    GetProgress -> Progress, "Archive/Progress" => "Archive/Progress" { Ok(published(services)) }
+}
+
+fn published(services: &CcrServices) -> Progress {
+    let progress = services.memory::<Published>().0.lock().clone();
+    Progress { now_millis: Some(clock::wall_millis()), ..progress }
 }
 
 /// Returns how the archive stands. A cluster manager that does not answer is reported as a failure of the archive.

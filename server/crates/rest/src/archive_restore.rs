@@ -11,6 +11,7 @@ use render::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, Timel
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_archive::format::Key;
+use tandem_archive::read::coverage::{Coverage, Patience};
 use tandem_archive::read::events;
 use tandem_archive::read::timelines::{Survey, own_timeline};
 use tandem_archive::restore::{self, At, Progress, RestoreRequest};
@@ -61,13 +62,16 @@ async fn timelines(app: App, call: Call) -> Result<Json<TimelinesJson>> {
 
 async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let (from, to) = (call.params.text("from").map(time).transpose()?, call.params.text("to").map(time).transpose()?);
+    let timeline = call.params.text("timeline");
+    let coverage = Coverage::await_time(&app.services, &call.context, call.value("repository"), timeline, to, Patience::Brief).await?;
     let (repository, state) = (repository(&app, &call).await?, app.services.cluster.state());
     let survey = Survey::of(&repository).await?;
-    let (newest, earlier) = survey.open(repository, call.params.text("timeline"), to, own_timeline(&state)).await?;
-    let to = to.unwrap_or(i64::MAX).min(newest.until_millis);
+    let (newest, earlier) = survey.open(repository, timeline, to, own_timeline(&state)).await?;
+    let (to, end) = (to.unwrap_or(i64::MAX), coverage.end_of(&state, &newest));
+    let (to, warning) = (to.min(end), coverage.warning(&state, &newest).filter(|_| to > end));
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
     let found = events::across(&newest, &earlier, from, to).await?;
-    Json::ok(&EventsJson::of(newest.shelf.timeline, from, to, found))
+    Json::ok(&EventsJson::of(newest.shelf.timeline, from, to, found, warning))
 }
 
 async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
@@ -116,6 +120,7 @@ fn request_of(call: &Call) -> Result<RestoreRequest> {
             "at" => {
                 at = Some(match field.node.as_str() {
                     Some("latest") => At::Latest,
+                    Some("now") => At::Now,
                     Some("before_deletion") => At::BeforeDeletion,
                     Some(text) => At::Time(time(text)?),
                     None => At::Time(whole_number()?),

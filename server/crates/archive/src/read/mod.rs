@@ -1,7 +1,9 @@
 //! Reads an archive: which timeline, which mark, what has happened, and the shards at a mark. Nothing here writes to a repository.
 
+pub mod coverage;
 pub mod events;
 pub mod logs;
+mod overlap;
 pub mod reach;
 mod rebuild;
 pub mod timelines;

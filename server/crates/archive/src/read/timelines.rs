@@ -3,9 +3,11 @@
 //! A timeline that has taken the place of another is followed. Where two clusters have written side by side, only a person knows which is
 //! the real one.
 
+use super::overlap::has_news_since;
 use super::reach::{Extent, SKEW_MILLIS};
 use super::{READS_MAX, refusal};
 use crate::format::{Shelf, Timeline};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, join_in_batches};
@@ -31,6 +33,8 @@ pub struct Survey {
     pub lines: Vec<Line>,
     /// Why the others cannot.
     pub problems: Vec<String>,
+    /// The timelines whose parent has taken writes or definitions since they began.
+    contested: BTreeSet<String>,
 }
 
 /// Returns the timeline that this cluster writes, or that its leader does.
@@ -47,6 +51,13 @@ pub struct Period {
     pub extent: Extent,
     /// Its last time before the next timeline began, in epoch milliseconds.
     pub until_millis: i64,
+}
+
+impl Period {
+    /// Whether this cluster writes it, or its leader does.
+    pub fn is_own(&self, state: &ClusterState) -> bool {
+        own_timeline(state) == Some(self.shelf.timeline.as_str())
+    }
 }
 
 impl Line {
@@ -77,7 +88,16 @@ impl Survey {
             }
         }
         survey.lines.sort_by_key(|line| line.record.began_millis);
-        Ok(survey)
+        let mut contested = BTreeSet::new();
+        for line in &survey.lines {
+            let Some((parent, extent, Succession::Failover | Succession::Copy)) = survey.parent(line) else { continue };
+            let shelf = Shelf { repository: Arc::clone(repository), timeline: parent.record.id.clone() };
+            let began_millis = line.record.began_millis;
+            if extent.newest.at_millis > began_millis && has_news_since(&shelf, extent.newest, began_millis).await? {
+                contested.insert(line.record.id.clone());
+            }
+        }
+        Ok(Survey { contested, ..survey })
     }
 
     /// Looks up a timeline.
@@ -90,30 +110,67 @@ impl Survey {
         self.lines.iter().filter(|line| line.extent.is_some())
     }
 
-    /// Returns the timeline with marks whose place `line` has taken.
-    fn predecessor<'a>(&'a self, line: &'a Line) -> Option<&'a Line> {
+    /// Returns the timeline with marks that `line` comes after, with those marks and the cause.
+    fn parent<'a>(&'a self, line: &'a Line) -> Option<(&'a Line, Extent, Succession)> {
         let (mut child, mut cause) = (line, Succession::Renewal);
         for _ in &self.lines {
             let link = child.record.parent.as_ref()?;
             if cause != Succession::Copy && link.cause != Succession::Renewal {
                 cause = link.cause;
             }
-            child = self.get(&link.timeline)?;
-            let Some(extent) = child.extent else { continue };
-            let went_on = extent.newest.at_millis > line.record.began_millis.saturating_add(SKEW_MILLIS);
-            let is_rival = match cause {
-                Succession::Renewal => false,
-                Succession::Failover => child.is_live && went_on,
-                Succession::Copy => child.is_live || went_on,
+            child = match self.get(&link.timeline) {
+                Some(parent) => parent,
+                // The cluster has archived elsewhere in between. A copy of its disks may have gone on here, as an old leader may.
+                None => {
+                    if cause == Succession::Renewal {
+                        cause = Succession::Failover;
+                    }
+                    self.earlier_of_cluster(&child.record)?
+                }
             };
-            return (!is_rival).then_some(child);
+            if let Some(extent) = child.extent {
+                return Some((child, extent, cause));
+            }
         }
         None
     }
 
-    /// Iterates over `head` and the timelines whose place it has taken, newest first.
+    /// Returns the last timeline that the cluster of `record` began here before it.
+    fn earlier_of_cluster(&self, record: &Timeline) -> Option<&Line> {
+        self.lines.iter().rfind(|line| line.record.cluster_uuid == record.cluster_uuid && line.record.began_millis < record.began_millis)
+    }
+
+    /// Returns the timeline with marks whose place `line` has taken.
+    fn predecessor<'a>(&'a self, line: &'a Line) -> Option<&'a Line> {
+        let (parent, extent, cause) = self.parent(line)?;
+        let went_on = extent.newest.at_millis > line.record.began_millis.saturating_add(SKEW_MILLIS);
+        let is_contested = self.contested.contains(&line.record.id);
+        let is_rival = match cause {
+            Succession::Renewal => false,
+            Succession::Failover => is_contested || (parent.is_live && went_on),
+            Succession::Copy => is_contested || parent.is_live || went_on,
+        };
+        (!is_rival).then_some(parent)
+    }
+
+    /// Iterates over `head` and the timelines of its past, newest first. An old leader led until the failover, even if it went on.
     fn family<'a>(&'a self, head: &'a Line) -> impl Iterator<Item = &'a Line> {
-        std::iter::successors(Some(head), move |&line| self.predecessor(line)).take(self.lines.len())
+        let before = move |line: &&'a Line| match self.parent(line)? {
+            (_, _, Succession::Copy) => self.predecessor(line),
+            (parent, ..) => Some(parent),
+        };
+        std::iter::successors(Some(head), before).take(self.lines.len())
+    }
+
+    /// Adds to the refusal of a time in `timeline` which others have that time.
+    pub(crate) fn point_elsewhere(&self, error: Error, timeline: &str, millis: i64) -> Error {
+        let has_time = |extent: Extent| (extent.oldest.at_millis..=extent.newest.at_millis).contains(&millis);
+        let others = self.lines.iter().filter(|line| line.record.id != timeline && line.extent.is_some_and(has_time));
+        let others: Vec<String> = others.map(Line::summary).collect();
+        if others.is_empty() || error.status() != 400 {
+            return error;
+        }
+        refusal(format!("{error}. Name as [timeline] one that has that time: {}", others.join("; ")))
     }
 
     /// Goes back from `head` to the timeline that led at a time.
@@ -210,7 +267,10 @@ mod tests {
     }
 
     fn chosen(lines: Vec<Line>, minute: Option<i64>, own: Option<&str>) -> String {
-        let survey = Survey { lines, problems: Vec::new() };
+        chosen_in(&Survey { lines, ..Survey::default() }, minute, own)
+    }
+
+    fn chosen_in(survey: &Survey, minute: Option<i64>, own: Option<&str>) -> String {
         survey
             .choose(minute.map(|minute| minute * MINUTE), own)
             .map_or_else(|error| error.status().to_string(), |line| line.record.id.clone())
@@ -233,6 +293,22 @@ mod tests {
             let found = [None, Some(20), Some(55)].map(|minute| chosen(lines.clone(), minute, None));
             assert_eq!(found, expected, "{cause:?} {end_of_a} {end_of_b}");
         }
+    }
+
+    #[test]
+    fn an_old_leader_that_took_writes_after_the_failover_needs_a_choice_and_is_still_the_past() {
+        let lines = vec![line("a", None, 1, 60), line("b", Some(("a", Failover)), 50, NOW)];
+        let survey = Survey { lines, contested: ["b".to_owned()].into(), ..Survey::default() };
+        assert_eq!([None, Some(20), Some(55), Some(70)].map(|minute| chosen_in(&survey, minute, None)), ["409", "a", "409", "b"]);
+        assert_eq!(chosen_in(&survey, Some(20), Some("b")), "a");
+    }
+
+    #[test]
+    fn a_parent_in_another_repository_gives_way_to_the_earlier_timeline_of_the_same_cluster() {
+        let mut lines = vec![line("a", None, 1, 40), line("c", Some(("elsewhere", Renewal)), 50, NOW)];
+        assert_eq!([chosen(lines.clone(), None, None), chosen(lines.clone(), Some(20), Some("c"))], ["c", "a"]);
+        lines[0].record.cluster_uuid = "other".into();
+        assert_eq!([chosen(lines.clone(), None, None), chosen(lines, Some(20), Some("c"))], ["409", "c"]);
     }
 
     #[test]

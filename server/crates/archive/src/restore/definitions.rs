@@ -1,8 +1,9 @@
 //! The definitions of a restore: all of a cluster, or those that the request names.
 
-use super::At;
 use super::selection::Selection;
+use super::{At, deletions};
 use crate::format::{Catalogue, Event, EventKind, Key, MarkId, Secrets, is_plain};
+use crate::place;
 use crate::read::refusal;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -11,6 +12,7 @@ use tandem_common::{Error, IndexUuid, Result, Settings, pattern};
 use tandem_script::renaming::Renaming;
 use tandem_state::definitions::{Change, Definitions, Difference, Kind, Mismatch};
 use tandem_state::lifecycle::ManagedIndex;
+use tandem_state::snapshots::RepositoryMetadata;
 use tandem_state::standby::OWN_ADMINISTRATOR;
 
 /// The kinds whose names mean something, or are part of their contents.
@@ -118,6 +120,7 @@ impl Selection<'_> {
             for (name_pattern, mark) in self.places(kind, names) {
                 let catalogue = self.catalogue(mark).await?;
                 for (name, text) in self.matching(&catalogue, kind, &name_pattern)? {
+                    self.warnings.extend(deletions::others(&self.events, Some(kind), &name, mark));
                     let new_name = renaming.apply(&name)?;
                     let text = if new_name == name { text } else { renamed(kind, &new_name, text)? };
                     if texts.insert((kind, new_name.clone()), Arc::clone(&text)).is_some_and(|other| other != text) {
@@ -143,7 +146,13 @@ impl Selection<'_> {
                 _ if request.overwrite => DefinitionAction::Replace,
                 _ => return Err(refusal(format!("{} [{name}] exists. Restore it under another name, or set [overwrite]", kind.name()))),
             };
-            found.push(Change { kind: kind.name().to_owned(), name, text: Some(text) }, action);
+            let change = Change { kind: kind.name().to_owned(), name, text: Some(text) };
+            if kind == Kind::Repository
+                && let Some(metadata) = change.read::<RepositoryMetadata>()?
+            {
+                place::check_change(self.state, &change.name, &metadata)?;
+            }
+            found.push(change, action);
         }
         Ok(found)
     }

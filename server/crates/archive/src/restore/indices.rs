@@ -1,7 +1,7 @@
 //! The indices of a restore: which, from which mark, and what they become in this cluster.
 
 use super::selection::Selection;
-use super::{At, point_of};
+use super::{At, deletions, point_of};
 use crate::format::{Event, EventKind, Lack, MarkId};
 use crate::read::refusal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,7 +89,8 @@ impl Selection<'_> {
                 found.left_out.push((name, "this cluster has an index of that name already".to_owned()));
                 continue;
             }
-            check_name(state, &name, &selected.name)?;
+            check_name(state, &name, &selected.name, *mark)?;
+            self.warnings.extend(deletions::others(&self.events, None, &selected.name, *mark));
             match self.index(id, name, uuid, *mark).await? {
                 Ok(restored) => found.restored.push(restored),
                 Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
@@ -144,7 +145,7 @@ impl Selection<'_> {
             let lacks = format!("the archive lacks it at [{}] ({reason})", iso_time(asked.at_millis));
             let Some(whole_at) = whole_at else { return Ok(Err(lacks)) };
             let earlier = iso_time(whole_at.at_millis);
-            if matches!(request.at, At::Time(_)) {
+            if matches!(request.at, At::Now | At::Time(_)) {
                 return Ok(Err(format!("{lacks}, and last had it at [{earlier}]")));
             }
             self.warnings.push(format!("[{}] is restored to [{earlier}]: {lacks}", archived.name));
@@ -205,12 +206,14 @@ impl Selection<'_> {
 }
 
 /// Refuses a name that is in use, also by a closed index: its documents would be gone before the replay has shown a damaged object.
-fn check_name(state: &ClusterState, name: &str, source: &str) -> Result<()> {
+fn check_name(state: &ClusterState, name: &str, source: &str, mark: MarkId) -> Result<()> {
     if name != source {
         index_names::validate(name)?;
     }
     if state.indices.contains_key(name) {
-        return Err(refusal(format!("index [{name}] exists. Restore it under another name, or delete it first")));
+        // Once it is deleted, the latest state lacks it, and the latest deletion is that one.
+        let advice = format!("delete it first and then give [at] as [{}], not [before_deletion] or [latest]", iso_time(mark.at_millis));
+        return Err(refusal(format!("index [{name}] exists. Restore it under another name, or {advice}")));
     }
     Ok(())
 }

@@ -5,6 +5,7 @@
 //! reads a shard that is half replayed.
 
 mod definitions;
+mod deletions;
 mod indices;
 mod plan;
 mod progress;
@@ -38,6 +39,8 @@ pub enum At {
     /// The newest mark.
     #[default]
     Latest,
+    /// The newest mark, once it has all that was done before the request. The last one up to that time would not.
+    Now,
     /// A time in epoch milliseconds.
     Time(i64),
     /// For each index and definition, the last mark before its latest deletion.

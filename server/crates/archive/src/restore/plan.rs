@@ -5,6 +5,7 @@ use super::indices::{Indices, PlannedIndex, Restored};
 use super::selection::Selection;
 use super::{At, RestoreRequest, point_of};
 use crate::format::MarkId;
+use crate::read::coverage::{Coverage, Patience};
 use crate::read::logs::Logs;
 use crate::read::refusal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,11 +55,13 @@ pub struct Plan {
 /// Returns the plan, and the command that carries it out.
 #[tandem_common::boxed]
 pub(super) async fn make(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<(Plan, StartRestore)> {
-    let state = services.cluster.read_index(context).await?;
-    check(&state, request)?;
+    check(&*services.cluster.read_index(context).await?, request)?;
     let (id, renaming) = (random_text_id(), Renaming::new(request.rename.as_ref())?);
+    let coverage = await_coverage(services, context, request).await?;
+    // The wait may have been long.
+    let state = services.cluster.state();
     let repository = services.repositories.get(&state, &request.repository).await?;
-    let mut selection = Box::pin(Selection::of(&state, repository, request)).await?;
+    let mut selection = Box::pin(Selection::of(&state, repository, request, &coverage)).await?;
     let changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
     let Indices { restored, left_out } = selection.indices(&id, &renaming).await?;
     if restored.is_empty() && !request.indices.is_empty() && request.definitions.is_empty() {
@@ -80,6 +83,17 @@ pub(super) async fn make(services: &CcrServices, context: &Context, request: &Re
     warnings.extend(blocking::run(move || try_out(copy, &tried)).await?);
     let (from_millis, to_millis, is_whole) = (extent.oldest.at_millis, extent.newest.at_millis, request.is_whole());
     Ok((Plan { point, is_whole, from_millis, to_millis, indices, definitions, left_out, estimate, warnings }, restore))
+}
+
+/// Waits for the marks that a request is about. One that confirms a plan names its mark.
+async fn await_coverage(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<Coverage> {
+    let (at_millis, patience) = match request.at {
+        _ if request.mark.is_some() => return Ok(Coverage::Unknown),
+        At::Latest => (None, Patience::Brief),
+        At::Time(millis) => (Some(millis), Patience::Full),
+        At::Now | At::BeforeDeletion => (None, Patience::Full),
+    };
+    Coverage::await_time(services, context, &request.repository, request.timeline.as_deref(), at_millis, patience).await
 }
 
 /// Refuses what is wrong whatever the archive holds.

@@ -1,13 +1,16 @@
 //! Finds the timeline and the marks of a restore, and keeps the catalogues that it has read.
 
-use super::{At, RestoreRequest, definitions, indices};
+use super::deletions::{has_deletion, require_archived};
+use super::{At, RestoreRequest};
 use crate::format::{Catalogue, Event, MarkId, Shelf};
+use crate::read::coverage::Coverage;
 use crate::read::reach::Extent;
 use crate::read::timelines::{Period, Survey, own_timeline};
 use crate::read::{events, refusal};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::Result;
+use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_repository::Repository;
 use tandem_state::ClusterState;
@@ -29,16 +32,35 @@ pub(super) struct Selection<'a> {
 }
 
 impl<'a> Selection<'a> {
-    pub(super) async fn of(state: &'a ClusterState, repository: Arc<Repository>, request: &'a RestoreRequest) -> Result<Selection<'a>> {
+    pub(super) async fn of(
+        state: &'a ClusterState,
+        repository: Arc<Repository>,
+        request: &'a RestoreRequest,
+        coverage: &Coverage,
+    ) -> Result<Selection<'a>> {
         let survey = Survey::of(&repository).await?;
-        let time = if let At::Time(millis) = request.at { Some(millis) } else { None };
+        let time = match request.at {
+            At::Time(millis) => Some(millis),
+            // Without a writer that vouches for the present, it is a time like any other.
+            At::Now if !matches!(coverage, Coverage::Until(_)) => Some(clock::wall_millis()),
+            At::Now | At::Latest | At::BeforeDeletion => None,
+        };
         let (mut period, earlier) =
             survey.open(repository, request.timeline.as_deref(), time, own_timeline(state).filter(|_| !request.is_whole())).await?;
         let (mut warnings, mut events) = (Vec::new(), Vec::new());
         let mut mark = match (request.mark, time) {
             (Some(number), _) => period.extent.mark_numbered(&period.shelf, number).await?,
-            (None, Some(millis)) => period.extent.mark_at(&period.shelf, millis, &mut warnings).await?,
-            (None, None) => period.extent.newest,
+            (None, Some(millis)) => {
+                let found = period.extent.mark_at(&period.shelf, time_in(state, &period, coverage, millis)?, &mut warnings).await;
+                found.map_err(|error| survey.point_elsewhere(error, &period.shelf.timeline, millis))?
+            }
+            (None, None) => {
+                if request.at == At::BeforeDeletion {
+                    require_archived(state, request, &period, coverage).await?;
+                }
+                warnings.extend(coverage.warning(state, &period));
+                period.extent.newest
+            }
         };
         if request.at == At::BeforeDeletion {
             events = events_until(&period, mark.at_millis, &mut warnings).await?;
@@ -87,8 +109,23 @@ impl<'a> Selection<'a> {
         let (timeline, others) = (&self.shelf.timeline, &self.others);
         refusal(match self.request.at {
             At::BeforeDeletion => format!("timeline [{timeline}] has no deletion of {what} {}{others}", self.extent.span()),
-            At::Latest | At::Time(_) => format!("timeline [{timeline}] has no {what} at [{}]{others}", iso_time(self.mark.at_millis)),
+            At::Latest | At::Now | At::Time(_) => {
+                format!("timeline [{timeline}] has no {what} at [{}]{others}", iso_time(self.mark.at_millis))
+            }
         })
+    }
+}
+
+/// Returns the time to look up for `millis`: that of the newest mark, if its writer has seen it hold until then.
+fn time_in(state: &ClusterState, period: &Period, coverage: &Coverage, millis: i64) -> Result<i64> {
+    match coverage {
+        _ if millis <= coverage.end_of(state, period) => Ok(millis.min(period.until_millis)),
+        Coverage::Behind(reason) => {
+            let (time, end) = (iso_time(millis), iso_time(period.until_millis));
+            let advice = "Try again once its status has passed that time, or restore [latest]";
+            Err(refusal(format!("[{time}] cannot be reached yet: the archive ends at [{end}]: {reason}. {advice}")))
+        }
+        Coverage::Until(_) | Coverage::Unknown => Ok(millis),
     }
 }
 
@@ -96,9 +133,4 @@ async fn events_until(period: &Period, millis: i64, warnings: &mut Vec<String>) 
     let found = events::between(&period.shelf, period.extent, i64::MIN, millis).await?;
     warnings.extend(found.problems.iter().map(|problem| format!("some deletions may be unknown: {problem}")));
     Ok(found.events)
-}
-
-/// Whether the events have a deletion of anything that the request names.
-fn has_deletion(events: &[Event], request: &RestoreRequest) -> bool {
-    indices::any_deleted(events, &request.indices) || definitions::any_deleted(events, &request.definitions)
 }

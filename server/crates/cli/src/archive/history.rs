@@ -52,6 +52,9 @@ impl Deletions {
             let (name, before) = (text(&one["name"]), time(&one["before_millis"]));
             page.line(&format!("Writes to {name} after {before} may be missing: it was deleted before the archive had confirmed them."));
         }
+        if let Some(warning) = found["warning"].as_str() {
+            page.toned(Tone::Warning, warning);
+        }
         let problems = texts(&found["problems"]);
         problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
         output.print(&found, &page);

@@ -46,6 +46,8 @@ pub(super) struct EventsJson {
     events: Vec<ArchiveEventJson>,
     /// The marks that cannot be read.
     problems: Vec<String>,
+    /// Set if the archive of this cluster has not reached the time of the request.
+    warning: Option<String>,
 }
 
 #[response]
@@ -175,7 +177,7 @@ impl TimelinesJson {
 }
 
 impl EventsJson {
-    pub(super) fn of(timeline: String, from_millis: i64, to_millis: i64, found: Events) -> Self {
+    pub(super) fn of(timeline: String, from_millis: i64, to_millis: i64, found: Events, warning: Option<String>) -> Self {
         let event = |Event { before, at_millis, kind }: Event| {
             let mut may_lack_writes = None;
             let (r#type, name, documents, reason) = match kind {
@@ -193,7 +195,7 @@ impl EventsJson {
             Some(ArchiveEventJson { r#type, name, at, at_millis, before, before_millis, documents, may_lack_writes, reason })
         };
         let events = found.events.iter().cloned().filter_map(event).collect();
-        Self { timeline, from_millis, to_millis, events, problems: found.problems }
+        Self { timeline, from_millis, to_millis, events, problems: found.problems, warning }
     }
 }
 

@@ -1,0 +1,31 @@
+//! Whether a timeline has taken anything since another began beside it.
+
+use crate::format::{Catalogue, MarkId, Shelf};
+use tandem_common::{Error, IndexUuid, Result};
+
+/// Whether the mark `newest` has anything that its timeline did not have at a time. It may have, if either cannot be read.
+#[tandem_common::boxed]
+pub(super) async fn has_news_since(shelf: &Shelf, newest: MarkId, millis: i64) -> Result<bool> {
+    let Some(then) = shelf.last_until(millis).await? else { return Ok(true) };
+    let mut catalogues = Vec::new();
+    for id in [then, newest] {
+        match shelf.open(id).await {
+            Ok((_, catalogue)) => catalogues.push(catalogue),
+            Err(Error::Corrupt { .. }) => return Ok(true),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(has_news(&catalogues[0], &catalogues[1]))
+}
+
+/// Bases, terms and the settings of indices do not count: they change in a cluster that only restarts, or is fenced.
+fn has_news(then: &Catalogue, now: &Catalogue) -> bool {
+    let is_same = |uuid: &IndexUuid| {
+        let [before, after] = [then, now].map(|catalogue| {
+            let (index, position) = (catalogue.indices.get(uuid)?, catalogue.positions.get(uuid)?);
+            Some((&index.mapping, &index.aliases, &position.shards))
+        });
+        before == after
+    };
+    !now.indices.keys().all(is_same) || now.definitions != then.definitions || now.secrets != then.secrets
+}

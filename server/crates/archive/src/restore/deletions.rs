@@ -1,0 +1,80 @@
+//! Keeps a restore to before a deletion from undoing another deletion than the operator means.
+
+use super::{RestoreRequest, definitions, indices};
+use crate::format::{Catalogue, Event, EventKind, Key, MarkId};
+use crate::read::coverage::Coverage;
+use crate::read::refusal;
+use crate::read::timelines::Period;
+use tandem_common::Result;
+use tandem_common::units::iso_time;
+use tandem_state::definitions::{Definitions, Kind, Mismatch};
+use tandem_state::{ClusterState, IndexMetadata};
+
+/// How many other deletions of one name a plan lists.
+const LISTED_MAX: usize = 5;
+
+/// Whether the events have a deletion of anything that the request names.
+pub(super) fn has_deletion(events: &[Event], request: &RestoreRequest) -> bool {
+    indices::any_deleted(events, &request.indices) || definitions::any_deleted(events, &request.definitions)
+}
+
+/// Refuses a request whose latest deletion may be in no mark yet. `period` is the newest timeline.
+#[tandem_common::boxed]
+pub(super) async fn require_archived(state: &ClusterState, request: &RestoreRequest, period: &Period, coverage: &Coverage) -> Result<()> {
+    let (newest, end) = (period.extent.newest, iso_time(period.until_millis));
+    let advice = format!("To go back to its end, give [at] as [{end}]; for earlier deletions, the time that their list shows");
+    if period.is_own(state) && !matches!(coverage, Coverage::Until(_)) {
+        let (_, catalogue) = period.shelf.open(newest).await?;
+        let event = |kind| Event { before: newest, at_millis: newest.at_millis, kind };
+        let gone: Vec<Event> = gone_since(state, &period.shelf.timeline, &catalogue).into_iter().map(event).collect();
+        if has_deletion(&gone, request) {
+            return Err(refusal(format!("the latest deletion is not archived: it came after [{end}], where the archive ends. {advice}")));
+        }
+    }
+    let Coverage::Behind(reason) = coverage else { return Ok(()) };
+    Err(refusal(format!(
+        "the archive ends at [{end}], and may lack the latest deletion: {reason}. Try again once its status has passed the deletion. {advice}"
+    )))
+}
+
+/// Returns the deletions of what a catalogue of this cluster's timeline has, and the cluster has no more.
+fn gone_since(state: &ClusterState, timeline: &str, catalogue: &Catalogue) -> Vec<EventKind> {
+    let Some(config) = &state.archive.config else { return Vec::new() };
+    // The indices of a standby have other UUIDs than those of its leader.
+    let is_writer = config.timeline.as_ref().is_some_and(|current| current.cluster_uuid == state.cluster_uuid);
+    let is_here = |index: &IndexMetadata| state.indices.get(&index.name).is_some_and(|here| !is_writer || here.uuid == index.uuid);
+    let indices = catalogue.indices.values().filter(|index| !is_here(index));
+    let mut gone: Vec<_> = indices.map(|index| EventKind::IndexDeleted { name: index.name.clone(), uuid: index.uuid.clone() }).collect();
+    let secrets = catalogue.secrets.as_ref().and_then(|sealed| Key::parse(&config.key.0).ok()?.open(timeline, sealed).ok());
+    let archived = Definitions::clone(&catalogue.definitions).with_kinds_of(secrets.unwrap_or_default().definitions);
+    for one in archived.differences(&Definitions::of_cluster(state)) {
+        // Analysis files are not in the cluster state.
+        if one.mismatch == Mismatch::Missing && one.kind != Kind::AnalysisFile.name() {
+            gone.push(EventKind::DefinitionDeleted { kind: one.kind, name: one.name });
+        }
+    }
+    gone
+}
+
+/// Returns a warning for each deletion of one thing, other than that after the mark `chosen`, newest first. `kind` is `None` for an index.
+pub(super) fn others(events: &[Event], kind: Option<Kind>, wanted: &str, chosen: MarkId) -> Vec<String> {
+    let subject = format!("{} [{wanted}]", kind.map_or("index", |kind| kind.name()));
+    let describe = |event: &Event| {
+        let what = match (&event.kind, kind) {
+            (EventKind::IndexDeleted { name, .. }, None) if name == wanted => "was also deleted".to_owned(),
+            (EventKind::DocumentsDeleted { name, count, .. }, None) if name == wanted => format!("also lost {count} documents"),
+            (EventKind::DefinitionDeleted { kind: of, name }, Some(kind)) if of == kind.name() && name == wanted => {
+                "was also deleted".to_owned()
+            }
+            _ => return None,
+        };
+        let [at, before, chosen] = [event.at_millis, event.before.at_millis, chosen.at_millis].map(iso_time);
+        Some(format!("{subject} comes back as of [{chosen}], but {what} at [{at}]; to undo that instead, give [at] as [{before}]"))
+    };
+    let mut warnings: Vec<String> = events.iter().rev().filter(|event| event.before != chosen).filter_map(describe).collect();
+    if warnings.len() > LISTED_MAX {
+        let more = warnings.split_off(LISTED_MAX).len();
+        warnings.push(format!("the list of deletions has {more} more of {subject}"));
+    }
+    warnings
+}
