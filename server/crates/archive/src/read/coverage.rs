@@ -7,6 +7,7 @@ use super::reach::SKEW_MILLIS;
 use super::timelines::{Period, own_timeline};
 use crate::format::Shelf;
 use crate::status::{self, Phase, Status};
+use crate::write::flush;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -79,6 +80,10 @@ impl Coverage {
             Patience::Brief if config.interval <= BRIEF_INTERVAL_MAX => config.interval + BRIEF_DELAY_MAX,
             Patience::Brief => Duration::ZERO,
         };
+        if patience == Patience::Full && config.interval > BRIEF_INTERVAL_MAX {
+            // The wait below finds out whether it has worked.
+            flush::now(services).await;
+        }
         let is_done = |seen: &Result<(Coverage, Phase)>| match seen {
             Ok((Self::Until(_), _) | (_, Phase::Off | Phase::Stopped)) | Err(_) => true,
             Ok((_, phase)) => *phase == Phase::Failing && clock::now() >= began + DELAY_MAX,

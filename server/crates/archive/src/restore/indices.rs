@@ -140,6 +140,10 @@ impl Selection<'_> {
         let Some((archived, position)) = then.indices.get(uuid).zip(then.positions.get(uuid)) else {
             return Ok(Err("it was not in the archive yet".to_owned()));
         };
+        if Event::may_lack_writes(&self.events, uuid, asked) {
+            let (name, time) = (&archived.name, iso_time(asked.at_millis));
+            self.warnings.push(format!("[{name}] may lack writes after [{time}]: it was deleted before the archive had confirmed them"));
+        }
         let mut mark = asked;
         if let Some(Lack { reason, whole_at }) = &position.lacks {
             let lacks = format!("the archive lacks it at [{}] ({reason})", iso_time(asked.at_millis));
