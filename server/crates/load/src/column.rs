@@ -1,5 +1,6 @@
 //! Decides what the marks in the numbers of a column mean, and in which order its dates are.
 
+use super::date_style::Style;
 use super::dates::Order;
 use super::metadata::INDEX;
 use super::numbers::DecimalMark;
@@ -22,7 +23,8 @@ fn only<T: PartialEq>(mut items: impl Iterator<Item = T>) -> Option<T> {
 #[derive(Clone, Copy)]
 pub(crate) struct Evidence {
     mark: Option<DecimalMark>,
-    order: Option<Order>,
+    /// With the way in which the dates that show it are written.
+    order: Option<(Order, Style)>,
 }
 
 impl Evidence {
@@ -31,10 +33,13 @@ impl Evidence {
         let numbers = tallies().filter(|tally| {
             tally.numbers.contains(&tally.values) && tally.code.is_none() && tally.section.is_none() && tally.addresses.0 == 0
         });
-        let dates = tallies().filter(|tally| tally.orders.contains(&tally.values) && tally.doubtful_dates.0 == 0);
+        let dates =
+            tallies().filter(|tally| tally.orders.contains(&tally.values) && tally.doubtful_dates.0 == 0 && tally.unusual_year.is_none());
+        let proofs: Vec<(Order, &Tally)> = dates.filter_map(|tally| Some((only(tally.fitting_orders().into_iter())?, tally))).collect();
+        let style = proofs.iter().fold(Style::default(), |style, (_, tally)| style.with(tally.telling_style).with(tally.ambiguous_style));
         Evidence {
             mark: only(numbers.filter_map(|tally| only(fitting(DecimalMark::ALL, tally.numbers)))),
-            order: only(dates.filter_map(|tally| only(tally.fitting_orders().into_iter()))),
+            order: only(proofs.iter().map(|(order, _)| *order)).map(|order| (order, style)),
         }
     }
 
@@ -138,12 +143,18 @@ impl Column<'_> {
         let fit = tally.fitting_orders();
         let choices = |orders: &[Order]| orders.iter().map(|order| ("date-format", order.format())).collect::<Vec<_>>();
         match (fit.as_slice(), &tally.ambiguous_date) {
+            ([Order::Day | Order::Month], Some(example)) if !tally.telling_style.marks().covers(tally.ambiguous_style) => {
+                Err(self.question(&format!("the ambiguous date {example}, among dates with other marks"), choices(&Order::ALL[..2])))
+            }
             ([order], _) | ([order, ..], None) => Ok(*order),
             ([], _) => Err(self.question("dates with the day first and dates with the month first", choices(&Order::ALL[..2]))),
             (_, Some(example)) => {
                 let known = match self.evidence.order {
-                    None | Some(Order::Day) if tally.dotted_dates == tally.dates => Some(Order::Day),
-                    order => order.filter(|order| fit.contains(order) && tally.dotted_dates.0 == 0),
+                    None | Some((Order::Day, _)) if tally.dotted_dates == tally.dates => Some(Order::Day),
+                    Some((order, style)) if fit.contains(&order) && tally.dotted_dates.0 == 0 && style.covers(tally.ambiguous_style) => {
+                        Some(order)
+                    }
+                    _ => None,
                 };
                 known.ok_or_else(|| self.question(&format!("the ambiguous date {example}"), choices(&fit)))
             }

@@ -1,13 +1,16 @@
 //! Reads dates without knowing their format: `2024-03-05T10:15Z`, `3/5/24 10:15 AM`, `05.03.2024`, `5 Mar 2024`, `March 5, 2024`.
 
+use super::date_style::Style;
 use jiff::SignedDuration;
-use jiff::civil::{Date, Time};
+use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{Offset, TimeZone};
 use serde::{Deserialize, Serialize};
 
 const MONTHS: [&str; 12] =
     ["january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december"];
 const WEEKDAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"];
+/// Three numbers with another year may as well be a part number, or a day of another calendar.
+const USUAL_YEARS: std::ops::Range<i16> = 1700..2200;
 
 /// The order of day, month and year.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +46,10 @@ pub(crate) struct Spelling {
     offset: Option<Offset>,
     /// Whether versions and codes are written so too, as `20.10.17`, `2024.1.15` and `31-10-45`.
     pub(crate) may_be_code: bool,
+    /// Whether it is three numbers of which the year is unusual, as in `10-12-4711`.
+    pub(crate) has_unusual_year: bool,
+    /// Empty unless the day and the month may be swapped.
+    pub(crate) style: Style,
     /// Where dots are usual, the day comes first.
     pub(crate) has_dots: bool,
     /// The three numbers of a date such as `10/20/30`, of which any may be the year.
@@ -74,6 +81,11 @@ impl Spelling {
     pub(crate) fn is_ambiguous(&self) -> bool {
         let dates = Order::ALL.map(|order| self.usual(order));
         dates.iter().flatten().min() != dates.iter().flatten().max()
+    }
+
+    /// The time on the clock, unless its offset is known.
+    pub(crate) fn local_time(&self, order: Order) -> Option<DateTime> {
+        Some(self.dates[order as usize]?.to_datetime(self.time?)).filter(|_| self.offset.is_none())
     }
 
     /// Writes it as ISO 8601; in UTC if its offset is known.
@@ -116,16 +128,18 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
         _ if first.len() == 4 => [date(first, small(second)?, third); 3],
         _ => [date(third, small(second)?, first), date(third, small(first)?, second), date(first, small(second)?, third)],
     };
-    dates.iter().flatten().next()?;
+    let any = *dates.iter().flatten().next()?;
     let (time, offset) = match rest.trim_start_matches('日') {
         "" => (None, None),
         time => {
+            let is_iso = time.starts_with('T');
             let time = time.strip_prefix(['T', ' ', ',', ':'])?.trim_start_matches([' ', '@']);
             // What follows the minutes of `10:15.30` may be seconds, or a part of a minute.
             if time.split_once(['.', ',']).is_some_and(|(clock, _)| clock.matches(':').count() < 2) {
                 return None;
             }
-            read_time(time).map(|(time, offset)| (Some(time), offset))?
+            let clock = read_time(time).filter(|clock| clock.is_certain || (is_iso && clock.is_certain_in_iso))?;
+            (Some(clock.time), clock.offset)
         }
     };
     let (is_numeric, has_dots) = (small(second).is_some() && first.parse::<u16>().is_ok(), one.starts_with('.'));
@@ -135,7 +149,15 @@ pub(crate) fn read(cell: &str) -> Option<Spelling> {
     let may_begin_with_year = !is_numeric || first.len() == 4 || one == "-" || one == "/";
     let slashed = if one == "/" { small(first).zip(small(second)).zip(small(third)) } else { None };
     let slashed = slashed.map(|((first, second), third)| [first, second, third]);
-    Some(Spelling { dates, time, offset, may_be_code, has_dots, slashed, is_short, may_begin_with_year })
+    let has_unusual_year = is_numeric && time.is_none() && !USUAL_YEARS.contains(&any.year()) && !is_sentinel(any);
+    let style = if is_numeric && first.len() < 4 { Style::of(one, [first, second, third]) } else { Style::default() };
+    Some(Spelling { dates, time, offset, may_be_code, has_unusual_year, style, has_dots, slashed, is_short, may_begin_with_year })
+}
+
+/// Whether databases write a date for "always" or "never", as `0001-01-01`, `2999-12-31` and Oracle's `4712-12-31`.
+fn is_sentinel(date: Date) -> bool {
+    let is_round = matches!(date.year(), 1 | 4712) || matches!(date.year() % 1000, 0 | 999);
+    date.year() == 9999 || (is_round && matches!((date.month(), date.day()), (1, 1) | (12, 31)))
 }
 
 /// Whether a cell is a time of day.
@@ -182,19 +204,32 @@ fn date(year: &str, month: i8, day: &str) -> Option<Date> {
     Date::new(year, month, small(day)?).ok()
 }
 
-fn read_time(mut rest: &str) -> Option<(Time, Option<Offset>)> {
+/// A time of day.
+struct Clock {
+    time: Time,
+    offset: Option<Offset>,
+    /// Whether it can be nothing else, unlike the range `8:00-10:00`, the arrival on the next day `6:15+1`, and the score `3:1`.
+    is_certain: bool,
+    /// The same after the `T` of ISO 8601, where a minus begins no range.
+    is_certain_in_iso: bool,
+}
+
+fn read_time(mut rest: &str) -> Option<Clock> {
     let mut hour = small(digits(&mut rest)?)?;
     let mut after = |marks: &[char]| {
         rest = rest.strip_prefix(marks)?;
         digits(&mut rest)
     };
-    let (minute, second) = (small(after(&[':'])?)?, after(&[':']).map_or(Some(0), small)?);
+    let (minute, second) = (after(&[':'])?, after(&[':']));
     let nanos = after(&['.', ',']).map_or(Some(0), |fraction| format!("{fraction:0<9.9}").parse().ok())?;
+    let has_gap = rest.starts_with(' ');
     rest = rest.trim_start();
     if let Some(half) = ["am", "pm"].iter().position(|half| rest.get(..2).is_some_and(|word| word.eq_ignore_ascii_case(half))) {
         hour = Some(hour).filter(|hour| (1..=12).contains(hour))? % 12 + if half == 0 { 0 } else { 12 };
         rest = rest[2..].trim_start();
     }
+    let time = Time::new(hour, small(minute)?, second.map_or(Some(0), small)?, nanos).ok()?;
+    let (mut is_certain_in_iso, mut may_be_range) = (minute.len() == 2 || second.is_some(), false);
     let offset = match rest.trim_start_matches("UTC").trim_start_matches("GMT") {
         _ if rest.is_empty() => None,
         "" | "Z" => Some(Offset::UTC),
@@ -202,8 +237,14 @@ fn read_time(mut rest: &str) -> Option<(Time, Option<Offset>)> {
             let number = signed.strip_prefix(['+', '-'])?.replace(':', "");
             let (hours, minutes) = number.split_at_checked(if number.len() > 2 { number.len() - 2 } else { number.len() })?;
             let minutes = 60 * i32::from(small(hours)?) + if minutes.is_empty() { 0 } else { i32::from(small(minutes)?) };
-            Some(Offset::from_seconds(if signed.starts_with('-') { -60 } else { 60 } * minutes).ok()?)
+            let (is_named, is_west) = (signed.len() < rest.len(), signed.starts_with('-'));
+            let is_in_use = if is_west { minutes <= 12 * 60 && minutes % 30 == 0 } else { minutes <= 14 * 60 && minutes % 15 == 0 };
+            // Zones have had other offsets in the past, which programs write with the seconds of the time.
+            is_certain_in_iso &= is_named || (hours.len() == 2 && (is_in_use || (second.is_some() && minutes <= 14 * 60)));
+            let is_of_mail = has_gap && number.len() == 4 && !signed.contains(':');
+            may_be_range = is_west && !is_named && !is_of_mail && second.is_none();
+            Some(Offset::from_seconds(if is_west { -60 } else { 60 } * minutes).ok()?)
         }
     };
-    Some((Time::new(hour, minute, second, nanos).ok()?, offset))
+    Some(Clock { time, offset, is_certain: is_certain_in_iso && !may_be_range, is_certain_in_iso })
 }

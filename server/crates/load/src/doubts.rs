@@ -53,8 +53,13 @@ fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
 
 fn of_dates(column: &Column<'_>) -> Option<Question> {
     let (tally, name) = (column.tally, column.name);
+    let is_named = names::is_day(name) || names::is_event(name);
+    // The name does not say of which calendar `25/12/2567` is, so it counts only where nothing is rewritten.
+    if let Some(date) = tally.unusual_year.as_ref().filter(|_| !is_named || tally.has_respelled_dates) {
+        return Some(column.question(&format!("{date}, which may be a code or of another calendar"), [("type", format!("{name}=date"))]));
+    }
     // Many different ratios would not all be days of the calendar.
-    let is_said = column.given_format.is_some() || names::is_day(name) || names::is_event(name);
+    let is_said = column.given_format.is_some() || is_named;
     if !is_said && tally.ratios == tally.values && !tally.has_varied_dates() {
         let choices = tally.fitting_orders().into_iter().map(Order::format).map(|format| ("date-format", format!("{name}={format}")));
         return Some(column.question(&format!("{}, which may be a date, a ratio or a code", tally.first.as_ref()?), choices));

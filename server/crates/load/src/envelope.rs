@@ -4,7 +4,8 @@ use super::account::Skip;
 use super::document::{Document, object};
 use super::json::{after_commas, member, value_length};
 use super::reader::{Content, Step};
-use super::{Question, shown, words};
+use super::{Question, frame, shown, words};
+use indexmap::IndexSet;
 use serde::{Deserialize, Serialize};
 
 /// The path of records that are the file's own objects.
@@ -33,6 +34,8 @@ pub(crate) struct Records {
     is_in_array: bool,
     /// Whether the file is an array of strings.
     has_strings: bool,
+    /// The names for the values of records that are arrays.
+    columns: IndexSet<String>,
 }
 
 /// What an object at the beginning of a file holds.
@@ -145,7 +148,17 @@ impl Records {
         let Contents { arrays, maps, others } = &contents;
         let paths: Vec<&str> = arrays.iter().take(CHOICES_MAX).chain(maps.first()).map(String::as_str).collect();
         let top = |path: &str| path.split('.').next().unwrap_or_default().to_owned();
-        if others.iter().any(|path| ["_id", "_source"].contains(&top(path).as_str())) || known.contains(&top(paths.first()?)) {
+        if others.iter().any(|path| ["_id", "_source"].contains(&top(path).as_str())) {
+            return None;
+        }
+        if let Some((rows, other)) = frame::find(first).filter(|(rows, _)| rest.is_empty() && !known.contains(rows)) {
+            let question = other.map(|other| {
+                let text = format!("it is one object, which may be a document or a table in {}, without {}", shown(&rows), shown(&other));
+                Question::new(text, [("records", rows.as_str()), ("records", WHOLE)])
+            });
+            return Some((Records::at(if question.is_some() { WHOLE } else { &rows }), question));
+        }
+        if known.contains(&top(paths.first()?)) {
             return None;
         }
         let certain = contents.records();
@@ -179,6 +192,7 @@ impl Records {
         let has_envelope = !self.path.is_empty();
         match (text.as_bytes()[0], self.open.last()) {
             (b']', _) if self.is_in_array => self.is_in_array = false,
+            (b'[', _) if self.is_in_array && !self.columns.is_empty() => return frame::record(&self.columns, text, is_last),
             (first, _) if self.is_in_array && self.has_strings && first != b'{' => return value_record(text, is_last),
             _ if self.is_in_array => return record(text, 0, None, is_last),
             (b'[', None) if !has_envelope => self.is_in_array = true,
@@ -199,7 +213,11 @@ impl Records {
                 } else if value.starts_with('{') && self.path.starts_with(&format!("{path}.")) {
                     self.open.push(format!("{path}."));
                 } else {
-                    return Some((start + value_length(value, is_last)?, Some(Ok(Content::Skipped(Skip::Envelope)))));
+                    let length = value_length(value, is_last)?;
+                    if name == frame::COLUMNS && self.path.starts_with(prefix.as_str()) {
+                        self.columns = frame::names(&value[..length]).unwrap_or_default();
+                    }
+                    return Some((start + length, Some(Ok(Content::Skipped(Skip::Envelope)))));
                 }
                 return Some((start + 1, None));
             }

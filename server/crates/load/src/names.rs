@@ -6,6 +6,7 @@ use super::words;
 const CODES: &str = "ver release build firmware fw revision section chapter code zip postcode plz ean gtin upc isbn barcode imei sku ssn";
 /// Fields that have amounts as often as the numbers of phones or accounts.
 const DIALLED: [&str; 5] = ["mobile", "cell", "contact", "account", "card"];
+const IDENTIFIERS: [&str; 7] = ["id", "no", "nr", "number", "ref", "reference", "serial"];
 const PHONES: [&str; 5] = ["phone", "telephone", "tel", "telefon", "fax"];
 /// What may be joined to the word, as in `appversion`.
 const VERSIONED: [&str; 12] = ["", "app", "api", "os", "sw", "fw", "build", "file", "product", "software", "firmware", "programm"];
@@ -52,6 +53,10 @@ pub(crate) fn is_version(name: &str) -> bool {
 pub(crate) fn is_code(name: &str) -> bool {
     let has_code_word = || has_word(name, |word| CODES.split(' ').any(|code| code == word) || PHONES.contains(&word));
     is_version(name) || (!is_day(name) && !ends_with_word(name, is_amount_word) && has_code_word())
+}
+
+pub(crate) fn is_identifier(name: &str) -> bool {
+    is_dialled(name) || ends_with_word(name, |word| IDENTIFIERS.contains(&word))
 }
 
 pub(crate) fn is_phone(name: &str) -> bool {

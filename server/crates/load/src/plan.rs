@@ -9,7 +9,7 @@ use super::mapping::{FRACTION_TYPES, UNINDEXED, WHOLE_TYPES, define, definition_
 use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
 use super::survey::Survey;
-use super::{Options, Question, doubts, misfits, shown, types};
+use super::{Options, Question, clock_changes, doubts, misfits, shown, types};
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -268,6 +268,7 @@ impl<'a> Planner<'a> {
                 (Some(_), None) => Reading::Text,
                 (Some(column), Some(field_type)) => self.reading(column, field_type, &mut conversion),
             };
+            self.plan.warnings.extend(column.and_then(|column| clock_changes::warning(column, &reading)));
             conversion.readings.insert(name.clone(), reading);
             let typed = column.zip(chosen.get(name.as_str()));
             self.plan.warnings.extend(typed.and_then(|(column, field_type)| misfits::warning(column, field_type, &conversion)));
@@ -349,6 +350,12 @@ impl<'a> Planner<'a> {
                 }
                 let format = column.given_format.filter(|format| is_given || (*format != SERIAL && Order::of_format(format).is_none()));
                 Reading::Date(order, format.map(str::to_owned))
+            }
+            "date" | "date_nanos" if column.tally.dates.0 > 0 && self.options.time_zone.is_some() => {
+                let text =
+                    format!("{}: --time-zone does not apply to {}, which has its own format in the index", column.survey.name, shown(name));
+                self.plan.warnings.push(Question::new(text, own_format.map(|format| ("date-format", format!("{name}={format}")))));
+                Reading::Verbatim
             }
             "ip" | "date" | "date_nanos" | "geo_point" | "geo_shape" | "unsigned_long" => Reading::Verbatim,
             _ => Reading::Text,

@@ -1,6 +1,7 @@
 //! The first reading of a file, which counts its rows and what the values of each field look like.
 
 use super::account::Skipped;
+use super::clock_changes::ClockChanges;
 use super::metadata::ID;
 use super::reader::{Content, Reader, Row};
 use super::row_ids::Fingerprint;
@@ -100,7 +101,8 @@ impl Survey {
     pub fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options) -> Result<()> {
         self.content.add(chunk);
         let mut reader = std::mem::take(&mut self.reader);
-        let read = reader.read(chunk, is_last, options, &mut |row| self.add(row));
+        let mut changes = ClockChanges::new(options);
+        let read = reader.read(chunk, is_last, options, &mut |row| self.add(row, &mut changes));
         reader.remarks.mark_texts(&mut self.fields, reader.table.first_line);
         self.reader = reader;
         let names = self.indices.iter().map(|name| shown(name)).collect::<Vec<_>>();
@@ -123,7 +125,7 @@ impl Survey {
         }
     }
 
-    fn add(&mut self, Row { line, text, content }: Row<'_>) {
+    fn add(&mut self, Row { line, text, content }: Row<'_>, changes: &mut Option<ClockChanges<'_>>) {
         self.rows += u64::from(!matches!(content, Ok(Content::Skipped(_))));
         let source = match content {
             Err(_) => return,
@@ -133,7 +135,11 @@ impl Survey {
                     self.fields = columns.iter().map(|name| (name.clone(), Tally::default())).collect();
                 }
                 self.keep(line, text, || Parts::Cells(cells.iter().map(|cell| cell.to_string()).collect()));
-                return self.fields.values_mut().zip(cells).for_each(|(tally, cell)| tally.add_cell(cell, line));
+                for ((name, tally), cell) in self.fields.iter_mut().zip(cells) {
+                    tally.add_cell(cell, line);
+                    changes.iter_mut().for_each(|changes| changes.count(name, cell, line, tally));
+                }
+                return;
             }
             Ok(Content::Document(document)) => {
                 self.metadata.extend(document.left_out.into_iter().chain(document.id.as_ref().map(|_| ID.to_owned())));
@@ -152,7 +158,13 @@ impl Survey {
             if !self.fields.contains_key(path) && self.fields.len() < FIELDS_MAX {
                 self.fields.insert(path.to_owned(), Tally::default());
             }
-            self.fields.get_mut(path).into_iter().for_each(|tally| tally.add_json(value, line));
+            let Some(tally) = self.fields.get_mut(path) else { return };
+            tally.add_json(value, line);
+            match (changes.as_mut(), value) {
+                (Some(changes), Value::String(text)) => changes.count(path, text, line, tally),
+                (Some(changes), Value::Number(number)) => changes.count(path, &number.to_string(), line, tally),
+                _ => {}
+            }
         });
     }
 }

@@ -1,5 +1,6 @@
 //! Counts in which ways the values of a field can be read.
 
+use super::date_style::Style;
 use super::dates::{self, Order, Spelling};
 use super::numbers::{self, DecimalMark, Number};
 use super::shown;
@@ -78,6 +79,14 @@ pub(crate) struct Tally {
     pub(crate) slashed: [u32; 3],
     /// For each [`Order`].
     pub(crate) orders: [Count; 3],
+    /// How the dates are written that show their order, and those that can be read in several.
+    pub(crate) telling_style: Style,
+    pub(crate) ambiguous_style: Style,
+    /// Whether there is a date that does not begin as `2024-03-05` does.
+    pub(crate) has_respelled_dates: bool,
+    /// For each [`Order`], the times that the time zone has twice or never, and the first of them.
+    pub(crate) unclear_times: [Count; 3],
+    pub(crate) unclear_time: [Option<String>; 3],
     /// The dates such as `24.03.05` that may begin with the year, and a bit for each number in their first and their last place.
     reversible_dates: Count,
     reversible: [u32; 2],
@@ -94,6 +103,10 @@ pub(crate) struct Tally {
     pub(crate) code: Option<String>,
     /// One such as `12E3`, which is a code unless there are fractions beside it.
     pub(crate) bare_exponent: Option<String>,
+    /// One such as `1.23457E+15`, which is what a spreadsheet leaves of a long number.
+    pub(crate) rounded: Option<String>,
+    /// One such as `10-12-4711`.
+    pub(crate) unusual_year: Option<String>,
     /// One such as `3.10`.
     pub(crate) padded: Option<String>,
     /// One such as `1.0`, whose last zero a number does not keep.
@@ -202,6 +215,9 @@ impl Tally {
         if has_other_unit || numbers::is_code(cell) {
             remember(&mut self.code, cell, line);
         }
+        if cell.contains("E+") {
+            remember(&mut self.rounded, cell, line);
+        }
         if cell.contains(['e', 'E']) && cell.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             remember(&mut self.bare_exponent, cell, line);
         }
@@ -278,6 +294,13 @@ impl Tally {
             Order::ALL.into_iter().filter(|order| spelling.fits(*order)).for_each(|order| self.orders[order as usize] += 1);
             if spelling.is_ambiguous() {
                 remember(&mut self.ambiguous_date, text, line);
+                self.ambiguous_style = self.ambiguous_style.with(spelling.style);
+            } else if !(spelling.fits(Order::Day) && spelling.fits(Order::Month)) {
+                self.telling_style = self.telling_style.with(spelling.style);
+            }
+            self.has_respelled_dates |= !matches!(text.as_bytes(), [_, _, _, _, b'-', _, _, b'-', _, _, ..]);
+            if spelling.has_unusual_year {
+                remember(&mut self.unusual_year, text, line);
             }
         } else if text.parse::<IpAddr>().is_ok() {
             self.addresses += 1;

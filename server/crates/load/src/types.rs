@@ -38,6 +38,7 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
         "long" | "double" => example(|tally| &tally.code)
             .or(example(|tally| &tally.section).filter(|_| !names::is_amount(name)))
             .or(first.filter(|_| !has_fractions && names::is_dialled(name) && columns.iter().any(|column| column.tally.has_dialling)))
+            .or(example(|tally| &tally.rounded).filter(|_| names::is_identifier(name)))
             .or(example(|tally| &tally.bare_exponent).filter(|_| !has_fractions))
             .or(first.filter(|_| is_code && columns.iter().any(|column| column.tally.has_respellings))),
         "date" => {

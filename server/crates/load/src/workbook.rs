@@ -1,10 +1,11 @@
 //! Writes a sheet of a workbook as CSV, so that it is read as any other table. Numbers and dates get spellings that leave no doubt.
 
-use super::numbers::DecimalMark;
+use super::cell_format::CellFormat;
+use super::cell_text::{Units, digits_of, duration_text, moment_text};
+use super::numbers::{self, DecimalMark};
 use super::remarks::Remarks;
 use super::{Options, Question, shown};
-use calamine::{Data, DataRef, ExcelDateTime, Reader as _, SheetType, SheetVisible, Sheets, Xlsx};
-use jiff::SignedDuration;
+use calamine::{Data, DataRef, Reader as _, SheetType, SheetVisible, Sheets, Xlsx};
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -87,7 +88,8 @@ fn choose(bytes: &[u8], options: &Options, known: &[String]) -> Result<Sheet> {
     let (mut chosen, mut filled) = (None::<(bool, Sheet)>, Vec::new());
     for name in names {
         let mark = options.decimal_for(None)?.unwrap_or(DecimalMark::Point);
-        let mut cells = Cells { mark, texts: BTreeMap::new(), bytes: 0, has_blanks: false, remarks: Remarks::default() };
+        let mut cells =
+            Cells { mark, texts: BTreeMap::new(), bytes: 0, has_blanks: false, remarks: Remarks::default(), units: Units::default() };
         let read = cells.read(&mut workbook, &name).and_then(|()| cells.find_formulas(&mut workbook, &name));
         read.map_err(|error| Error::illegal_argument(format!("the sheet {}: {error}", shown(&name))))?;
         let is_known = cells.texts.values().take(100).any(|text| known.contains(text));
@@ -112,6 +114,7 @@ struct Cells {
     /// Whether the file lists a cell without a value.
     has_blanks: bool,
     remarks: Remarks,
+    units: Units,
 }
 
 fn too_large() -> Error {
@@ -177,12 +180,14 @@ impl Cells {
     }
 
     fn add(&mut self, position: (u32, u32), value: &Data, format: &str) -> Result<()> {
-        budget::spend(8);
+        budget::spend(8 + format.len() / 4);
         let text = match value {
             Data::Int(number) => number.to_string(),
-            Data::Float(number) if self.mark == DecimalMark::Comma => number_text(*number, format).replace('.', ","),
-            Data::Float(number) => number_text(*number, format),
-            Data::DateTime(moment) => moment_text(moment),
+            Data::Float(number) => self.add_number(position, *number, format),
+            Data::DateTime(moment) => {
+                let days = moment.as_f64();
+                moment_text(moment, CellFormat::of(format, days).shows()).unwrap_or_else(|| self.number_text(days, ""))
+            }
             Data::DurationIso(text) => text.parse().map_or_else(|_| text.clone(), duration_text),
             other => other.to_string(),
         };
@@ -191,7 +196,7 @@ impl Cells {
         }
         self.has_blanks |= matches!(value, Data::Empty);
         self.bytes += text.len();
-        if self.bytes > TEXT_BYTES_MAX || self.texts.len() == CELLS_MAX {
+        if self.bytes > TEXT_BYTES_MAX || self.texts.len().max(self.units.count()) >= CELLS_MAX {
             return Err(too_large());
         }
         if !text.trim().is_empty() {
@@ -200,8 +205,31 @@ impl Cells {
         Ok(())
     }
 
+    /// Returns the text of a number, and notes what its format says beyond that.
+    fn add_number(&mut self, position: (u32, u32), number: f64, format: &str) -> String {
+        let section = CellFormat::of(format, number);
+        if let Some(code) = section.code(number) {
+            // The point of the code `123.456` begins no fraction.
+            if !numbers::is_digits(&code) {
+                self.remarks.add_text(position, &code);
+            }
+            return code;
+        }
+        if let Some(unit) = section.unit() {
+            self.bytes += unit.len();
+            self.units.add(position, unit);
+        }
+        self.number_text(number, format)
+    }
+
+    fn number_text(&self, number: f64, format: &str) -> String {
+        let text = digits_of(number, format);
+        if self.mark == DecimalMark::Comma { text.replace('.', ",") } else { text }
+    }
+
     /// Every row that is not blank gets all columns, as when a spreadsheet saves CSV.
-    fn into_csv(self) -> Result<String> {
+    fn into_csv(mut self) -> Result<String> {
+        self.units.write(&mut self.texts);
         let last_column = self.texts.keys().map(|(_, column)| *column).max().unwrap_or(0);
         let (mut csv, mut at) = (String::new(), (0, 0));
         let pad = |csv: &mut String, filler: char, count: u32| {
@@ -226,41 +254,4 @@ impl Cells {
         pad(&mut csv, ',', last_column - at.1)?;
         Ok(csv)
     }
-}
-
-/// Keeps all digits, and what the format says about the kind: `00000` is a code, and `0.00` may have a fraction.
-fn number_text(number: f64, format: &str) -> String {
-    if number != 0.0 && !(1e-20..1e18).contains(&number.abs()) {
-        format!("{number:e}").replace('e', if number.abs() > 1.0 { "e+" } else { "e" })
-    } else if number.fract() != 0.0 {
-        number.to_string()
-    } else if (2..20).contains(&format.len()) && format.bytes().all(|byte| byte == b'0') {
-        format!("{number:0width$}", width = format.len())
-    } else if format.contains(".0") || format.contains('%') {
-        format!("{number:.2}")
-    } else {
-        number.to_string()
-    }
-}
-
-fn moment_text(moment: &ExcelDateTime) -> String {
-    let (year, month, day, hour, minute, second, millis) = moment.to_ymd_hms_milli();
-    if moment.is_duration() || moment.as_f64() < 1.0 {
-        return duration_text(SignedDuration::from_millis((moment.as_f64() * 86_400_000.0).round() as i64));
-    }
-    let date = format!("{year:04}-{month:02}-{day:02}");
-    match (hour, minute, second, millis) {
-        (0, 0, 0, 0) => date,
-        _ => format!("{date}T{hour:02}:{minute:02}:{second:02}{}", fraction_text(millis.into())),
-    }
-}
-
-fn duration_text(duration: SignedDuration) -> String {
-    let (sign, seconds) = (if duration.is_negative() { "-" } else { "" }, duration.as_secs().unsigned_abs());
-    let fraction = fraction_text(duration.subsec_millis().unsigned_abs().into());
-    format!("{sign}{:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
-}
-
-fn fraction_text(millis: u64) -> String {
-    if millis == 0 { String::new() } else { format!(".{millis:03}") }
 }

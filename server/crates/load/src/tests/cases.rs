@@ -60,6 +60,8 @@ fn what_is_not_certain_is_asked_with_the_options_that_answer_it() {
         ("2024-03-05 10:15:01,123 INFO started, at last\n2024-03-05 10:15:02,004 WARN slow\n", "--format lines"),
         (r#"{"order":1,"lines":[{"a":1}]}"#, "--records lines --records ."),
         (r#"{"x":{"a":1},"y":{"a":2}}"#, "--records *"),
+        (r#"{"columns":["a"],"index":["x"],"data":[[1]]}"#, "without [index] --records data --records ."),
+        (r#"{"columns":["a"],"index":[0,1,"#, "without [index] --records data --records ."),
     ] {
         let found = load(file);
         assert!(found.as_ref().is_err_and(|question| question.contains(expected)), "{file:?}: {found:?}");
@@ -149,6 +151,8 @@ fn no_row_is_taken_for_a_header_or_a_title() {
             ("{\"id\":1,\"data\":[{\"a\":1}]}\n{\"id\":2,\"data\":[]}", "", r#"[{"id":1,"data":[{"a":1}]},{"id":2,"data":[]}]"#),
             ("[\"a, b\",\n\"c\" ]", "", r#"[{"value":"a, b"},{"value":"c"}]"#),
             ("{% x %}id,n\n{{ y }},1", "", r#"[{"{% x %}id":"{{ y }}","n":1}]"#),
+            (r#"{"columns":["a",0],"data":[[1,"x"],[3,null]]}"#, "", r#"[{"a":1,"0":"x"},{"a":3,"0":null}]"#),
+            (r#"{"columns":["a"],"index":[0,1],"data":[[1],[3]]}"#, "--records data", r#"[{"a":1},{"a":3}]"#),
             (r#"{"order":1,"lines":[{"a":1}]}"#, "--records .", r#"[{"order":1,"lines":[{"a":1}]}]"#),
         ],
     );

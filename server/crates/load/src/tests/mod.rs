@@ -4,6 +4,7 @@ mod cases;
 mod exports;
 mod other_workbooks;
 mod round_trip;
+mod times;
 mod values;
 mod workbooks;
 

@@ -3,7 +3,7 @@
 use super::*;
 
 /// Returns the values of the second column, and the warnings.
-fn second_column(mapping: &Value, file: &str, words: &str) -> (Value, String) {
+pub(super) fn second_column(mapping: &Value, file: &str, words: &str) -> (Value, String) {
     let name = file.split([',', ';', '\t', '\n']).nth(1).unwrap();
     let found = loaded_into(mapping, file.as_bytes(), 1 << 20, &options(words)).unwrap_or_else(|question| panic!("{file:?}: {question}"));
     (found["documents"].as_array().unwrap().iter().map(|document| document[name].clone()).collect(), found["warnings"].to_string())
@@ -67,6 +67,7 @@ fn the_cells_of_a_file_and_the_name_of_a_field_settle_what_they_can() {
         ("a,b\nx,\"₹12,50,000\"", json!(1_250_000)),
         ("a,b\nx,\"12,50,000\"", json!("12,50,000")),
         ("a,ean\nx,4.00638E+12", json!("4.00638E+12")),
+        ("a,order_id\nx,1.23457E+15", json!("1.23457E+15")),
         ("a,account\nx,123 456 789", json!("123 456 789")),
         ("a,Mobile\nx,+4791234", json!("+4791234")),
         ("a,Mobile\nx,4791234", json!(4_791_234)),

@@ -17,6 +17,11 @@ pub(super) fn archive(files: &[(impl AsRef<str>, impl AsRef<[u8]>)]) -> Vec<u8> 
 /// Returns a workbook whose sheets have rows of cells: `#1.5` is a number, `@45376` a date, `$12` has two decimals, `=A1` is a
 /// formula without a value, and all else is text.
 pub(super) fn workbook(sheets: &[(&str, Vec<Vec<String>>)]) -> Vec<u8> {
+    with_styles(sheets, r#"<cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="2"/></cellXfs>"#)
+}
+
+/// The cells with `#`, `@` and `$` get the first three of these styles.
+fn with_styles(sheets: &[(&str, Vec<Vec<String>>)], styles: &str) -> Vec<u8> {
     const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let mut files = Vec::new();
     let mut add = |name: &str, xml: &str| files.push((name.to_owned(), xml.to_owned()));
@@ -36,7 +41,7 @@ pub(super) fn workbook(sheets: &[(&str, Vec<Vec<String>>)]) -> Vec<u8> {
     add("_rels/.rels", &format!("<Relationships>{main}</Relationships>"));
     add("xl/_rels/workbook.xml.rels", &format!("<Relationships>{links}</Relationships>"));
     add("xl/workbook.xml", &format!(r#"<workbook xmlns:r="{RELATIONS}"><sheets>{names}</sheets></workbook>"#));
-    add("xl/styles.xml", r#"<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="2"/></cellXfs></styleSheet>"#);
+    add("xl/styles.xml", &format!("<styleSheet>{styles}</styleSheet>"));
     archive(&files)
 }
 
@@ -70,6 +75,50 @@ fn texts_of_a_sheet_stay_text_and_formulas_without_a_value_are_named() {
     }
     assert!(load_with(&file, "--type v=double").unwrap_err().contains("--decimal point --decimal comma"));
     assert_eq!(load_with(&file, "--type v=double --decimal point").unwrap()["documents"][1]["v"], 12.5);
+}
+
+/// Loads a column of two numbers, each with its format, and returns what is stored.
+fn formatted(cells: [(&str, &str); 2]) -> Value {
+    let escaped = cells.map(|(_, format)| format.replace('"', "&quot;").replace('<', "&lt;").replace('>', "&gt;"));
+    let formats = format!(r#"<numFmt numFmtId="164" formatCode="{}"/><numFmt numFmtId="165" formatCode="{}"/>"#, escaped[0], escaped[1]);
+    let styles = format!(r#"<numFmts>{formats}</numFmts><cellXfs><xf numFmtId="0"/><xf numFmtId="164"/><xf numFmtId="165"/></cellXfs>"#);
+    let file = with_styles(&[("Sheet", rows(&format!("a|b/x|@{}/y|${}", cells[0].0, cells[1].0)))], &styles);
+    let found = load_with(file, "--header-line 1").unwrap();
+    json!([found["documents"][0]["b"], found["documents"][1]["b"]])
+}
+
+#[test]
+fn the_format_of_a_cell_tells_codes_durations_and_days_from_numbers() {
+    for (format, [one, other], expected) in [
+        (r"00000\-0000", ["21341234", "902101234"], json!(["02134-1234", "90210-1234"])),
+        (r"000\-00\-0000", ["12345678", "987654321"], json!(["012-34-5678", "987-65-4321"])),
+        (r###"0#" "##" "##"###, ["61234", "123456"], json!(["06 12 34", "12 34 56"])),
+        ("00000;@", ["1067", "80331"], json!(["01067", "80331"])),
+        (r"[<=99999]00000;00000\-0000", ["2134", "21341234"], json!(["02134", "02134-1234"])),
+        (r##""0"#"##, ["612", "7"], json!(["0612", "07"])),
+        (r"000\.000", ["123456", "654321"], json!(["123.456", "654.321"])),
+        (r"#\ ##0", ["1234", "5"], json!([1234, 5])),
+        ("h:mm", ["1.25", "0.5"], json!(["30:00:00", "12:00:00"])),
+        (r#"d "days" hh:mm"#, ["1.5", "2"], json!(["36:00:00", "48:00:00"])),
+        ("h:mm", ["45376.5", "45377.25"], json!(["2024-03-25T12:00:00", "2024-03-26T06:00:00"])),
+        ("yyyy-mm-dd", ["-243", "1"], json!(["1899-05-01", "1900-01-01"])),
+        ("yyyy-mm-dd", ["20240325", "20240326"], json!([20_240_325, 20_240_326])),
+    ] {
+        assert_eq!(formatted([(one, format), (other, format)]), expected, "{format}");
+    }
+}
+
+#[test]
+fn a_column_keeps_the_units_of_its_formats_if_it_has_several() {
+    for (one, other, expected) in [
+        (r##""$"#,##0"##, r#"#,##0\ "€""#, json!(["10 $", "20 €"])),
+        ("[$CHF-807] 0", "[$SEK-41D] 0", json!(["10 CHF", "20 SEK"])),
+        (r#"0 "kg""#, r#"0 "lb""#, json!(["10 kg", "20 lb"])),
+        (r#""$"0_);\("$"0\)"#, "[$$-409]0", json!([10, 20])),
+        (r#"0,"k""#, r#"0,,"M""#, json!([10, 20])),
+    ] {
+        assert_eq!(formatted([("10", one), ("20", other)]), expected, "{one}");
+    }
 }
 
 #[test]

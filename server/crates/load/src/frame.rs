@@ -1,0 +1,61 @@
+//! Reads a table in JSON whose rows are arrays, as pandas writes it: `{"columns": ["a", "b"], "data": [[1, 2], [3, 4]]}`.
+
+use super::document::Document;
+use super::json::{after_commas, member, value_length};
+use super::reader::{Content, Step};
+use indexmap::IndexSet;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+/// The member with the names of the columns. It must come before the rows.
+pub(crate) const COLUMNS: &str = "columns";
+/// The member with the labels of the rows.
+const LABELS: &str = "index";
+
+/// Returns the names in an array of strings or numbers.
+pub(crate) fn names(array: &str) -> Option<IndexSet<String>> {
+    tandem_common::budget::spend(array.len() / 16);
+    let name = |name: &&RawValue| match name.get().as_bytes().first()? {
+        b'"' => serde_json::from_str::<String>(name.get()).ok(),
+        b'0'..=b'9' => Some(name.get().to_owned()),
+        _ => None,
+    };
+    serde_json::from_str::<Vec<&RawValue>>(array).ok()?.iter().map(name).collect()
+}
+
+/// Returns the member of an object that has the rows, and the first member that is neither rows nor columns. The object may be cut off.
+pub(crate) fn find(object: &str) -> Option<(String, Option<String>)> {
+    let (mut rest, mut has_columns, mut rows, mut others) = (&object[1..], false, None, Vec::new());
+    while let Some((name, after)) = member(after_commas(rest)) {
+        let (value, next) = after.split_at(value_length(after, true)?);
+        let has_arrays = value.strip_prefix('[').is_some_and(|items| items.trim_start().starts_with('['));
+        if name == COLUMNS {
+            has_columns = names(value).is_some();
+        } else if has_columns && has_arrays && name != LABELS && rows.is_none() {
+            rows = Some(name);
+        } else {
+            others.push(name);
+        }
+        rest = next;
+    }
+    // The labels of a long table fill all that has been read.
+    let is_cut_in_labels = has_columns && rest.is_empty() && others == [LABELS];
+    Some((rows.or_else(|| is_cut_in_labels.then(|| "data".to_owned()))?, others.into_iter().next()))
+}
+
+/// Makes a document of the row at the beginning of a text.
+pub(crate) fn record<'a>(columns: &IndexSet<String>, text: &'a str, is_last: bool) -> Step<'a> {
+    let length = value_length(text, is_last)?;
+    Some((length, Some(document(columns, &text[..length]).map(Content::Document))))
+}
+
+fn document<'a>(columns: &IndexSet<String>, row: &str) -> Result<Document<'a>, String> {
+    let cells: Vec<&RawValue> = serde_json::from_str(row).map_err(|error| format!("it is not valid JSON: {error}"))?;
+    if cells.len() != columns.len() {
+        return Err(format!("the table has {} different names of columns, but the row {} values", columns.len(), cells.len()));
+    }
+    let members: Vec<String> = columns.iter().zip(cells).map(|(name, cell)| format!("{}:{cell}", Value::from(name.as_str()))).collect();
+    let text = format!("{{{}}}", members.join(","));
+    let Document { source, fields, id, routing, left_out } = Document::read(&text)?;
+    Ok(Document { source: source.into_owned().into(), fields, id, routing, left_out })
+}
