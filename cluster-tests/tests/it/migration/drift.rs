@@ -3,7 +3,7 @@
 use super::checks::{auto_create, one_index, set_auto_create, takes_writes, wait_until_given_way};
 use super::old::Old;
 use super::walk::migrate;
-use super::{LIMIT, MIGRATION, create, moved, node_beside};
+use super::{LIMIT, MIGRATION, create, moved, node_beside, sources, status_of, write};
 use serde_json::{Value, json};
 use tandem_cluster_tests::process::{TestNode, copy_folder, eventually};
 
@@ -48,7 +48,86 @@ fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_fi
     assert!(!takes_writes(&old.node));
     old.intercept(|_| None);
     node.must(200, "POST", "/_plugins/_replication/a/_push/_resume", None);
-    migrate(&node, 0, &["finish", "--yes"]);
+    assert!(migrate(&node, 1, &["finish", "--yes"]).contains("[a] has [24] documents here"), "the write was not repeated");
+    migrate(&node, 0, &["finish", "--yes", "--force"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_connection_that_is_turned_to_this_cluster_or_a_third_changes_nothing() {
+    let (old, node) = moved("", one_index);
+    let third = TestNode::start(crate::NODE, "third");
+    let settings = node.must(200, "GET", "/a/_settings", None);
+    for (end, text, index) in [(&node, "leads to this cluster itself", ".first"), (&third, "and the migration is from", ".second")] {
+        let client = end.client();
+        old.intercept(move |request| {
+            let response = client.send(request).ok()?;
+            Some((response.status, serde_json::from_slice(&response.body).unwrap_or_default()))
+        });
+        wake(&node, index);
+        wait_until_named(&node, text);
+        for step in ["rollback", "finish"] {
+            assert!(migrate(&node, 1, &[step, "--yes"]).contains(text), "{step}");
+        }
+        node.must(409, "PUT", &format!("/_plugins/_replication/{index}/_push"), Some(&json!({"target_alias": "old"})));
+        assert!(takes_writes(&node));
+    }
+    assert_eq!(node.must(200, "GET", "/a/_settings", None), settings);
+    assert_eq!((auto_create(&node, "persistent"), status_of(&third, "GET", "/a")), (String::new(), 404));
+    old.intercept(|_| None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+    assert_eq!(sources(&old.node, "a"), sources(&node, "a"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts_the_documents() {
+    let (old, node) = moved("", one_index);
+    old.intercept(|_| Some((503, Value::Null)));
+    create(&node, "b", 1, 0);
+    for _ in 0..5 {
+        write(&node, "b", 1..5, "again");
+    }
+    old.intercept(|_| None);
+    eventually(LIMIT, "the snapshot is delivered", || status_of(&old.node, "GET", "/b/_doc/4") == 200);
+    // The push measures before it sends this.
+    write(&node, "b", 6..7, "later");
+    eventually(LIMIT, "the push goes on", || status_of(&old.node, "GET", "/b/_doc/6") == 200);
+    old.node.must(200, "DELETE", "/b/_doc/1?wait_for_active_shards=1", None);
+    assert!(migrate(&node, 1, &["finish", "--yes"]).contains("another client has written to [b]"));
+    node.must(200, "POST", "/_plugins/_replication/b/_push/_resume", None);
+    assert!(migrate(&node, 1, &["rollback", "--yes"]).contains("[b] has [5] documents here and [4] in the old cluster"));
+    node.must(200, "DELETE", "/b/_doc/1", None);
+    migrate(&node, 0, &["rollback", "--yes"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
+    let (old, node) = moved("", one_index);
+    old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
+    write(&node, "a", 30..60, "second");
+    eventually(LIMIT, "the push is refused", || node.must(200, "GET", MIGRATION, None)["indices"][0]["reason"].to_string().contains("429"));
+    old.node.must(200, "DELETE", "/a/_doc/1?wait_for_active_shards=1", None);
+    assert!(migrate(&node, 1, &["finish", "--yes"]).contains("the push of [a] has not caught up"));
+    node.must(200, "POST", "/a/_close", None);
+    assert!(migrate(&node, 1, &["finish", "--yes"]).contains("[a] is closed here"));
+    assert_eq!(node.must(200, "GET", MIGRATION, None)["phase"], "moved");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn finish_finds_a_write_that_no_push_counts() {
+    let (old, node) = super::copied("", one_index);
+    migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
+    eventually(LIMIT, "a write gets in", || {
+        old.node.must(200, "PUT", "/a/_settings", Some(&json!({"blocks.write": null})));
+        takes_writes(&old.node)
+    });
+    for _ in 0..2 {
+        assert!(migrate(&node, 1, &["finish", "--yes"]).contains("[a] has no push, and is not as it was"));
+    }
+    migrate(&node, 0, &["finish", "--yes", "--force"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! Its URLs and credentials are node settings, so no request can choose where they go. The files are read again from time to time and
 //! after a refusal, so that a renewed certificate or token needs no restart.
 
+use super::identity::{self, Peer};
 use super::lenient;
 use super::translate::ServerVersion;
 use bytes::Bytes;
@@ -49,8 +50,9 @@ const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b
 struct Connections(Mutex<BTreeMap<String, Connection>>);
 
 /// A connection in `rest` mode. Cheap to clone. The number is how often it repeats a request for which the server is too busy.
+/// The last part is what a guarded one has to lead to.
 #[derive(Clone)]
-pub struct Connection(Arc<Shared>, u32);
+pub struct Connection(Arc<Shared>, u32, Option<Arc<Peer>>);
 
 struct Shared {
     alias: String,
@@ -193,6 +195,7 @@ impl Connection {
                     open: Mutex::new(None),
                 }),
                 0,
+                None,
             )
         };
         Ok(services.memory::<Connections>().0.lock().entry(alias.to_owned()).or_insert_with(new).clone())
@@ -201,7 +204,33 @@ impl Connection {
     /// Returns the connection for a reader that has no retry of its own. It waits some seconds for a server that answers 429, 502, 503
     /// or 504.
     pub(crate) fn patient(self) -> Self {
-        Self(self.0, PATIENT_RETRIES)
+        Self(self.0, PATIENT_RETRIES, self.2)
+    }
+
+    /// As [`Self::get`], but before each request other than a `GET` the connection asks which cluster it leads to. It sends none to this
+    /// cluster, or to another than the old cluster of the migration that is under way.
+    pub(crate) fn guarded(services: &CcrServices, alias: &str) -> Result<Self> {
+        let peer = Peer::of(&services.cluster.state(), alias);
+        Ok(Self(Self::get(services, alias)?.0, 0, Some(Arc::new(peer))))
+    }
+
+    /// Returns what is wrong with the cluster that a guarded connection leads to now.
+    #[tandem_common::boxed]
+    pub(crate) async fn mismatch(&self) -> Result<Option<String>> {
+        let Some(peer) = &self.2 else { return Ok(None) };
+        peer.mismatch(self.alias(), &self.fetch("/").await?)
+    }
+
+    /// Fails if there is a [mismatch](Self::mismatch).
+    #[tandem_common::boxed]
+    pub(crate) async fn verify(&self) -> Result<()> {
+        self.mismatch().await?.map_or(Ok(()), |reason| Err(identity::wrong_cluster(reason)))
+    }
+
+    /// Asks for the UUID of the cluster.
+    #[tandem_common::boxed]
+    pub(crate) async fn cluster_uuid(&self) -> Result<Option<String>> {
+        Ok(identity::uuid_in(&self.fetch("/").await?).map(str::to_owned))
     }
 
     /// The alias.
@@ -255,6 +284,17 @@ impl Connection {
     /// No complete response arrived, or the node's settings of the connection are not usable.
     #[tandem_common::boxed]
     pub async fn send(&self, method: Method, target: &str, body: Body) -> Result<Reply> {
+        if let Some(peer) = self.2.as_ref().filter(|_| method != Method::GET) {
+            let root: Value = self.send_unguarded(Method::GET, "/", Body::None).await?.json()?;
+            if let Some(reason) = peer.mismatch(self.alias(), &root)? {
+                return Err(identity::wrong_cluster(reason));
+            }
+        }
+        self.send_unguarded(method, target, body).await
+    }
+
+    #[tandem_common::boxed]
+    async fn send_unguarded(&self, method: Method, target: &str, body: Body) -> Result<Reply> {
         let open = self.open().await?;
         let mut untried = open.clients.len();
         loop {

@@ -10,6 +10,7 @@
 mod backing;
 mod connection;
 pub mod follower;
+mod identity;
 mod lenient;
 pub mod migrate;
 pub mod push;

@@ -20,7 +20,7 @@ pub const FENCE_RECORD: &str = "tandem-fence-";
 /// cutover:  Following ► CatchingUp ► StoppingWrites ► Draining ► Promoting ► StartingPush ► Moved
 ///                           └──────────────┴─────────────┴─ failed ► Unblocking ► Following
 /// rollback: Moved ► DrainingPush ► Restoring ► RolledBack;  failed ► Reopening ► Moved
-/// finish:   Moved ► Finishing ► Finished
+/// finish:   Moved ► Finishing ► Finished;  in doubt ► Moved
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -112,6 +112,12 @@ pub struct Migration {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Ledger {
+    /// The UUID of the old cluster.
+    pub old_cluster: Option<String>,
+    /// The old indices as the cut-over has blocked them, by their names here.
+    pub cutover_marks: Option<BTreeMap<String, WriteMark>>,
+    /// The old indices that were found without their fence and whose writes no push counts, by their names there.
+    pub unfenced: BTreeSet<String>,
     /// The UUIDs of the old indices that are known to have the documents of the indices here, by name.
     pub old_uuids: BTreeMap<String, String>,
     /// The `index.history.uuid` of the old indices that had one at the cut-over, by UUID. A restore in place sets another.
@@ -153,6 +159,8 @@ pub struct Ledger {
     pub finished: Vec<Wave>,
     /// Whether the rollback under way has done all but open the old cluster.
     pub is_ready_to_open: bool,
+    /// Whether the old cluster is known to have no write that this one lacks, or a person does without knowing.
+    pub is_ready_to_finish: bool,
 }
 
 impl Ledger {

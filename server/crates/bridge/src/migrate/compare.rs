@@ -59,6 +59,8 @@ pub async fn compare<F: Future<Output = Result<Value>>>(
     if searches.len() > SEARCHES_MAX {
         return Err(Error::illegal_argument(format!("at most [{SEARCHES_MAX}] searches are compared at once, not [{}]", searches.len())));
     }
+    // This cluster would agree with itself.
+    Connection::guarded(services, alias)?.patient().verify().await?;
     let connection = Connection::get(services, alias)?;
     let followers: BTreeSet<String> = services.cluster.state().replications.keys().cloned().collect();
     let mut outcomes = vec![Compared::default(); searches.len()];

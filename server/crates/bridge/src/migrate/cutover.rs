@@ -21,7 +21,7 @@ use tandem_common::{Error, Result, join_in_batches, poll_until};
 use tandem_following::{api, write_aliases};
 use tandem_state::command::Command;
 use tandem_state::command::lifecycle::{Expected, LifecycleCommand};
-use tandem_state::migration::{MigratedIndex, Phase};
+use tandem_state::migration::{MigratedIndex, Phase, WriteMark};
 use tandem_state::promotions::Cause;
 use tandem_state::resolve::IndexNames;
 
@@ -207,6 +207,11 @@ pub(super) async fn drain(work: &mut Work<'_>) -> Result<Attempt> {
     definition_sync::note_sent(&state, work.migration);
     index_settings::note_sent(&state, work.migration);
     work.migration.ledger.cutover_millis = Some(clock::wall_millis());
+    let marked = marks.iter().filter_map(|(name, mark)| {
+        let max_seq_nos = Vec::from_iter(mark.max_seq_nos.clone());
+        Some((name.clone(), WriteMark { uuid: old.get(name)?.target.uuid.clone(), max_seq_nos }))
+    });
+    work.migration.ledger.cutover_marks = Some(marked.collect());
     work.migration.ledger.aliases.clear();
     Ok(Attempt::Done(Phase::Promoting))
 }

@@ -97,8 +97,9 @@ pub(super) async fn mend(work: &mut Work<'_>, old: &Survey) -> Result<Option<Str
     Ok((!left.is_empty()).then(|| format!("[{left}] may take writes in the old cluster, because the fence cannot be put back{why}")))
 }
 
-/// Notes the indices whose writes no push will find. The note stays until the next step of the migration. Pure.
+/// Notes the indices whose writes no push will find. The status says so until the next step, and the ledger for good. Pure.
 fn note_uncounted(migration: &mut Migration, gaps: &[Gap]) {
+    migration.ledger.unfenced.extend(gaps.iter().filter(|gap| !gap.is_counted).map(|gap| gap.name.clone()));
     let uncounted = names(gaps.iter().filter(|gap| !gap.is_counted));
     // After a rollback, such writes are where they belong.
     if uncounted.is_empty() || migration.phase == Phase::DrainingPush {

@@ -3,16 +3,11 @@
 //! A stream takes new documents only into its write index, and a delete goes to the namesake of the index that had the document. So the
 //! old stream is rolled over only when its write index has all its documents. A rollback does not rely on that, and counts.
 
-use super::cutover::for_each;
 use super::phases::{Work, failed, is_lasting};
-use super::way_back::present;
-use crate::follower::lists;
-use crate::push::{self, CountDocuments, ShardPush, target};
-use crate::{Connection, Method, encode};
-use std::collections::{BTreeMap, BTreeSet};
+use crate::push::{self, ShardPush, target};
+use crate::{Method, encode};
 use std::time::Duration;
-use tandem_common::{Error, Result, feature_level};
-use tandem_following::changes::ask_primaries;
+use tandem_common::{Error, Result};
 use tandem_following::drain::{Drain, finish_writes};
 use tandem_state::IndexState;
 use tandem_state::streams::{backing_index_name, split_backing_name};
@@ -96,57 +91,4 @@ async fn delete_unused(work: &Work<'_>, name: &str) -> Result<()> {
         connection.json(Method::DELETE, &format!("/{}", encode(name)), None).await?;
     }
     Ok(())
-}
-
-/// Fails unless each stream has as many documents there as here. Writes must be stopped, and the pushes drained.
-#[tandem_common::boxed]
-pub(super) async fn require_equal(work: &Work<'_>) -> Result<()> {
-    let (state, mut streams) = (work.services.cluster.state(), BTreeMap::<String, Vec<(String, String)>>::new());
-    // A node below this level cannot be asked for its count.
-    if state.feature_level < feature_level::MIGRATION_PATTERN {
-        return Ok(());
-    }
-    for index in present(&state, work.migration) {
-        // A push that has not begun has no write to send, and its target may refuse a refresh.
-        let Some(found) = state.pushes.get(&index.uuid).filter(|found| !push::has_not_begun(found)) else { continue };
-        if let Some(stream) = &found.target_stream {
-            streams.entry(stream.clone()).or_default().push((index.name.clone(), found.target.clone()));
-        }
-    }
-    let streams = &streams;
-    for_each(Vec::from_iter(streams.keys().cloned()), |stream| async move { compare(work, &stream, &streams[&stream]).await }).await?;
-    Ok(())
-}
-
-/// Each of the `indices` comes as its names here and there.
-#[tandem_common::boxed]
-async fn compare(work: &Work<'_>, stream: &str, indices: &[(String, String)]) -> Result<()> {
-    let (state, mut ours, mut theirs) = (work.services.cluster.state(), 0_u64, 0_u64);
-    for (name, _) in indices {
-        let counts: Vec<u64> = ask_primaries(work.services, &work.context, state.index(name)?, CountDocuments).await?;
-        ours += counts.iter().sum::<u64>();
-    }
-    let targets: BTreeSet<String> = indices.iter().map(|(_, there)| there.clone()).collect();
-    for list in lists(&targets) {
-        let count = count_there(&work.connection, &list).await?;
-        theirs += count.ok_or_else(|| Error::UnavailableShards { reason: format!("not every old shard of [{stream}] has answered") })?;
-    }
-    if ours == theirs {
-        return Ok(());
-    }
-    Err(failed(format!("[{stream}] has [{ours}] documents here and [{theirs}] in the old cluster; {}", way_out(stream))))
-}
-
-/// Counts the documents of a list of encoded names. Returns `None` unless every shard has been refreshed and has answered.
-#[tandem_common::boxed]
-async fn count_there(connection: &Connection, list: &str) -> Result<Option<u64>> {
-    let refreshed = connection.json(Method::POST, &format!("/{list}/_refresh"), None).await?;
-    let search = format!("/{list}/_search?size=0&track_total_hits=true");
-    // A default search pipeline could hide documents. A server that has no pipelines refuses the parameter.
-    let found = match connection.fetch(&format!("{search}&search_pipeline=_none")).await {
-        Err(error) if error.status() == 400 => connection.fetch(&search).await?,
-        found => found?,
-    };
-    let is_whole = refreshed["_shards"]["failed"] == 0 && found["_shards"]["successful"] == found["_shards"]["total"];
-    Ok(found["hits"]["total"]["value"].as_u64().filter(|_| is_whole))
 }

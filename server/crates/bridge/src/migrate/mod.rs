@@ -12,6 +12,7 @@ mod closed;
 mod cluster_settings;
 pub mod compare;
 mod counterparts;
+mod counts;
 mod creating;
 pub mod cutover;
 mod dashboards;
@@ -20,6 +21,7 @@ mod definition_sync;
 mod definitions;
 mod deleted;
 mod difference;
+mod doubts;
 mod evidence;
 mod fence;
 mod fenced_indices;
@@ -58,6 +60,7 @@ pub use plan::{Item, Plan, PolicyCheck, Selection};
 pub(crate) use rollback::HANDLERS;
 pub use status::{IndexStatus, Status, status};
 
+use crate::Connection;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -165,6 +168,8 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         return Err(not_now("start", alias, before.phase));
     }
     let selection = &selection.completed(services, alias).await?;
+    // The plan checks it afterwards.
+    let old_cluster = Connection::get(services, alias)?.patient().cluster_uuid().await?;
     let mut plan = plan::make(services, alias, selection, check).await?;
     plan.refuse_missing(selection, before.map(Arc::as_ref));
     plan.require_accepted(selection)?;
@@ -212,7 +217,7 @@ pub async fn start(services: &CcrServices, context: &Context, alias: &str, selec
         user: None,
         detail: None,
         failure: None,
-        ledger: Ledger { copied, skipped, closed, only_blocked, own, aliases, waves, finished, ..Ledger::default() },
+        ledger: Ledger { old_cluster, copied, skipped, closed, only_blocked, own, aliases, waves, finished, ..Ledger::default() },
     };
     retry_on_conflict(context, || async {
         let state = services.cluster.state();
@@ -328,22 +333,23 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
     .await
 }
 
-/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again. The step is given up if
-/// another client has written to the old cluster.
+/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again. Unless it `is_forced`, the step is given
+/// up without evidence that the old cluster has no write that this one lacks.
 ///
 /// # Errors
 /// This cluster does not take the writes.
 #[tandem_common::boxed]
-pub async fn finish(services: &CcrServices, context: &Context, alias: &str) -> Result<()> {
+pub async fn finish(services: &CcrServices, context: &Context, alias: &str, is_forced: bool) -> Result<()> {
     retry_on_conflict(context, || async {
         let migration = to_change(services, context, alias)?;
         match migration.phase {
             Phase::Finished if migration.failure.is_none() => Ok(()),
-            Phase::StartingPush | Phase::Moved | Phase::Finished => {
-                let next = Migration { failure: None, ..entering(&migration, Phase::Finishing) };
+            Phase::Finishing if !is_forced => Ok(()),
+            Phase::StartingPush | Phase::Moved | Phase::Finishing | Phase::Finished => {
+                let mut next = Migration { failure: None, ..entering(&migration, Phase::Finishing) };
+                next.ledger.is_ready_to_finish = is_forced || migration.phase == Phase::Finished;
                 store(services, context, alias, Some(migration.revision), Some(next)).await
             }
-            Phase::Finishing => Ok(()),
             phase => Err(not_now("finish", alias, phase)),
         }
     })

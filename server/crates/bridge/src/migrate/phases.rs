@@ -133,7 +133,7 @@ fn note_targets(state: &ClusterState, alias: &str, migration: &mut Migration) {
 
 #[tandem_common::boxed]
 async fn attempt_phase(services: &CcrServices, alias: &str, migration: &mut Migration, waited: Duration) -> Result<Attempt> {
-    let connection = match Connection::get(services, alias) {
+    let connection = match Connection::guarded(services, alias) {
         Ok(connection) => connection,
         Err(error) => return Ok(Attempt::Impossible(format!("on the cluster manager: {error}"))),
     };

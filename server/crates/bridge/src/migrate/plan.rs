@@ -166,7 +166,8 @@ impl Plan {
 
 #[tandem_common::boxed]
 pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Selection, check: PolicyCheck) -> Result<Plan> {
-    let connection = &Connection::get(services, alias)?.patient();
+    let connection = &Connection::guarded(services, alias)?.patient();
+    connection.verify().await?;
     let server = connection.version().await?.to_string();
     let mut items = Vec::new();
     for listed in inventory::list(services, connection, &selection.indices).await?.values() {

@@ -10,7 +10,7 @@ use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::{self, Step};
 use super::survey::{self, Survey, Update, counterpart};
 use super::way_back::{self, present};
-use super::{Plan, Selection, closed, deleted, generations, inventory, peculiar, policies, restored_there, rival_aliases, set_aside};
+use super::{Plan, Selection, closed, counts, deleted, inventory, peculiar, policies, restored_there, rival_aliases, set_aside};
 use crate::Connection;
 use crate::push::{self, ShardPush};
 use std::collections::BTreeMap;
@@ -114,7 +114,7 @@ async fn prepare(work: &mut Work<'_>) -> Result<Attempt> {
     if !has_aliases {
         return Ok(Attempt::Waiting("the aliases have not moved yet".to_owned()));
     }
-    generations::require_equal(work).await?;
+    counts::require_equal(work, &old).await?;
     // Only what has changed since is left, and a `dynamic` that a push may have loosened again.
     let mut changed = known;
     let now = work.services.cluster.state();
@@ -382,7 +382,7 @@ pub(super) async fn drop_copies(
     if copies.is_empty() {
         return Ok(());
     }
-    let connection = Connection::get(services, alias)?;
+    let connection = Connection::guarded(services, alias)?;
     let (old, mut dropped) = (survey::of(services, &connection, &selection.indices).await?, BTreeMap::new());
     for index in copies {
         let name = &index.name;

@@ -1,6 +1,6 @@
 //! The selected indices of the old cluster, read and changed with one request for many.
 
-use super::phases::Work;
+use super::phases::{Work, failed};
 use crate::follower::lists;
 use crate::push::target::{self, Target};
 use crate::streams::{Renamed, Streams};
@@ -67,13 +67,16 @@ pub(super) async fn take(work: &Work<'_>) -> Result<Survey> {
     of(work.services, &work.connection, &work.migration.patterns).await
 }
 
-/// Reads the indices that the patterns select.
+/// Reads the indices that the patterns select. Every look begins so, and ends here if another cluster has answered.
 #[tandem_common::boxed]
 pub(super) async fn of(services: &CcrServices, connection: &Connection, patterns: &[String]) -> Result<Survey> {
     let version = connection.version().await?;
     let parts = if version.has_types() { "" } else { "&filter_path=*.settings,*.aliases,*.data_stream" };
     let path = format!("/{}?flat_settings=true&expand_wildcards=all&ignore_unavailable=true{parts}", expression(patterns));
     let answer = connection.fetch(&path).await?;
+    if let Some(reason) = connection.mismatch().await? {
+        return Err(failed(reason));
+    }
     let state = services.cluster.state();
     let may_be_renamed = |(there, index): (&String, &Value)| {
         let name = backing::name_here(&state, connection.alias(), version, there);

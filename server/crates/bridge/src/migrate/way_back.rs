@@ -68,6 +68,7 @@ pub(super) async fn keep_open(work: &mut Work<'_>) -> Result<Attempt> {
         return give_way(work).await;
     }
     let mut old = survey::take(work).await?;
+    note_cluster(work, &old).await?;
     if work.migration.failure.is_some() {
         fence_again(work, &old).await?;
     }
@@ -86,6 +87,18 @@ pub(super) async fn keep_open(work: &mut Work<'_>) -> Result<Attempt> {
         None => {}
     }
     Ok(if is_settled && problems.is_empty() { Attempt::Settled } else { Attempt::Waiting(problems.join("; ")) })
+}
+
+/// Notes which cluster is the old one, if the start has not. It is known by its indices.
+#[tandem_common::boxed]
+async fn note_cluster(work: &mut Work<'_>, old: &Survey) -> Result<()> {
+    let ledger = &mut work.migration.ledger;
+    if ledger.old_cluster.is_none() && old.iter().any(|(name, there)| ledger.old_uuids.get(name) == Some(&there.target.uuid)) {
+        let uuid = work.connection.cluster_uuid().await?;
+        work.connection.verify().await?;
+        ledger.old_cluster = uuid;
+    }
+    Ok(())
 }
 
 /// Sends the old cluster all that has changed here, but for the documents. `old` is read again if indices are created.

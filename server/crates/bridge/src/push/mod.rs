@@ -225,7 +225,8 @@ async fn prepare(
 /// Asks the target's cluster. A missing target is created, unless the index follows it.
 #[tandem_common::boxed]
 async fn find(services: &CcrServices, index: &IndexMetadata, request: &PushRequest, leader: Option<&IndexUuid>) -> Result<Found> {
-    let connection = Connection::get(services, &request.alias)?;
+    let connection = Connection::guarded(services, &request.alias)?;
+    connection.verify().await?;
     let target = match Target::describe(&connection, &request.target).await {
         Err(Error::IndexNotFound { .. }) if leader.is_none() => Target::create(&connection, &request.target, index, Map::new()).await?,
         described => described?,
@@ -275,7 +276,7 @@ async fn run(services: &CcrServices, context: &Context, index: &IndexMetadata, m
         let (name, reason) = (&index.name, push.paused.unwrap_or_default());
         return Err(Error::illegal_argument(format!("the push of [{name}] cannot go on: {reason}; delete it, and push to a new index")));
     }
-    let connection = Connection::get(services, &push.alias)?;
+    let connection = Connection::guarded(services, &push.alias)?;
     let mut stored = target::put_settings(&connection, &push.target, &push.settings).await;
     // A cluster may limit its shards, or prescribe the number of replicas. That must not close the way back.
     if let Err(error) = &stored
@@ -337,7 +338,9 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str) -> Re
     if push.is_back && state.replications.contains_key(name) {
         return Err(Error::illegal_argument(format!("[{name}] still follows its target; promote it")));
     }
-    let max_seq_nos = target::max_seq_nos(&Connection::get(services, &push.alias)?, &push.target, &push.target_uuid).await?;
+    let connection = Connection::guarded(services, &push.alias)?;
+    connection.verify().await?;
+    let max_seq_nos = target::max_seq_nos(&connection, &push.target, &push.target_uuid).await?;
     let mut push = Push::clone(&push);
     if !push.offsets.is_empty() {
         let positions: Vec<FeedPosition> = progress(services, context, &index, &push).await?.iter().map(|shard| shard.position).collect();
@@ -355,7 +358,8 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     let (_, push) = push_of(&services.cluster.state(), index)?;
     remove(services, context, index).await?;
     let restored = async {
-        let connection = Connection::get(services, &push.alias)?;
+        let connection = Connection::guarded(services, &push.alias)?;
+        connection.verify().await?;
         target::max_seq_nos(&connection, &push.target, &push.target_uuid).await?;
         target::refuse_stalled(&connection, &push).await?;
         target::put_settings(&connection, &push.target, &push.former_settings).await

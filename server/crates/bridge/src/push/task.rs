@@ -2,9 +2,9 @@
 
 use super::bulk::Batch;
 use super::{LEASE, change, leniency, mapping, other_writers, target};
-use crate::Connection;
 use crate::push::PushMemory;
 use crate::retries::PUSH;
+use crate::{Connection, identity};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +52,8 @@ async fn push_shard(services: CcrServices, key: ShardKey, push: Arc<Push>) {
     let mut task = Task {
         services: services.clone(),
         key: key.clone(),
-        push: Arc::clone(&push),
+        push: Push::clone(&push),
+        sent_max: None,
         mapping_version: None,
         unsettled: None,
         bytes_max: usize::MAX,
@@ -79,7 +80,10 @@ pub(super) fn position(primary: &IndexShard, push: &Push, number: u32) -> FeedPo
 struct Task {
     services: CcrServices,
     key: ShardKey,
-    push: Arc<Push>,
+    /// With the lowest offset that this task has measured.
+    push: Push,
+    /// No operation above this one has been sent, by this task or an earlier one.
+    sent_max: Option<i64>,
     /// The version of the mapping that the target has the fields of.
     mapping_version: Option<u64>,
     /// The batch in flight, and the position after it.
@@ -95,7 +99,13 @@ impl ShardWork for Task {
     }
 
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
-        Box::pin(self.round()).await?;
+        if let Err(error) = Box::pin(self.round()).await {
+            // What another cluster has answered is no reason to pause.
+            if PUSH.lasts(&error) {
+                self.require_same_cluster().await?;
+            }
+            return Err(error);
+        }
         self.services.memory::<PushMemory>().0.lock().remove(&self.key);
         backoff.reset();
         Ok(ControlFlow::Continue(()))
@@ -107,8 +117,8 @@ impl Task {
     async fn round(&mut self) -> Result<()> {
         let (primary, _) = self.services.indices.active_primary(&self.key)?;
         let connection = Connection::get(&self.services, &self.push.alias)?;
+        let from = position(&primary, &self.push, self.key.1);
         if self.unsettled.is_none() {
-            let from = position(&primary, &self.push, self.key.1);
             shard::check(&primary, from)?;
             shard::retain(&primary, LEASE, from).await?;
             if from.snapshot.is_none() && primary.history().global_checkpoint < SeqNo(from.next) {
@@ -119,7 +129,7 @@ impl Task {
             planted!(LeaseAheadOfAcknowledgement, shard::retain(&primary, LEASE, page.next).await?);
             self.unsettled = Some((Batch::new(page.changes, primary.max_seq_no().0), page.next));
         }
-        self.check_target(&connection, &primary).await?;
+        self.check_target(&connection, &primary, from).await?;
         // Read after the changes, so that it has every field that they need.
         let fields = primary.mapping();
         let has_leftovers = mapping::has_moved(&self.push)
@@ -130,6 +140,8 @@ impl Task {
             self.mapping_version = Some(fields.version);
         }
         if let Some((batch, next)) = &mut self.unsettled {
+            let next = *next;
+            self.sent_max = self.sent_max.max(Some(next.next - 1));
             match batch.send(&connection, &self.push, &mut self.bytes_max).await {
                 // A rollback that was given up may have tightened the target's mapping since it was last looked at.
                 Err(error) if !sends_mapping && error.is(ErrorKind::PushRefused) => {
@@ -138,20 +150,43 @@ impl Task {
                 }
                 sent => sent?,
             }
-            shard::retain(&primary, LEASE, *next).await?;
+            if next != from {
+                self.require_same_cluster().await?;
+            }
+            shard::retain(&primary, LEASE, next).await?;
+            self.unsettled = None;
+            // The next round may wait long before it looks.
+            if from.snapshot.is_some() && next.snapshot.is_none() {
+                self.check_target(&connection, &primary, next).await?;
+            }
         }
-        self.unsettled = None;
         Ok(())
     }
 
-    /// Checks that the target is the same index, and has no more operations than the push can have sent.
-    async fn check_target(&self, connection: &Connection, primary: &IndexShard) -> Result<()> {
-        let (push, number) = (&self.push, self.key.1);
+    /// Fails if the address has been turned to another cluster. What that has settled is sent again.
+    #[tandem_common::boxed]
+    async fn require_same_cluster(&mut self) -> Result<()> {
+        let Some(reason) = Connection::guarded(&self.services, &self.push.alias)?.mismatch().await? else { return Ok(()) };
+        self.unsettled = None;
+        Err(identity::wrong_cluster(reason))
+    }
+
+    /// Checks that the target is the same index, and has no more operations than the push can have sent. All before `from` is settled.
+    #[tandem_common::boxed]
+    async fn check_target(&mut self, connection: &Connection, primary: &IndexShard, from: FeedPosition) -> Result<()> {
+        let (push, number) = (&mut self.push, self.key.1);
         let there = match target::max_seq_nos(connection, &push.target, &push.target_uuid).await {
             // A closed index has no statistics.
             Err(error) if error.is_status() && error.status() == 400 => return Err(Error::UnavailableShards { reason: error.to_string() }),
             there => there?,
         };
-        there.get(&number).map_or(Ok(()), |there| other_writers::check(push, number, *there, primary.history().max_seq_no.0))
+        let sent_max = *self.sent_max.get_or_insert_with(|| primary.history().max_seq_no.0);
+        let Some(&there) = there.get(&number) else { return Ok(()) };
+        other_writers::check(push, number, there, sent_max.max(from.next - 1))?;
+        // An operation that has used no number of the target, as one that a snapshot leaves out, would hide a write of another client.
+        let Some(offset) = push.offsets.get_mut(number as usize).filter(|_| from.snapshot.is_none()) else { return Ok(()) };
+        *offset = (there + 1 - from.next).min(*offset);
+        let offset = *offset;
+        other_writers::lower(&self.services, &Context::background(ACTION), &self.key.0, push.epoch, number, offset).await
     }
 }

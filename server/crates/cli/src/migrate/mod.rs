@@ -87,7 +87,13 @@ enum Step {
         consent: Consent,
     },
     /// Stops keeping the old cluster current
-    Finish(Consent),
+    Finish {
+        /// Finish although the old cluster may have writes that this one lacks
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        consent: Consent,
+    },
     /// Opens the old cluster for writes when Tandem is gone; --url and the credentials are those of the old cluster
     Unfence(Consent),
 }
@@ -191,10 +197,15 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
             Box::pin(migration.change("_rollback", &json!({"drain_timeout": drain_timeout}), consent, pages::rollback(&migration.alias)))
                 .await
         }
-        Step::Finish(consent) => {
+        Step::Finish { force, consent } => {
             let mut plan = pages::finish(&migration.alias);
             plan.warnings.extend(Box::pin(migration.left_behind()).await);
-            Box::pin(migration.change("_finish", &json!({}), consent, plan)).await
+            plan.warnings.extend(force.then(|| "Writes that only the old cluster has are not looked for.".to_owned()));
+            let mut body = json!({});
+            if *force {
+                body["force"] = Value::Bool(true);
+            }
+            Box::pin(migration.change("_finish", &body, consent, plan)).await
         }
         Step::Unfence(_) => Err(Error::internal("[unfence] needs no migration")),
     }

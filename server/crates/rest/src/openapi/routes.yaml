@@ -138,7 +138,7 @@ bodies:
   "*/_migration/{alias}/_compare": CompareSearches
   "*/_migration/{alias}/_cutover": Cutover?
   "*/_migration/{alias}/_rollback": Rollback?
-  "*/_migration/{alias}/_finish": none
+  "*/_migration/{alias}/_finish": Finish?
   "PUT */_replication/_group/{name}": Group
   "*/_group/{name}/_plan": Group
   "POST */_replication/_protection": Protection

@@ -321,6 +321,7 @@ Migration: {indices: [string], definitions: [string], skip_refused: boolean, acc
 CompareSearches: {searches!: [{index!: string, body: object}]}
 Cutover: {drain_timeout: time, push: boolean, versions: = sequence keep, force: boolean}
 Rollback: {drain_timeout: time}
+Finish: {force: boolean}
 FollowRuleName: {leader_alias!: string, name!: string}
 FollowRule:
   leader_alias!: string

@@ -146,9 +146,11 @@ async fn rollback(app: App, call: Call) -> Result<Json<MigrationJson>> {
 }
 
 async fn finish(app: App, call: Call) -> Result<Json<MigrationJson>> {
-    let waits = waits(&call)?;
-    fields_of(&call)?.first().map_or(Ok(()), |field| Err(field.unknown()))?;
-    migrate::finish(&app.services, &working(&call), call.value("alias")).await?;
+    let (waits, mut is_forced) = (waits(&call)?, false);
+    for field in fields_of(&call)? {
+        is_forced = if field.name == "force" { field.bool()? } else { return Err(field.unknown()) };
+    }
+    migrate::finish(&app.services, &working(&call), call.value("alias"), is_forced).await?;
     answer(&app, &call, waits).await
 }
 
