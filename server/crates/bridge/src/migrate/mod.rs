@@ -333,8 +333,8 @@ pub async fn rollback(services: &CcrServices, context: &Context, alias: &str, dr
     .await
 }
 
-/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again. Unless it `is_forced`, the step is given
-/// up without evidence that the old cluster has no write that this one lacks.
+/// Begins to end the pushes. The old indices stay blocked for writes. If that has failed, it is tried again. Unless it `is_forced`,
+/// the step is given up without evidence that the old cluster has no write that this one lacks.
 ///
 /// # Errors
 /// This cluster does not take the writes.
