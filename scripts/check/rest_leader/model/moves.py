@@ -68,6 +68,9 @@ class Operator:
             self.faults.wait_until_healed()
         if step in ("_start", "_cutover"):
             self.open_closed_indices(step)
+        if step == "_finish":
+            for name in [name for name, is_open in self.client.indices.items() if not is_open]:
+                self.client.administer("by hand: open an index, so that its writes can be counted", "POST", f"/{name}/_open")
         self.client.note(step)
         self.client.tandem.must("POST", f"{MIGRATION}/{step}", body)
 
