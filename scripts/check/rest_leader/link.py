@@ -1,8 +1,9 @@
-"""A TCP proxy on loopback that can be cut, and that counts the HTTP requests which it passes on."""
+"""A TCP proxy on loopback that can be cut or slowed, and that counts the HTTP requests which it passes on."""
 
 import contextlib
 import socket
 import threading
+import time
 import urllib.parse
 
 CHUNK_BYTES = 1 << 18
@@ -18,6 +19,7 @@ class Link:
         self.url = f"http://127.0.0.1:{self.listener.getsockname()[1]}"
         self.requests = 0
         self.is_cut = False
+        self.bulk_delay_seconds = 0.0
         threading.Thread(target=self.accept, daemon=True).start()
 
     def accept(self) -> None:
@@ -38,6 +40,8 @@ class Link:
             while (chunk := source.recv(CHUNK_BYTES)) and not self.is_cut:
                 if has_requests:
                     self.requests += chunk.count(b" HTTP/1.1\r\n")
+                    if b"/_bulk" in chunk:
+                        time.sleep(self.bulk_delay_seconds)
                 sink.sendall(chunk)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)

@@ -20,12 +20,15 @@ EVENTS = (2, 5)
 ATTEMPTS = 4
 # The longest from the request for a move to a fault.
 FAULT_DELAY_SECONDS = 0.5
+# Of each request of a push, in half of the rollbacks. That is longer than the rest of a rollback takes.
+BULK_DELAY_SECONDS = 2.0
 
 
 class Operator:
     def __init__(self, seed: int, client: Client, night: Night, faults: Faults) -> None:
         self.client, self.night, self.faults = client, night, faults
         self.chance, self.phase = random.Random(f"moves {seed}"), ""
+        self.delays = random.Random(f"delays {seed}")
 
     def happens(self, probability: float) -> bool:
         return self.chance.random() < probability
@@ -40,8 +43,10 @@ class Operator:
                 self.let_night_pass()
             if self.phase == "following" and self.happens(0.1):
                 self.call_off()
+            elif self.phase == "following":
+                self.move("_cutover", "moved")
             else:
-                self.move(*(("_cutover", "moved") if self.phase == "following" else ("_rollback", "rolled_back")))
+                self.roll_back()
             self.client.compare()
         if self.phase == "moved":
             self.let_night_pass()
@@ -107,6 +112,16 @@ class Operator:
                 break
             is_disturbed = False
         raise Failure(f"{step} is given up: {status}")
+
+    def roll_back(self) -> None:
+        """With a slow push, the old cluster lacks the last writes until the rollback has waited for them."""
+        if self.delays.random() < 0.5:
+            self.client.note("the push is slow")
+            self.faults.link.bulk_delay_seconds = BULK_DELAY_SECONDS
+        try:
+            self.move("_rollback", "rolled_back")
+        finally:
+            self.faults.link.bulk_delay_seconds = 0
 
     def call_off(self) -> None:
         """Depending on how far the cut-over has come, the request calls it off, is refused, or rolls it back."""
