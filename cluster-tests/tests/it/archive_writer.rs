@@ -226,6 +226,19 @@ fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_las
         node.must(200, method, target, body);
         assert_eq!(count(&folder.marks(&timeline), "brief"), documents as usize);
     }
+    create(&node, "shut", 1, 0);
+    write(&node, "shut", 0..12);
+    node.must(200, "POST", "/shut/_close", None);
+    assert_eq!(count(&folder.marks(&timeline), "shut"), 12);
+    eventually(LIMIT, "the archive has the closed index", || flush(&node));
+    create(&node, "hasty", 1, 0);
+    write(&node, "hasty", 0..12);
+    node.must(200, "POST", "/hasty/_close", None);
+    node.must(200, "DELETE", "/hasty,shut", None);
+    assert!(flush(&node));
+    let undo = json!({"at": "before_deletion", "indices": "hasty"});
+    let plan = node.must(200, "POST", &format!("{ARCHIVE}/_repository/r/_restore?dry_run=true"), Some(&undo))["plan"].take();
+    assert_eq!(plan["warnings"], json!([]), "{plan}");
     let marks = folder.marks(&timeline).len();
     write(&node, "orders", 0..900);
     node.must(200, "DELETE", "/quiet", None);

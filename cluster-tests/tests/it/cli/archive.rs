@@ -73,6 +73,8 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
     at(&copy, "archive turn-on policies --yes").ends_with(0).says(&["Still off: repositories, notifications, connections"]);
     at(&copy, "archive turn-on --yes").ends_with(0);
     assert!(findings(&copy, "restored_cluster").is_empty());
+    at(&copy, &start).ends_with(0);
+    at(&copy, "archive deletions vault").ends_with(0).says(&["  index  "]);
 
     at(&node, "archive flush").ends_with(0).says(&["has all that was acknowledged"]);
     at(&node, "archive stop").ends_with(4);
@@ -120,4 +122,19 @@ fn a_check_names_a_damaged_or_missing_object_until_the_advice_is_followed() {
     assert_eq!(last_check(&node)["documents"], 7);
     assert!(findings(&node, "archive_check_failed").is_empty());
     assert!(node.scrape().contains("\ntandem_archive_restorable_age_seconds "));
+
+    node.must(200, "POST", "/b/_close", None);
+    at(&node, "archive check --indices b").ends_with(1).says(&["index [b] is closed"]);
+    at(&node, "archive start vault --check-every never").ends_with(0);
+    std::fs::rename(folder.path().join("vault"), folder.path().join("lost")).unwrap();
+    node.must(201, "PUT", "/a/_doc/9", Some(&json!({})));
+    eventually(LIMIT, "the archive fails", || node.must(200, "GET", API, None)["state"] == "failing");
+    let advice = at(&node, "archive status").ends_with(3).printed;
+    let steps: Vec<&str> = advice.lines().filter_map(|line| line.strip_prefix("  tandem ")).collect();
+    assert_eq!(steps.len(), 4, "{advice}");
+    for (step, code) in steps.into_iter().zip([3, 0, 0, 0]) {
+        at(&node, &step.replace("LOCATION", "vault")).ends_with(code);
+    }
+    at(&node, "archive check").ends_with(0);
+    at(&node, "archive status").ends_with(0);
 }

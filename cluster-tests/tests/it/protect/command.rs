@@ -154,3 +154,29 @@ fn the_archive_is_offered_and_started_beside_a_standby() {
     eventually(LIMIT, "the standby has the options", || at(&clusters.west, "archive status --json").json()["state"] == "standby");
     at(&clusters.west, "archive status").ends_with(0).says(&["The leader writes it"]);
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut clusters = Clusters::start(|node| {
+        let own = folder.path().join(node.name());
+        std::fs::create_dir_all(&own).unwrap();
+        node.configure([format!("path.repo={}", own.display())]);
+    });
+    at(&clusters.east, "snapshot repositories add vault vault").ends_with(0);
+    clusters.protect("--without-standby continue").ends_with(0);
+    let (east, west, witness) = (clusters.east.url(), clusters.west.url(), clusters.witness.url());
+    let mut protect = command(&format!("protect {east} {west} --witness {witness} --archive vault --timeout 5s"));
+    run(protect.current_dir(folder.path())).ends_with(1);
+    let readiness = || clusters.west.must(200, "GET", &format!("{GROUP}/_readiness"), None);
+    let is_told = || readiness()["problems"].to_string().contains("does not see the leader's archive");
+    eventually(LIMIT, "readiness misses the archive", is_told);
+    clusters.east.kill();
+    let west = &clusters.west;
+    wait_until_leading(&west.client());
+    eventually(LIMIT, "the doctor misses the archive", || !findings(west, "archive_past_missing").is_empty());
+    at(west, "archive status").ends_with(3).says(&["lacks the earlier timeline"]);
+    at(west, "archive start vault --new-timeline").ends_with(0);
+    at(west, "archive status").ends_with(0);
+}

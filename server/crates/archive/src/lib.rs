@@ -15,17 +15,21 @@ pub mod format;
 pub mod place;
 pub mod read;
 pub mod restore;
+pub mod standby;
 pub mod status;
 pub mod write;
 
 use tandem_action::ask::Handler;
+use tandem_failover::readiness::trials::set_archive_trial;
 use tandem_following::CcrServices;
 
 /// The handlers of this crate's requests, for the gRPC method `AskReplication`.
-pub const REQUESTS: &[&[Handler<CcrServices>]] = &[status::HANDLERS, write::requests::HANDLERS, write::flush::HANDLERS, check::HANDLERS];
+pub const REQUESTS: &[&[Handler<CcrServices>]] =
+    &[status::HANDLERS, write::requests::HANDLERS, write::flush::HANDLERS, check::HANDLERS, standby::HANDLERS];
 
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
+    set_archive_trial(services, |services, leader| Box::pin(standby::trial(services, leader)));
     write::start(services);
     check::start(services);
 }

@@ -51,6 +51,10 @@ pub enum Phase {
 pub struct Progress {
     /// The timeline that it writes.
     pub timeline: Option<String>,
+    /// When that began.
+    pub began_millis: Option<i64>,
+    /// An earlier timeline that the repository should have had then, and lacked.
+    pub missing_timeline: Option<String>,
     /// The number of the newest mark.
     pub mark: Option<u64>,
     /// The oldest time that has not expired.

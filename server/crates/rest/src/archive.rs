@@ -13,6 +13,7 @@ use tandem_common::env::clock;
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
 use tandem_security::access;
+use tandem_state::IndexState;
 use tandem_state::archive::{Check, KeyText};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
 
@@ -86,6 +87,18 @@ pub(crate) async fn before_deletion(app: &App, call: &mut Call, names: &IndexNam
     write::flush::before_deletion(&app.services, &mut call.context, &indices).await;
 }
 
+/// The same for indices that it is about to close.
+pub(crate) async fn before_close(app: &App, call: &mut Call, names: &IndexNames) {
+    let indices = resolve::indices(&app.services.cluster.state(), names, Purpose::WithoutStreams).unwrap_or_default();
+    write::flush::before_close(&app.services, &mut call.context, &indices).await;
+}
+
+/// The same for the closed indices, which the restore of a snapshot may replace. Usually the archive has all of them already.
+pub(crate) async fn before_snapshot_restore(app: &App, call: &mut Call) {
+    let closed: Vec<_> = app.services.cluster.state().indices.values().filter(|index| index.state == IndexState::Close).cloned().collect();
+    write::flush::before_close(&app.services, &mut call.context, &closed).await;
+}
+
 /// Returns an expression for whatever has these names, also if it is closed or hidden.
 pub(crate) fn any_named(names: &[String]) -> IndexNames {
     let options = IndicesOptions { ignore_unavailable: true, expand_closed: true, expand_hidden: true, ..IndicesOptions::default() };
@@ -117,6 +130,8 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         check_every_millis: config.and_then(|config| config.check_every).map(|time| time.as_millis() as u64),
         key_id,
         timeline: progress.timeline.or_else(|| Some(config?.timeline.as_ref()?.id.clone())),
+        timeline_began_millis: progress.began_millis,
+        missing_timeline: progress.missing_timeline,
         mark: progress.mark,
         restorable_from: progress.restorable_from_millis.map(iso_time),
         restorable_from_millis: progress.restorable_from_millis,
@@ -186,6 +201,9 @@ struct ArchiveStatusJson {
     check_every_millis: Option<u64>,
     key_id: Option<String>,
     timeline: Option<String>,
+    timeline_began_millis: Option<i64>,
+    /// An earlier timeline of this cluster or its leader that the repository lacked. A start with `new_timeline` accepts that.
+    missing_timeline: Option<String>,
     mark: Option<u64>,
     restorable_from: Option<String>,
     restorable_from_millis: Option<i64>,

@@ -71,7 +71,8 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let (to, warning) = (to.min(end), coverage.warning(&state, &newest).filter(|_| to > end));
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
     let found = events::across(&newest, &earlier, from, to).await?;
-    Json::ok(&EventsJson::of(newest.shelf.timeline, from, to, found, warning))
+    let others = survey.besides(&newest, &earlier);
+    Json::ok(&EventsJson::of(newest.shelf.timeline, (from, to), found, warning, others))
 }
 
 async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {

@@ -35,6 +35,10 @@ export function verdictOf(name, status) {
   }
   if (state === "standby") return { tone: "info", title: "The leader writes the archive", detail: `${name} goes on when it takes over.` };
   if (status.error) return { tone: "bad", title: `The archive of ${name} is not written`, detail: status.error };
+  if (status.missing_timeline) {
+    const detail = "It is another folder or bucket, or was emptied. To see what to do: tandem archive status";
+    return { tone: "bad", title: `${repository} lacks the earlier archive of ${name}`, detail };
+  }
   if (check?.problem) return { tone: "bad", title: "The last check of the archive has failed", detail: check.problem };
   if (state !== "running") {
     const detail = (status.lacking ?? []).slice(0, 5).map(({ index, reason }) => `${index}: ${reason}`);

@@ -9,6 +9,7 @@ export type Status = {
   interval_millis?: number;
   retention?: string;
   timeline?: string;
+  missing_timeline?: string;
   behind_millis?: number;
   lacking?: { index: string; reason: string }[];
   error?: string;

@@ -111,7 +111,12 @@ fn select(state: &ClusterState, names: Vec<String>) -> Result<BTreeSet<IndexUuid
         return Ok(all);
     }
     let options = IndicesOptions { allow_no_indices: false, expand_hidden: true, ..IndicesOptions::default() };
-    let named = resolve::indices(state, &IndexNames { names, options }, Purpose::Open)?;
+    let named = resolve::indices(state, &IndexNames { names, options }, Purpose::Open).map_err(|error| match error {
+        Error::IndexClosed { index, .. } => {
+            Error::illegal_argument(format!("index [{index}] is closed, and only open indices can be compared: open it, or leave it out"))
+        }
+        other => other,
+    })?;
     let named: BTreeSet<IndexUuid> = named.iter().map(|index| index.uuid.clone()).filter(|uuid| all.contains(uuid)).collect();
     if named.is_empty() { Err(Error::illegal_argument("none of these indices is archived")) } else { Ok(named) }
 }

@@ -21,6 +21,9 @@ pub struct Timeline {
     pub key_id: String,
     /// The timeline that it comes after. That one may be in another repository, or have expired.
     pub parent: Option<Parent>,
+    /// An earlier timeline that was not in the repository when this one, or one before it, began without an operator's asking.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_timeline: Option<String>,
 }
 
 /// The timeline before another.
@@ -30,6 +33,9 @@ pub struct Parent {
     pub timeline: String,
     /// Why the other began.
     pub cause: Succession,
+    /// The time of its mark to which the other's cluster was restored, in epoch milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_to_millis: Option<i64>,
 }
 
 /// One state of the cluster.

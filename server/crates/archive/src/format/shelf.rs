@@ -6,7 +6,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::{Result, blocking};
+use tandem_common::{Error, Result, blocking};
 use tandem_repository::Repository;
 use tandem_repository::layout::ShardRecord;
 use tandem_shard::LoggedOperation;
@@ -36,6 +36,14 @@ impl Shelf {
     /// Reads the record of the timeline.
     pub async fn describe(&self) -> Result<Timeline> {
         self.read(keys::timeline(&self.timeline)).await
+    }
+
+    /// The same; `None` if it is missing or damaged.
+    pub async fn find(&self) -> Result<Option<Timeline>> {
+        match self.describe().await {
+            Err(Error::Corrupt { .. }) => Ok(None),
+            read => read.map(Some),
+        }
     }
 
     /// Lists the full marks, oldest first. Each hour with marks has one.

@@ -49,7 +49,7 @@ pub struct Period {
     pub shelf: Shelf,
     /// Its marks.
     pub extent: Extent,
-    /// Its last time before the next timeline began, in epoch milliseconds.
+    /// Its last time before the next timeline began or was restored from it, in epoch milliseconds.
     pub until_millis: i64,
 }
 
@@ -153,13 +153,28 @@ impl Survey {
         (!is_rival).then_some(parent)
     }
 
+    /// Returns the time of `parent` to which the cluster of `line` was restored.
+    fn restored_to(&self, line: &Line, parent: &Line) -> Option<i64> {
+        // The timeline that has recorded it may have no mark.
+        let own = self.lines.iter().filter(|one| one.record.cluster_uuid == line.record.cluster_uuid);
+        own.filter_map(|one| one.record.parent.as_ref()).find(|link| link.timeline == parent.record.id)?.restored_to_millis
+    }
+
     /// Iterates over `head` and the timelines of its past, newest first. An old leader led until the failover, even if it went on.
+    /// So did the original of a restored cluster, until the time that was restored.
     fn family<'a>(&'a self, head: &'a Line) -> impl Iterator<Item = &'a Line> {
         let before = move |line: &&'a Line| match self.parent(line)? {
-            (_, _, Succession::Copy) => self.predecessor(line),
+            (parent, _, Succession::Copy) if self.restored_to(line, parent).is_none() => self.predecessor(line),
             (parent, ..) => Some(parent),
         };
         std::iter::successors(Some(head), before).take(self.lines.len())
+    }
+
+    /// Describes the timelines with marks beyond those of `newest` and `earlier`.
+    pub fn besides(&self, newest: &Period, earlier: &[Period]) -> Vec<String> {
+        let is_whole =
+            |period: &Period, line: &Line| period.shelf.timeline == line.record.id && period.until_millis >= period.extent.newest.at_millis;
+        self.written().filter(|line| !earlier.iter().chain([newest]).any(|period| is_whole(period, line))).map(Line::summary).collect()
     }
 
     /// Adds to the refusal of a time in `timeline` which others have that time.
@@ -175,7 +190,15 @@ impl Survey {
 
     /// Goes back from `head` to the timeline that led at a time.
     fn leader_at<'a>(&'a self, head: &'a Line, millis: i64) -> &'a Line {
-        self.family(head).reduce(|later, earlier| if later.record.began_millis <= millis { later } else { earlier }).unwrap_or(head)
+        let mut line = head;
+        for earlier in self.family(head).skip(1) {
+            let has_parted = self.restored_to(line, earlier).is_some_and(|restored| millis > restored) && self.predecessor(line).is_none();
+            if line.record.began_millis <= millis || has_parted {
+                break;
+            }
+            line = earlier;
+        }
+        line
     }
 
     /// Chooses the timeline for a time or, without one, for the latest state. `own` goes before all others. Pure.
@@ -236,7 +259,9 @@ impl Survey {
         let mut earlier = Vec::new();
         for (next, line) in family.iter().zip(family.iter().skip(1)) {
             let Some(extent) = line.extent else { continue };
-            let until_millis = extent.newest.at_millis.min(next.record.began_millis.saturating_sub(1));
+            // An event counts by the mark before it, and those right after the restored mark have not happened here.
+            let restored = self.restored_to(next, line).filter(|millis| *millis < extent.newest.at_millis);
+            let until_millis = extent.newest.at_millis.min(restored.unwrap_or(next.record.began_millis).saturating_sub(1));
             earlier.push(Period { shelf: Shelf { timeline: line.record.id.clone(), ..shelf.clone() }, extent, until_millis });
         }
         Ok((Period { shelf, extent, until_millis: extent.newest.at_millis }, earlier))
@@ -261,7 +286,8 @@ mod tests {
             cluster_uuid: String::new(),
             began_millis: from * MINUTE,
             key_id: String::new(),
-            parent: parent.map(|(timeline, cause)| Parent { timeline: timeline.into(), cause }),
+            parent: parent.map(|(timeline, cause)| Parent { timeline: timeline.into(), cause, restored_to_millis: None }),
+            missing_timeline: None,
         };
         Line { record, extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to), interval_millis: 0 }), is_live: to == NOW }
     }
@@ -301,6 +327,14 @@ mod tests {
         let survey = Survey { lines, contested: ["b".to_owned()].into(), ..Survey::default() };
         assert_eq!([None, Some(20), Some(55), Some(70)].map(|minute| chosen_in(&survey, minute, None)), ["409", "a", "409", "b"]);
         assert_eq!(chosen_in(&survey, Some(20), Some("b")), "a");
+    }
+
+    #[test]
+    fn an_original_that_went_on_is_the_past_of_its_copy_until_the_restored_time() {
+        let mut lines = vec![line("a", None, 1, NOW), line("b", Some(("a", Copy)), 50, NOW)];
+        lines[1].record.parent.as_mut().unwrap().restored_to_millis = Some(30 * MINUTE);
+        assert_eq!([20, 40, 55].map(|minute| chosen(lines.clone(), Some(minute), Some("b"))), ["a", "b", "b"]);
+        assert_eq!(chosen(lines, None, None), "409");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Asks the writer for a round before its time: ahead of a deletion, a stop or a shutdown, which would lose the last interval.
+//! Asks the writer for a round before its time: ahead of a deletion, a close, a stop or a shutdown, which would lose the last interval.
 //!
 //! Requests that wait together share a round, and a round that finds nothing new writes nothing. Every wait has a bound.
 
@@ -56,6 +56,8 @@ pub(super) struct Ended {
     /// Whether it has left operations for the next one.
     pub(super) is_behind: bool,
     pub(super) stores_bases: bool,
+    /// The closed indices whose stores are being opened for the archive. They may have more than the catalogue says.
+    pub(super) opening: BTreeSet<IndexUuid>,
 }
 
 tandem_action::requests! {
@@ -71,6 +73,12 @@ tandem_action::requests! {
     /// Archives these indices, which are about to be deleted, unless the writer is in trouble.
     Secure(indices: BTreeSet<IndexUuid>) -> (), "Archive/Secure" => "Archive/Secured" {
         within(BRIEF_LIMIT, secure(services, &indices)).await
+    }
+    /// The same for indices that stay, and may take writes again before they are deleted.
+    FlushIndices(indices: BTreeSet<IndexUuid>) -> (), "Archive/FlushIndices" => "Archive/Flushed" {
+        let outcome = within(BRIEF_LIMIT, secure(services, &indices)).await;
+        services.memory::<Rounds>().forget_secured(&indices);
+        outcome
     }
 }
 
@@ -95,12 +103,27 @@ pub async fn before_shutdown(services: &CcrServices) {
 /// that it cannot fail the deletion.
 #[tandem_common::boxed]
 pub async fn before_deletion(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) {
+    before_change(services, context, indices, Secure).await;
+}
+
+/// The same before these indices are closed, or replaced by the restore of a snapshot.
+#[tandem_common::boxed]
+pub async fn before_close(services: &CcrServices, context: &mut Context, indices: &[Arc<IndexMetadata>]) {
+    before_change(services, context, indices, FlushIndices).await;
+}
+
+async fn before_change<R: Request<Services = CcrServices>>(
+    services: &CcrServices,
+    context: &mut Context,
+    indices: &[Arc<IndexMetadata>],
+    request: fn(BTreeSet<IndexUuid>) -> R,
+) {
     if indices.is_empty() || services.cluster.state().written_archive().is_none() {
         return;
     }
     let (began, uuids) = (clock::now(), indices.iter().map(|index| index.uuid.clone()).collect());
-    if let Err(error) = ask_manager(services, Secure(uuids), BRIEF_LIMIT).await {
-        log::warn!(index = indices[0].name, indices = indices.len(), %error, "the archive may lack the last writes before a deletion");
+    if let Err(error) = ask_manager(services, request(uuids), BRIEF_LIMIT).await {
+        log::warn!(index = indices[0].name, indices = indices.len(), %error, "the archive may lack the last writes of an index");
     }
     context.deadline += clock::now().saturating_duration_since(began);
 }
@@ -144,10 +167,10 @@ fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
 #[tandem_common::boxed]
 async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result<()> {
     let rounds = services.memory::<Rounds>();
-    rounds.0.send_modify(|shared| shared.secured.retain(|uuid, _| !indices.contains(uuid)));
+    rounds.forget_secured(indices);
     let synced = sync(services, Some(indices)).await;
     let last = rounds.last();
-    if synced.is_ok() && note_secured(services, &last.catalogue, indices).await {
+    if synced.is_ok() && note_secured(services, &last, indices).await {
         return Ok(());
     }
     rounds.require_healthy()?;
@@ -155,19 +178,20 @@ async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result
     synced?;
     // An index that still takes writes is not secured: those since the round go with it.
     let last = rounds.last();
-    note_secured(services, &last.catalogue, indices).await;
+    note_secured(services, &last, indices).await;
     outcome
 }
 
-/// Records those of `indices` that are just as `catalogue` says. Returns whether that is all of them that the archive takes.
+/// Records those of `indices` that are just as the `last` round has left them. Returns whether that is all of them that the archive takes.
 #[tandem_common::boxed]
-async fn note_secured(services: &CcrServices, catalogue: &Catalogue, indices: &BTreeSet<IndexUuid>) -> bool {
+async fn note_secured(services: &CcrServices, last: &Ended, indices: &BTreeSet<IndexUuid>) -> bool {
+    let catalogue = &last.catalogue;
     let view = moment::survey_of(services, catalogue, indices).await;
     let next = Draft::new(catalogue, None, &view).finish(&[], &BTreeMap::new());
     let (mut secured, mut has_all) = (Secured::new(), true);
     for (uuid, position) in next.positions.iter().filter(|(uuid, _)| indices.contains(*uuid)) {
         let is_same = catalogue.positions.get(uuid) == Some(position) && catalogue.indices.get(uuid) == next.indices.get(uuid);
-        if is_same && position.lacks.is_none() {
+        if is_same && position.lacks.is_none() && !last.opening.contains(uuid) {
             secured.insert(uuid.clone(), position.shards.clone());
         } else {
             has_all = false;
@@ -204,6 +228,10 @@ impl Rounds {
         self.0.borrow().secured.clone()
     }
 
+    fn forget_secured(&self, indices: &BTreeSet<IndexUuid>) {
+        self.0.send_modify(|shared| shared.secured.retain(|uuid, _| !indices.contains(uuid)));
+    }
+
     fn last(&self) -> Arc<Ended> {
         Arc::clone(&self.0.borrow().last)
     }
@@ -229,6 +257,9 @@ impl Rounds {
             if let Some(reason) = ended.error.clone() {
                 return Err(Error::IllegalState { reason });
             }
+            if ended.opening.iter().any(|uuid| is_among(indices, uuid)) {
+                continue;
+            }
             let Some((reason, awaits_base)) = first_lack(&ended.catalogue, indices) else { return Ok(()) };
             if awaits_base && ended.stores_bases {
                 clock::sleep(BASE_PAUSE).await;
@@ -239,10 +270,11 @@ impl Rounds {
     }
 }
 
-/// Returns why a catalogue lacks one of `indices`, and whether that one waits for a base.
+/// Returns why a catalogue lacks one of `indices`, and whether any of them waits for a base.
 fn first_lack(catalogue: &Catalogue, indices: Option<&BTreeSet<IndexUuid>>) -> Option<(String, bool)> {
-    catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid)).find_map(|(uuid, position)| {
+    let lacks = catalogue.positions.iter().filter(|(uuid, _)| is_among(indices, uuid)).filter_map(|(uuid, position)| {
         let (lack, index, logs) = (position.lacks.as_ref()?, catalogue.indices.get(uuid)?, catalogue.logs.get(uuid)?);
         Some((format!("index [{}]: {}", index.name, lack.reason), logs.iter().any(|log| matches!(log.base, Base::Awaited(_)))))
-    })
+    });
+    lacks.reduce(|(first, awaits_base), (_, other)| (first, awaits_base || other))
 }

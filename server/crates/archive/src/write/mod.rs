@@ -76,7 +76,8 @@ async fn run(services: CcrServices) {
         let progress = Progress { error: error.clone(), ..writer.as_ref().map(Writer::progress).unwrap_or_default() };
         let (is_behind, stores_bases) = (matches!(outcome, Ok(Outcome::Behind)), progress.bases_running > 0);
         publish(&services, progress);
-        rounds.end(Ended { catalogue: writer.as_ref().map(Writer::catalogue).unwrap_or_default(), error, is_behind, stores_bases });
+        let (catalogue, opening) = writer.as_ref().map(|writer| (writer.catalogue(), writer.opening.clone())).unwrap_or_default();
+        rounds.end(Ended { catalogue, error, is_behind, stores_bases, opening });
         let pause = match outcome {
             Ok(Outcome::Current) => config.interval.saturating_sub(clock::now().saturating_duration_since(began)),
             Ok(Outcome::Behind) => continue,
@@ -111,7 +112,7 @@ fn context(limit: Duration) -> Context {
 }
 
 /// Sends a request, with a time limit that also applies if `node` is this one.
-async fn call<R: Request<Services = CcrServices>>(
+pub(crate) async fn call<R: Request<Services = CcrServices>>(
     services: &CcrServices,
     node: &NodeId,
     request: R,

@@ -14,7 +14,7 @@ use super::retention::Expiry;
 use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
 use super::{Job, call, commit};
 use crate::format::keys::{self, HOUR_MILLIS};
-use crate::format::{Catalogue, Key, MarkId, Pack, Shelf};
+use crate::format::{Catalogue, Key, MarkId, Pack, Shelf, Timeline};
 use crate::status::Progress;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,8 +23,8 @@ use tandem_common::env::rng;
 use tandem_common::{Error, IndexUuid, NodeId, Result, SeqNo, join_all, log};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
-use tandem_state::ClusterState;
 use tandem_state::command::archive::ArchiveCommand;
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// How often an idle cluster writes a mark, which shows that its timeline is alive.
 const IDLE_INTERVAL: Duration = Duration::from_secs(60);
@@ -55,6 +55,7 @@ pub(super) enum Outcome {
 pub(super) struct Writer {
     services: CcrServices,
     place: Place,
+    record: Timeline,
     shelf: Shelf,
     key: Key,
     /// `None` once this node has been the cluster manager in another term, with perhaps another writer in between.
@@ -77,6 +78,8 @@ pub(super) struct Writer {
     /// The nodes that have failed to write their last pack.
     failed_nodes: BTreeSet<NodeId>,
     retaining: Option<(Instant, Job<()>)>,
+    /// The closed indices whose stores the last round has waited for.
+    pub(super) opening: BTreeSet<IndexUuid>,
 }
 
 /// The packs of one round.
@@ -99,7 +102,7 @@ struct Watch {
 }
 
 impl Writer {
-    pub(super) fn new(services: CcrServices, opened: Opened) -> Self {
+    pub(super) fn new(services: CcrServices, (opened, record): (Opened, Timeline)) -> Self {
         let Opened { place, shelf, key, term, newest } = opened;
         let definitions = newest.as_ref().and_then(|(_, catalogue)| Collected::of(catalogue, &key, &place.timeline));
         let chain = newest.map(|(mark, catalogue)| Chain::after(&mark, catalogue)).unwrap_or_default();
@@ -108,6 +111,7 @@ impl Writer {
             watch: Watch { above: number_after(chain.newest), own: BTreeSet::new(), looked_at: clock::now(), must_leave: false },
             services,
             place,
+            record,
             shelf,
             key,
             term: Some(term),
@@ -122,6 +126,7 @@ impl Writer {
             pack_problem: None,
             failed_nodes: BTreeSet::new(),
             retaining: None,
+            opening: BTreeSet::new(),
         }
     }
 
@@ -147,6 +152,8 @@ impl Writer {
     pub(super) fn progress(&self) -> Progress {
         Progress {
             timeline: Some(self.place.timeline.clone()),
+            began_millis: Some(self.record.began_millis),
+            missing_timeline: self.record.missing_timeline.clone(),
             warning: self.pack_problem.clone().or_else(|| self.bases.problem()).or_else(|| self.expiry.problem.clone()),
             bases_running: self.bases.running(),
             ..self.chain.progress()
@@ -257,6 +264,8 @@ impl Writer {
             self.expiry.reconcile(&self.services, &self.shelf, self.chain.floor, config.retention);
         }
         let closed = closed_and_lacking(state, catalogue);
+        self.opening =
+            closed.iter().filter(|uuid| state.index_by_uuid(uuid).is_some_and(|index| is_opening(view, index))).cloned().collect();
         if closed != state.archive.kept_open
             && let Err(error) = commit(&self.services, ArchiveCommand::KeepOpen(closed)).await
         {
@@ -292,6 +301,16 @@ impl Writer {
 /// Returns the closed indices of which the archive does not have all yet.
 fn closed_and_lacking(state: &ClusterState, catalogue: &Catalogue) -> BTreeSet<IndexUuid> {
     archived(state).filter(|index| !state.is_replicable(index) && !has_closed(catalogue, index)).map(|index| index.uuid.clone()).collect()
+}
+
+/// Whether a closed index has all its primaries, and one of them has not yet told where it ends.
+fn is_opening(view: &View, index: &IndexMetadata) -> bool {
+    let has_told = |shard: u32| {
+        let (seen, metadata) = (view.seen.get(&(index.uuid.clone(), shard)), index.shards.get(shard as usize));
+        seen.zip(metadata).is_some_and(|((_, seen), metadata)| seen.is_settled && seen.primary_term == metadata.primary_term)
+    };
+    let has_primaries = (0..index.number_of_shards()).all(|shard| view.state.primary_node(&index.uuid, shard).is_some());
+    has_primaries && !(0..index.number_of_shards()).all(has_told)
 }
 
 impl Watch {

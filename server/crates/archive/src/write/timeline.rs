@@ -30,9 +30,9 @@ pub(super) struct Opened {
     pub(super) newest: Option<(Mark, Catalogue)>,
 }
 
-/// Continues the timeline of this cluster if it can, and begins one otherwise.
+/// Continues the timeline of this cluster if it can, and begins one otherwise. Returns it with its record.
 #[tandem_common::boxed]
-pub(super) async fn open(services: &CcrServices) -> Result<Opened> {
+pub(super) async fn open(services: &CcrServices) -> Result<(Opened, Timeline)> {
     let term = confirm(services).await?;
     let state = services.cluster.state();
     let config = config_of(&state)?;
@@ -44,7 +44,8 @@ pub(super) async fn open(services: &CcrServices) -> Result<Opened> {
     let cause = match newest(&opened).await {
         Ok(Some((mark, _))) if !has_written(&state, &mark) => Succession::Copy,
         Ok(Some(newest)) if newest.0.id.at_millis <= clock::wall_millis() + AHEAD_MILLIS_MAX => {
-            return Ok(Opened { newest: Some(newest), ..opened });
+            let record = opened.shelf.describe().await?;
+            return Ok((Opened { newest: Some(newest), ..opened }, record));
         }
         Ok(_) => Succession::Renewal,
         Err(error @ Error::Corrupt { .. }) => {
@@ -67,7 +68,7 @@ fn succession(state: &ClusterState, current: &CurrentTimeline) -> Option<Success
 
 /// Begins a timeline, because the present one was removed, or a copy of this cluster writes it too.
 #[tandem_common::boxed]
-pub(super) async fn leave(services: &CcrServices) -> Result<Opened> {
+pub(super) async fn leave(services: &CcrServices) -> Result<(Opened, Timeline)> {
     let term = confirm(services).await?;
     begin(services, &services.cluster.state(), term, Succession::Renewal).await
 }
@@ -90,22 +91,36 @@ fn has_written(state: &ClusterState, mark: &Mark) -> bool {
 }
 
 #[tandem_common::boxed]
-async fn begin(services: &CcrServices, state: &ClusterState, term: u64, cause: Succession) -> Result<Opened> {
+async fn begin(services: &CcrServices, state: &ClusterState, term: u64, cause: Succession) -> Result<(Opened, Timeline)> {
     let after = config_of(state)?.timeline.clone();
     let opened = at(services, state, term, random_text_id()).await?;
     let id = opened.place.timeline.clone();
+    let missing_timeline = missing_before(&opened.shelf, after.as_ref()).await?;
+    let restored_to = |timeline: &str| {
+        let point = state.snapshots.archive_restores.restored_from.as_ref();
+        point.filter(|point| cause == Succession::Copy && point.timeline == timeline).map(|point| point.at_millis)
+    };
     let timeline = Timeline {
         id: id.clone(),
         cluster_name: state.cluster_name.clone(),
         cluster_uuid: state.cluster_uuid.clone(),
         began_millis: clock::wall_millis(),
         key_id: opened.key.id(),
-        parent: after.as_ref().map(|after| Parent { timeline: after.id.clone(), cause }),
+        parent: after.as_ref().map(|after| Parent { timeline: after.id.clone(), cause, restored_to_millis: restored_to(&after.id) }),
+        missing_timeline,
     };
-    opened.shelf.write(&keys::timeline(&id), timeline).await?;
+    opened.shelf.write(&keys::timeline(&id), timeline.clone()).await?;
     commit(services, ArchiveCommand::BeginTimeline { id: id.clone(), after }).await?;
     log::info!(repository = opened.place.repository, timeline = id, "the archive begins a timeline");
-    Ok(opened)
+    Ok((opened, timeline))
+}
+
+/// Returns the timeline that the repository of `shelf` should have and lacks: `after`, or one that `after` has missed. An operator who has
+/// ended `after` has accepted that.
+async fn missing_before(shelf: &Shelf, after: Option<&CurrentTimeline>) -> Result<Option<String>> {
+    let Some(after) = after.filter(|after| after.ended.is_none()) else { return Ok(None) };
+    let parent = Shelf { timeline: after.id.clone(), ..shelf.clone() };
+    Ok(parent.find().await?.map_or_else(|| Some(after.id.clone()), |record| record.missing_timeline))
 }
 
 async fn at(services: &CcrServices, state: &ClusterState, term: u64, timeline: String) -> Result<Opened> {

@@ -43,6 +43,9 @@ impl Deletions {
         page.table(&["TIME", "TYPE", "NAME", ">DOCUMENTS", "RESTORE AT"], &rows);
         if rows.is_empty() {
             page.line("The archive lists no deletion.");
+            for other in texts(&found["other_timelines"]) {
+                page.line(&format!("There is also timeline {other}; --timeline lists its deletions."));
+            }
         } else {
             let words = format!("archive restore {} --at TIME --indices NAME --prefix restored-", self.source.words());
             page.gap();

@@ -9,7 +9,7 @@ mod start;
 mod status;
 
 pub(crate) use start::{Request as StartRequest, Starting};
-pub(crate) use status::reasons;
+pub(crate) use status::{missing_past, reasons};
 
 use crate::answer::texts;
 use crate::api::{Api, segment};

@@ -1,7 +1,7 @@
 //! `tandem archive start`, which `tandem protect` runs too.
 
 use super::key::{DEFAULT_FILE, KeyFile};
-use super::status::{reach, reasons};
+use super::status::{add_missing_past, reach, reasons};
 use super::{API, json_of};
 use crate::answer::{items, number, text};
 use crate::api::Api;
@@ -176,6 +176,7 @@ impl Starting {
         if problems.is_empty() {
             page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", text(&status["interval"])));
             page.line(&reach(status));
+            add_missing_past(&self.api, status, page);
         } else {
             page.toned(Tone::Bad, &format!("The cluster cannot be restored from {repository} yet."));
             problems.iter().for_each(|problem| page.line(&format!("  {problem}")));

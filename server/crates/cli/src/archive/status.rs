@@ -2,9 +2,9 @@
 
 use super::{API, time};
 use crate::answer::{items, number, text, texts};
-use crate::api::Api;
+use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
-use crate::words::{counted, millis};
+use crate::words::{counted, millis, quoted};
 use serde_json::Value;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -31,8 +31,12 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
         "standby" => page.line("The leader writes it. This cluster goes on when it takes over."),
         _ => add_progress(&status, &mut page),
     }
+    let is_cut_off = add_missing_past(api, &status, &mut page);
+    if status["state"] == "failing" {
+        add_fresh_start(api, text(&status["repository"]), &mut page);
+    }
     add_restores(api, &restores, &mut page);
-    let is_wrong = !problems.is_empty() || (status["state"] != "standby" && status["last_check"]["problem"].is_string());
+    let is_wrong = is_cut_off || !problems.is_empty() || (status["state"] != "standby" && status["last_check"]["problem"].is_string());
     for field in ["restores", "off"].into_iter().filter(|field| restores[*field].is_array()) {
         status[field] = restores[field].clone();
     }
@@ -54,6 +58,37 @@ pub(crate) fn reasons(status: &Value) -> Vec<String> {
         reasons.push(format!("the archive is {}", text(&status["state"])));
     }
     reasons
+}
+
+/// Returns a sentence on the earlier timeline that the repository lacks, if there is one.
+pub(crate) fn missing_past(status: &Value) -> Option<String> {
+    let (timeline, repository) = (status["missing_timeline"].as_str()?, text(&status["repository"]));
+    let began = time(&status["timeline_began_millis"]);
+    Some(format!("{repository} lacks the earlier timeline {timeline}, so it is another folder or bucket, or was emptied before {began}"))
+}
+
+/// Adds that sentence with its remedy, and returns whether there is one.
+pub(super) fn add_missing_past(api: &Api, status: &Value, page: &mut Page) -> bool {
+    let Some(problem) = missing_past(status) else { return false };
+    page.toned(Tone::Bad, &problem);
+    let start = api.command(&format!("archive start {} --new-timeline", quoted(text(&status["repository"]))));
+    page.line(&format!("Give every node the right one, unless it is lost. Then: {start}"));
+    true
+}
+
+/// Adds the way to an empty repository. Its own errors advise to unregister it, which is refused while the archive runs.
+fn add_fresh_start(api: &Api, repository: &str, page: &mut Page) {
+    let name = quoted(repository);
+    page.gap();
+    page.line("It goes on by itself once the cause is gone. Only if the repository is lost for good, begin an empty one:");
+    for words in [
+        "archive stop --yes".to_owned(),
+        format!("req DELETE /_snapshot/{}", segment(repository)),
+        format!("snapshot repositories add {name} LOCATION"),
+        format!("archive start {name} --new-timeline"),
+    ] {
+        page.line(&format!("  {}", api.command(&words)));
+    }
 }
 
 /// Returns a sentence on the times that can be restored.

@@ -3,7 +3,7 @@
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
 use crate::answer::{number, text, texts};
-use crate::archive::reasons;
+use crate::archive::{missing_past, reasons};
 use crate::words::{listed, millis, quoted};
 
 /// How long a first check, or one that is due, may take to end.
@@ -31,13 +31,20 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             .advise("Writes go on. The archive catches up by itself once its repository and all primaries work.")
             .command("archive status");
     }
+    if let Some(problem) = missing_past(status) {
+        report.add(Problem, "archive_past_missing", problem);
+        report.advise(
+            "A restore from the right place lacks the writes since. Give every node that place, unless it is lost. Then begin anew.",
+        );
+        report.command(&format!("{start} --new-timeline"));
+    }
     if let Some(warning) = status["warning"].as_str() {
         report.add(Warning, "archive_upkeep", format!("the archive has trouble: {warning}"));
         report.advise("It tries again by itself. Meanwhile it may fall behind, restores get slower, or the repository grows.");
     }
     let (last, age) = (&status["last_check"], |then: i64| u64::try_from(facts.now_millis.saturating_sub(then)).unwrap_or(0));
     let age_max = status["check_every_millis"].as_u64().map_or(UNSCHEDULED_MAX_MILLIS, |period| period.saturating_mul(2));
-    let unchecked = last["at_millis"].as_i64().or_else(|| status["restorable_from_millis"].as_i64()).map_or(0, age);
+    let unchecked = last["at_millis"].as_i64().or_else(|| status["timeline_began_millis"].as_i64()).map_or(0, age);
     if let Some(problem) = last["problem"].as_str() {
         report.add(Problem, "archive_check_failed", format!("the last check of the archive has failed: {problem}"));
         report.advise("If an object is damaged or missing, store every shard anew. Then check again.");

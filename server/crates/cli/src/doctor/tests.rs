@@ -170,7 +170,7 @@ fn an_index_with_the_tokens_of_an_earlier_release_is_named() {
 #[test]
 fn an_archive_is_judged_by_its_newest_time_and_its_last_check() {
     const DAY: i64 = 86_400_000;
-    let cases: [(Value, &[&[&str]]); 8] = [
+    let cases: [(Value, &[&[&str]]); 9] = [
         (json!({}), &[]),
         (json!({"state": "standby", "last_check": {"problem": "old"}}), &[]),
         (json!({"state": "stopped"}), &[&["warning archive_stopped", "tandem archive start vault"]]),
@@ -178,7 +178,11 @@ fn an_archive_is_judged_by_its_newest_time_and_its_last_check() {
         (json!({"behind_millis": 180_000}), &[&["problem archive_behind", "3m ago"]]),
         (json!({"last_check": {"problem": "[x] is missing"}}), &[&["problem archive_check_failed", "[x]", "vault --new-timeline"]]),
         (json!({"last_check": {"at_millis": DAY}}), &[&["warning archive_unchecked", "9d"]]),
-        (json!({"last_check": null, "restorable_from_millis": 0}), &[&["warning archive_unchecked", "10d"]]),
+        (
+            json!({"last_check": null, "timeline_began_millis": 0, "restorable_from_millis": 9 * DAY}),
+            &[&["warning archive_unchecked", "10d"]],
+        ),
+        (json!({"missing_timeline": "t1"}), &[&["problem archive_past_missing", "t1", "vault --new-timeline"]]),
     ];
     for (changes, expected) in cases {
         let mut archive =

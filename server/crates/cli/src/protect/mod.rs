@@ -125,6 +125,10 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         let reached = Box::pin(starting.wait(arguments.timeout)).await?;
         problems.extend(archive::reasons(&reached));
         if problems.is_empty() {
+            // Only now has the standby a timeline to look for.
+            problems = Box::pin(shares.wait(arguments.timeout)).await?;
+        }
+        if problems.is_empty() {
             starting.add_outcome(&reached, &mut archived);
         }
         status = Some(reached);

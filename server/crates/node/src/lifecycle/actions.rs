@@ -10,6 +10,7 @@ use tandem_action::admin::aliases::{self, AliasAction};
 use tandem_action::admin::broadcast::{self, BroadcastAction};
 use tandem_action::admin::{delete_index, open_close, put_settings};
 use tandem_action::snapshots::{self, SnapshotState};
+use tandem_archive::write::flush;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCKS_WRITE;
 use tandem_common::{Context, Error, Result, Settings, Subject, units};
@@ -26,6 +27,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 /// OpenSearch's limit on a force merge.
 const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 const SNAPSHOT_POLL: Duration = Duration::from_secs(1);
+const CLOSE: &str = "indices:admin/close";
 const UPDATE_SETTINGS: &str = "indices:admin/settings/update";
 
 /// The status of an action. The strings are messages for the explain API.
@@ -101,10 +103,7 @@ impl Attempt<'_> {
                 open_close::open(services, &self.permitted("indices:admin/open")?, self.names(), Some("0")).await?;
                 "Successfully opened index"
             }
-            ActionKind::Close => {
-                open_close::close(&services.cluster, &self.permitted("indices:admin/close")?, self.names()).await?;
-                "Successfully closed index"
-            }
+            ActionKind::Close => self.close().await.map(|()| "Successfully closed index")?,
             ActionKind::StopReplication => {
                 tandem_following::api::stop(services, &self.permitted("indices:admin/plugins/replication/index/stop")?, &self.index.name)
                     .await?;
@@ -138,6 +137,19 @@ impl Attempt<'_> {
         stream.map(|(name, _)| name.clone())
     }
 
+    /// Returns the index as it is now, unless it is gone.
+    fn present(&self) -> Vec<Arc<IndexMetadata>> {
+        Vec::from_iter(self.services.cluster.state().index_by_uuid(&self.index.uuid).cloned())
+    }
+
+    async fn close(&self) -> Result<()> {
+        let mut context = self.permitted(CLOSE)?;
+        flush::before_close(self.services, &mut context, &self.present()).await;
+        // The name may have passed to another index during that wait.
+        self.permitted(CLOSE)?;
+        open_close::close(&self.services.cluster, &context, self.names()).await.map(drop)
+    }
+
     async fn delete(&mut self) -> Result<()> {
         let (services, index, mut context) = (self.services, self.index, self.permitted("indices:admin/delete")?);
         if let Some(entry) = self.leader() {
@@ -148,8 +160,7 @@ impl Attempt<'_> {
             self.roll_over(&super::policy::Rollover { any_of: Vec::new(), copy_alias: false, prevent_empty: false }).await?;
         }
         delete_index::refuse_blocked(&services.cluster.state(), index)?;
-        let present = Vec::from_iter(services.cluster.state().index_by_uuid(&index.uuid).cloned());
-        tandem_archive::write::flush::before_deletion(services, &mut context, &present).await;
+        flush::before_deletion(services, &mut context, &self.present()).await;
         services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await.map(drop)
     }
 
@@ -179,13 +190,17 @@ impl Attempt<'_> {
     }
 
     async fn update_aliases(&self, actions: &[AliasAction]) -> Result<()> {
+        let mut context = self.context.clone();
+        if actions.iter().any(|action| matches!(action, AliasAction::RemoveIndex { .. })) {
+            flush::before_deletion(self.services, &mut context, &self.present()).await;
+        }
         self.permitted("indices:admin/aliases")?;
         let mut actions = actions.to_vec();
         for action in &mut actions {
             let (AliasAction::Add { indices, .. } | AliasAction::Remove { indices, .. } | AliasAction::RemoveIndex { indices }) = action;
             indices.push(self.index.name.clone());
         }
-        aliases::update(self.services, &self.context, &actions).await.map(drop)
+        aliases::update(self.services, &context, &actions).await.map(drop)
     }
 
     /// The one action that is not idempotent: a new cluster manager may send the message again.

@@ -48,6 +48,8 @@ pub(super) struct EventsJson {
     problems: Vec<String>,
     /// Set if the archive of this cluster has not reached the time of the request.
     warning: Option<String>,
+    /// A description of each timeline that may have other events.
+    other_timelines: Vec<String>,
 }
 
 #[response]
@@ -177,7 +179,13 @@ impl TimelinesJson {
 }
 
 impl EventsJson {
-    pub(super) fn of(timeline: String, from_millis: i64, to_millis: i64, found: Events, warning: Option<String>) -> Self {
+    pub(super) fn of(
+        timeline: String,
+        (from_millis, to_millis): (i64, i64),
+        found: Events,
+        warning: Option<String>,
+        other_timelines: Vec<String>,
+    ) -> Self {
         let event = |Event { before, at_millis, kind }: Event| {
             let mut may_lack_writes = None;
             let (r#type, name, documents, reason) = match kind {
@@ -195,7 +203,7 @@ impl EventsJson {
             Some(ArchiveEventJson { r#type, name, at, at_millis, before, before_millis, documents, may_lack_writes, reason })
         };
         let events = found.events.iter().cloned().filter_map(event).collect();
-        Self { timeline, from_millis, to_millis, events, problems: found.problems, warning }
+        Self { timeline, from_millis, to_millis, events, problems: found.problems, warning, other_timelines }
     }
 }
 

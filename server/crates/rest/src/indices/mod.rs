@@ -103,8 +103,9 @@ async fn open_indices(app: App, call: Call) -> Result<Response> {
     Response::ok(&json!({"acknowledged": true, "shards_acknowledged": opened.shards_acknowledged}))
 }
 
-async fn close_indices(app: App, call: Call) -> Result<Response> {
+async fn close_indices(app: App, mut call: Call) -> Result<Response> {
     let indices = some_indices(&call, IndicesOptions::default())?;
+    archive::before_close(&app, &mut call, &indices).await;
     let closed = open_close::close(&app.services.cluster, &call.context, indices).await?;
     let shown: Map<String, Value> = closed.changed.into_iter().map(|name| (name, json!({"closed": true}))).collect();
     Response::ok(&json!({"acknowledged": true, "shards_acknowledged": closed.shards_acknowledged, "indices": shown}))

@@ -18,7 +18,7 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
     let config = status.config.filter(|_| !matches!(status.phase, Phase::Stopped | Phase::Standby));
     let (progress, check) = (status.progress, status.last_check);
     let (age, seconds) = (|millis: i64| clock::wall_since(millis).as_secs_f64(), |time: Duration| time.as_secs_f64());
-    let unchecked_since = check.as_ref().map(|check| check.at_millis).or(progress.restorable_from_millis);
+    let unchecked_since = check.as_ref().map(|check| check.at_millis).or(progress.began_millis);
     for (name, help, value) in [
         (
             "restorable_age_seconds",
@@ -28,8 +28,13 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
         ("reach_seconds", "The age of the oldest time that has not expired.", progress.restorable_from_millis.map(age)),
         ("interval_seconds", "The time between two restorable states.", config.as_ref().map(|config| seconds(config.interval))),
         ("lacking_indices", "The indices that the newest state lacks.", Some(progress.lacking.len() as f64)),
+        (
+            "past_missing",
+            "Whether the repository lacks an earlier timeline.",
+            Some(f64::from(u8::from(progress.missing_timeline.is_some()))),
+        ),
         ("replay_operations", "The operations that a restore of the newest state replays.", Some(progress.replay_operations as f64)),
-        ("check_age_seconds", "The age of the last check or, before the first, of the oldest time.", unchecked_since.map(age)),
+        ("check_age_seconds", "The age of the last check or, before the first, of the timeline.", unchecked_since.map(age)),
         ("check_interval_seconds", "The time between two checks.", config.as_ref().and_then(|config| config.check_every).map(seconds)),
         ("check_failed", "Whether the last check has failed.", check.as_ref().map(|check| f64::from(u8::from(check.problem.is_some())))),
     ] {

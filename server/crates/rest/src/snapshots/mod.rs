@@ -7,7 +7,7 @@ mod render;
 
 pub(crate) use render::{in_progress_json, repositories_json};
 
-use super::{App, Call};
+use super::{App, Call, archive};
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
@@ -149,8 +149,10 @@ async fn clone_snapshot(app: App, call: Call) -> Result<Response> {
     Response::acknowledged(true)
 }
 
-async fn restore_snapshot(app: App, call: Call) -> Result<Response> {
-    let Some(info) = restore::execute(&app.services, &call.context, body::restore(&call)?).await? else {
+async fn restore_snapshot(app: App, mut call: Call) -> Result<Response> {
+    let request = body::restore(&call)?;
+    archive::before_snapshot_restore(&app, &mut call).await;
+    let Some(info) = restore::execute(&app.services, &call.context, request).await? else {
         return Response::ok(&json!({"accepted": true}));
     };
     let shards = json!({"total": info.shards, "failed": info.failed_shards, "successful": info.shards.saturating_sub(info.failed_shards)});

@@ -1,5 +1,6 @@
 //! Runs the trials of one plan here, and has the leader run those that fail. So a group whose trials pass costs its leader nothing.
 
+use super::archive::{self, Leader};
 use super::plan::Plan;
 use super::{FailedTrial, Trials};
 use crate::peers::calls::{GetNeeds, RunTrials, call};
@@ -41,7 +42,10 @@ pub(super) async fn run(services: &CcrServices, mut plan: Plan, mut heard: Heard
     if !failures.is_empty() && matches!(asked, Ok(true)) {
         asked = ask_outcomes(services, &plan, &failures, &mut heard).await;
     }
+    let leader = if asked.is_ok() { Leader::Answers } else { Leader::IsAway };
+    let archive_problem = if plan.is_standby { archive::run(services, leader).await } else { None };
     let result = Trials {
+        archive_problem,
         count: all.len(),
         is_compared: matches!(asked, Ok(true)) && failures.keys().all(|trial| heard.outcomes.contains_key(trial)),
         failed: counted(&failures, &heard.outcomes),

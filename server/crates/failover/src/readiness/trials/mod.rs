@@ -4,11 +4,13 @@
 //! `plan` chooses the trials, `compare` runs them on both clusters, `leader` is the other side of that, and `rounds` repeats it on the
 //! cluster manager. Only readiness reads the result: no promotion waits for it.
 
+mod archive;
 mod compare;
 mod leader;
 mod plan;
 mod rounds;
 
+pub use archive::{ArchiveTrial, Leader, set_archive_trial};
 pub(crate) use leader::{needs_of_standby, run_for_follower};
 pub(crate) use rounds::{HANDLERS, start};
 
@@ -47,6 +49,9 @@ pub struct Trials {
     own_error: Option<String>,
     /// Why the leader could not, although its release has trials.
     leader_error: Option<String>,
+    /// Why this standby could not go on with its leader's archive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    archive_problem: Option<String>,
 }
 
 /// A trial that has failed.
@@ -84,7 +89,7 @@ impl Trials {
             let first: Vec<String> = all.iter().take(NAMED_MAX).map(one).collect();
             format!("{}: {}", all[0].kind.failure(), with_rest(first.join("; "), all.len() - first.len()))
         };
-        self.failed.chunk_by(|one, next| one.kind == next.kind).map(of_kind).collect()
+        self.failed.chunk_by(|one, next| one.kind == next.kind).map(of_kind).chain(self.archive_problem.clone()).collect()
     }
 
     /// Removes what only an administrator may see: reasons name files, hosts and settings.
@@ -95,6 +100,9 @@ impl Trials {
             }
         }
         self.failed.dedup();
+        if let Some(problem) = &mut self.archive_problem {
+            "this cluster does not see the leader's archive: an administrator sees why".clone_into(problem);
+        }
     }
 }
 

@@ -137,6 +137,7 @@ pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
     tried.version == now.version
         || (tried.nodes == now.nodes
             && tried.disks == now.disks
+            && tried.archive.config == now.archive.config
             && [&tried.configured, &tried.persistent, &tried.transient] == [&now.configured, &now.persistent, &now.transient]
             && are_alike(&tried.groups, &now.groups, is_same_group)
             && tried.replications.keys().eq(now.replications.keys())

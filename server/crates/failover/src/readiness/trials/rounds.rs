@@ -74,7 +74,9 @@ impl Round {
     }
 
     fn is_over(&self, state: &ClusterState, wanted_from: Option<Instant>) -> bool {
-        let has_passed = |trials: &Trials| trials.failed.is_empty() && trials.own_error.is_none() && trials.leader_error.is_none();
+        let has_passed = |trials: &Trials| {
+            trials.failed.is_empty() && trials.own_error.is_none() && trials.leader_error.is_none() && trials.archive_problem.is_none()
+        };
         let interval = if self.results.values().all(|(trials, _)| has_passed(trials)) { INTERVAL } else { FAILING_INTERVAL };
         self.age() >= self.took + interval || wanted_from.is_some_and(|from| from > self.began) || !self.covers(state)
     }
