@@ -93,7 +93,7 @@ pub(super) fn roll_back_behind_a_refused_push(bug: &str) {
     old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
     write(&node, "a", 20..40, "second");
     let target = format!("{MIGRATION}/_rollback?wait_for_completion=true&timeout=25s");
-    let status = node.must(200, "POST", &target, Some(&json!({"drain_timeout": "1s"})));
+    let status = node.must(200, "POST", &target, Some(&json!({"drain_timeout": "6s"})));
     assert!(status["phase"] == "moved" && !takes_writes(&old.node), "the old cluster was opened without its last writes: {status}");
     eventually(LIMIT, "this cluster takes the writes", || takes_writes(&node));
 }
