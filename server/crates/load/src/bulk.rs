@@ -29,6 +29,6 @@ pub(crate) fn action(text: &str, is_last: bool) -> Step<'_> {
     match object(source) {
         Ok(fields) if !is_action(&fields) => Some((end, Some(Ok(Content::Action(name, metadata, Some((source, fields))))))),
         Err(reason) if !source.is_empty() => Some((end, Some(Err(reason)))),
-        _ => Some((length, Some(Err("the action has no document".to_owned())))),
+        _ => Some((length, Some(Err("the action has no document; --format ndjson loads such lines as documents".to_owned())))),
     }
 }

@@ -103,6 +103,15 @@ impl CellFormat {
         Some(reversed.into_iter().rev().collect::<String>().trim().to_owned())
     }
 
+    /// Returns a number as it is shown, if the format is like `00.00` and hides none of its digits.
+    pub(crate) fn dotted_code(&self, number: f64) -> Option<String> {
+        let point = self.0.iter().position(|token| *token == Token::Code('.'))?;
+        let (width, decimals) = (self.0.len(), self.0.len() - point - 1);
+        let zeros = self.0.iter().filter(|token| **token == Token::Digit('0')).count();
+        let is_code = point > 1 && decimals > 0 && zeros + 1 == width && (0.0..1e15).contains(&number);
+        is_code.then(|| format!("{number:0width$.decimals$}")).filter(|code| code.parse::<f64>() == Ok(number))
+    }
+
     /// Returns the currency or the unit beside the number. The `k` of `0,"k"` is none: it stands for the digits that the comma hides.
     pub(crate) fn unit(&self) -> Option<String> {
         let is_scaled = self.0.iter().rev().take_while(|token| !token.is_digit()).any(|token| *token == Token::Code(','));

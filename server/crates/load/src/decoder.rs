@@ -2,7 +2,7 @@
 
 use super::Question;
 use super::encoding::{self, by_label};
-use encoding_rs::{DecoderResult, Encoding, UTF_16LE};
+use encoding_rs::{DecoderResult, Encoding, UTF_8, UTF_16LE};
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, Result, charset};
 
@@ -24,6 +24,8 @@ pub(crate) struct Decoder {
     /// Unknown for as long as the file is ASCII.
     encoding: Option<String>,
     has_begun: bool,
+    /// Whether lines of UTF-8 have been seen, although another encoding is guessed.
+    is_mixed: bool,
     /// The end of the last chunk, which may be a part of a character.
     rest: Vec<u8>,
     /// Set if the encoding is a guess.
@@ -54,6 +56,13 @@ impl Decoder {
         let ((name, encoding), start) = (by_label(self.encoding())?, text.len());
         if !is_last {
             self.rest = bytes.split_off(whole_characters(&bytes, encoding));
+        }
+        let is_guessed = named.is_none() && encoding != UTF_8 && encoding.is_ascii_compatible();
+        if is_guessed
+            && !self.is_mixed
+            && let Some(question) = encoding::doubt_of_mixture(&bytes, name)
+        {
+            (self.is_mixed, self.question) = (true, Some(question));
         }
         let (mut decoder, mut unread) = (encoding.new_decoder_without_bom_handling(), bytes.as_slice());
         loop {

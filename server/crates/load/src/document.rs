@@ -23,6 +23,8 @@ pub(crate) struct Document<'a> {
     pub(crate) routing: Option<String>,
     /// The names of the members that are not stored.
     pub(crate) left_out: Vec<String>,
+    /// Whether it has a `_source` that is renamed, or merged with fields beside it.
+    pub(crate) is_reshaped: bool,
 }
 
 /// Parses an object that nothing follows.
@@ -64,6 +66,8 @@ impl<'a> Document<'a> {
         let inner = outer.get(SOURCE).and_then(|source| members(source.get()));
         let (has_source, mut document) = (inner.is_some(), Self::default());
         let is_hit = has_source || outer.contains_key(INDEX);
+        let is_data = |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());
+        let is_reshaped = outer.contains_key(SOURCE) && (!has_source || outer.keys().any(is_data));
         let beside = outer.into_iter().filter(|(name, _)| !has_source || (name != SOURCE && !OF_THE_SEARCH.contains(&name.as_str())));
         let (mut kept, inner) = (Members::new(), inner.into_iter().flatten().map(|member| (member, false)));
         for ((name, value), is_hit) in beside.map(|member| (member, is_hit)).chain(inner) {
@@ -77,7 +81,7 @@ impl<'a> Document<'a> {
         let stored_routing = fields.get("fields").filter(|_| has_source).map(|stored| &stored[ROUTING]);
         let routing = document.routing.or_else(|| stored_routing?.as_str().or(stored_routing?[0].as_str()).map(str::to_owned));
         let source = serde_json::to_string(&kept).map_err(|error| error.to_string())?;
-        Ok(Self { fields: object(&source)?, source: Cow::Owned(source), routing, ..document })
+        Ok(Self { fields: object(&source)?, source: Cow::Owned(source), routing, is_reshaped, ..document })
     }
 
     /// Returns the value of a field as an id.

@@ -179,6 +179,27 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
     Some((rivals[0].name, question))
 }
 
+/// Returns a question if bytes that are taken for the encoding `name` have lines of UTF-8, as joined files do.
+pub(crate) fn doubt_of_mixture(bytes: &[u8], name: &'static str) -> Option<Question> {
+    budget::spend(bytes.len() / 64);
+    let lines = || bytes.split(|byte| b"\r\n".contains(byte)).filter(|line| !line.is_ascii());
+    // A pair of capitals such as the Polish `ÓŁ` is valid UTF-8 by accident, but gives neither a Latin letter nor a word.
+    let is_telling = |line: &&str| {
+        line.contains(|letter| matches!(letter, '\u{a0}'..='\u{21b}' | '\u{1e00}'..))
+            || line.chars().filter(|letter| !letter.is_ascii()).count() > 2
+    };
+    let mut unicode = lines().filter_map(|line| std::str::from_utf8(line).ok()).filter(is_telling);
+    let cell = unicode.next()?.split(['\t', ',', ';', '"']).find(|cell| !cell.is_ascii())?;
+    // In other scripts such accidents are common, so that a few lines prove nothing.
+    let is_latin = LATIN.contains(&name) || RARE_LATIN.contains(&name) || name == LATIN_9;
+    let text = format!(
+        "it mixes encodings: {} is UTF-8, which {name} garbles, and UTF-8 refuses the rows in {name}; split the file to load both",
+        shown(cell)
+    );
+    (is_latin || 4 * (1 + unicode.count()) >= lines().count())
+        .then(|| Question::new(text, [("encoding", UTF_8.name()), ("encoding", name)]))
+}
+
 fn is_letter(letter: char) -> bool {
     letter.is_alphabetic() && !"µºª".contains(letter)
 }

@@ -56,6 +56,6 @@ fn document<'a>(columns: &IndexSet<String>, row: &str) -> Result<Document<'a>, S
     }
     let members: Vec<String> = columns.iter().zip(cells).map(|(name, cell)| format!("{}:{cell}", Value::from(name.as_str()))).collect();
     let text = format!("{{{}}}", members.join(","));
-    let Document { source, fields, id, routing, left_out } = Document::read(&text)?;
-    Ok(Document { source: source.into_owned().into(), fields, id, routing, left_out })
+    let Document { source, fields, id, routing, left_out, is_reshaped } = Document::read(&text)?;
+    Ok(Document { source: source.into_owned().into(), fields, id, routing, left_out, is_reshaped })
 }

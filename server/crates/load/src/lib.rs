@@ -45,6 +45,7 @@ mod reader;
 mod remarks;
 mod row_ids;
 mod sample;
+mod stray_quotes;
 mod survey;
 mod table;
 mod tally;

@@ -89,6 +89,7 @@ impl Plan {
             plan.warnings.extend(survey.reader.table.warning(&survey.name));
             plan.warnings.extend(survey.reader.table.units_warning(&survey.name));
             plan.warnings.extend(survey.reader.body.warning(&survey.name));
+            plan.warnings.extend(survey.reader.stray_quotes.warning(&survey.name));
             plan.warnings.extend(survey.reader.remarks.warning(&survey.name));
         }
         // An answer about the layout changes the columns, so nothing is asked about them before.
@@ -279,6 +280,13 @@ impl<'a> Planner<'a> {
             names.filter(|name| *name != ROUTING && (*name != ID || is_id_unused)).map(|name| shown(name)).collect();
         if !left_out.is_empty() && survey.reader.export.is_none() {
             self.warn(format!("{}: the metadata {} is left out", survey.name, left_out.join(", ")));
+        }
+        if let Some(line) = survey.reshaped_source {
+            self.warn(format!(
+                "{}: [_source] in line {line} cannot be stored under that name, so the members of an object join the fields beside it, \
+                 and any other value becomes [source_]; rename it in the file to keep it as it is",
+                survey.name
+            ));
         }
         let preview = conversion.preview(survey, self.options)?;
         self.plan.files.push(FilePlan {

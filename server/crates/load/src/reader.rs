@@ -9,6 +9,7 @@ use super::envelope::Records;
 use super::export::{self, ExportHeader};
 use super::remarks::Remarks;
 use super::sample::Head;
+use super::stray_quotes::StrayQuotes;
 use super::table::Table;
 use super::{Options, Question, bulk, delimiter, json, logs, shown, workbook};
 use serde::{Deserialize, Serialize};
@@ -77,6 +78,7 @@ pub(crate) struct Reader {
     format: Option<Format>,
     pub(crate) table: Table,
     pub(crate) body: Body,
+    pub(crate) stray_quotes: StrayQuotes,
     records: Records,
     pub(crate) export: Option<ExportHeader>,
     /// Set if the layout is a guess.
@@ -153,6 +155,9 @@ impl Reader {
                     text: row.trim_end_matches(['\r', '\n']),
                     content: if is_malformed { Err(malformed()) } else { content },
                 });
+            }
+            if format == Format::Csv && self.sheet.is_none() {
+                self.stray_quotes.check(row, line, self.table.delimiter(), self.table.columns.len());
             }
             let lines = if self.sheet.is_some() { 1 } else { csv::count_lines(row) };
             (rest, self.lines_read) = (after, self.lines_read.saturating_add(lines));

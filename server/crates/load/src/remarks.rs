@@ -14,6 +14,8 @@ pub(crate) struct Remarks {
     /// The formulas without a value, and the line and the column of the first.
     formulas: Count,
     first_formula: Option<(u64, u64)>,
+    /// Whether the formats of its numbers are unknown, as in XLS, XLSB and ODS.
+    pub(crate) lacks_formats: bool,
 }
 
 impl Remarks {

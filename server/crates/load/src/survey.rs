@@ -36,6 +36,8 @@ pub struct Survey {
     pub(crate) fields: IndexMap<String, Tally>,
     /// The metadata that JSON documents have had.
     pub(crate) metadata: BTreeSet<String>,
+    /// The first line with a `_source` that is not that of a search hit.
+    pub(crate) reshaped_source: Option<u64>,
     /// The first indices that the actions of a bulk file name.
     indices: BTreeSet<String>,
     content: Fingerprint,
@@ -142,6 +144,7 @@ impl Survey {
                 return;
             }
             Ok(Content::Document(document)) => {
+                self.reshaped_source = self.reshaped_source.or(document.is_reshaped.then_some(line));
                 self.metadata.extend(document.left_out.into_iter().chain(document.id.as_ref().map(|_| ID.to_owned())));
                 let (id, routing) = (document.id, document.routing);
                 self.keep(line, text, || Parts::Document { source: document.source.into_owned(), id, routing });

@@ -32,6 +32,8 @@ pub(crate) struct Tally {
     /// For each [`DecimalMark`].
     pub(crate) numbers: [Count; 2],
     pub(crate) has_fractions: [bool; 2],
+    /// Whether a cell shows that it may have a fraction, which `1234e56` does not although no `long` holds it.
+    pub(crate) has_written_fractions: bool,
     /// The numbers such as `1.234`, by the mark that they have.
     pub(crate) ambiguous: [Count; 2],
     /// Whether one of them is not whole if its mark is the decimal one, unlike `12.000`.
@@ -220,6 +222,8 @@ impl Tally {
         }
         if cell.contains(['e', 'E']) && cell.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             remember(&mut self.bare_exponent, cell, line);
+        } else {
+            self.has_written_fractions |= number.may_have_fraction;
         }
     }
 

@@ -34,12 +34,13 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
     // What a phone has cost is no phone number.
     let is_code = is_code && !(names::is_phone(name) && total(|tally| tally.prices) == values);
     let first = example(|tally| &tally.first);
+    let has_written_fractions = columns.iter().any(|column| column.tally.has_written_fractions);
     let code = match field_type {
         "long" | "double" => example(|tally| &tally.code)
             .or(example(|tally| &tally.section).filter(|_| !names::is_amount(name)))
             .or(first.filter(|_| !has_fractions && names::is_dialled(name) && columns.iter().any(|column| column.tally.has_dialling)))
             .or(example(|tally| &tally.rounded).filter(|_| names::is_identifier(name)))
-            .or(example(|tally| &tally.bare_exponent).filter(|_| !has_fractions))
+            .or(example(|tally| &tally.bare_exponent).filter(|_| !has_fractions || !has_written_fractions))
             .or(first.filter(|_| is_code && columns.iter().any(|column| column.tally.has_respellings))),
         "date" => {
             let is_said =
@@ -52,11 +53,15 @@ pub(crate) fn choose(name: &str, columns: &[Column<'_>]) -> (&'static str, Strin
     };
     let is_written = columns.iter().any(|column| !column.survey.reader.is_workbook());
     let last_zero = example(|tally| &tally.last_zero).filter(|_| field_type == "double" && is_written && !names::is_amount(name));
+    let lacks_formats = columns.iter().any(|column| column.survey.reader.remarks.lacks_formats);
     let note = match (code, example(|tally| &tally.missing_mark)) {
         (Some(code), _) if field_type == "date" => {
             return ("text", format!("{code} may be a version or a code; a date format makes it a date"));
         }
         (Some(code), _) => return ("text", format!("{code} may lose something as the type {field_type}")),
+        _ if field_type == "long" && lacks_formats && (is_code || names::is_identifier(name)) => {
+            "leading zeros that only the format of a cell shows are lost; save the workbook as XLSX to keep them".to_owned()
+        }
         // The server takes an empty string of JSON for `false`, and for no address.
         (_, None) if matches!(field_type, "ip" | "boolean") && total(|tally| tally.missing) > 0 => return ("text", String::new()),
         (_, Some(mark)) => format!("{} without a value left out, such as {mark}", cells(total(|tally| tally.missing))),

@@ -128,6 +128,7 @@ fn damaged(error: impl std::fmt::Display) -> Error {
 impl Cells {
     /// Reads cell by cell where the library can: a range takes memory for the empty cells too.
     fn read(&mut self, workbook: &mut Sheets<Metered<'_>>, name: &str) -> Result<()> {
+        self.remarks.lacks_formats = !matches!(workbook, Sheets::Xlsx(_));
         match workbook {
             Sheets::Xlsx(workbook) => {
                 let mut reader = workbook.worksheet_cells_reader(name).map_err(damaged)?;
@@ -208,7 +209,7 @@ impl Cells {
     /// Returns the text of a number, and notes what its format says beyond that.
     fn add_number(&mut self, position: (u32, u32), number: f64, format: &str) -> String {
         let section = CellFormat::of(format, number);
-        if let Some(code) = section.code(number) {
+        if let Some(code) = section.code(number).or_else(|| section.dotted_code(number)) {
             // The point of the code `123.456` begins no fraction.
             if !numbers::is_digits(&code) {
                 self.remarks.add_text(position, &code);

@@ -2,6 +2,7 @@
 
 mod cases;
 mod exports;
+mod misreadings;
 mod other_workbooks;
 mod round_trip;
 mod times;

@@ -1,0 +1,44 @@
+//! Files that are valid in one reading, but were meant in another.
+
+use super::*;
+
+#[test]
+fn quotes_that_join_rows_get_a_warning() {
+    for (file, is_doubtful) in [
+        ("name,city,qty\nAnn,Leeds,1\nBob,\",2\nCarl,\",3\nDan,York,4\n", true),
+        ("name\tcity\tqty\nAnn\tLeeds\t1\nBob\t\"Hello\t2\nCarl\t27\"\t3\nDan\tYork\t4\n", true),
+        ("name,city,qty\nAnn,Leeds,1\nBob,\"Hull,\nEngland\",2\nDan,York,4\n", false),
+    ] {
+        let warnings = load_with(file, "--header-line 1").unwrap()["warnings"].to_string();
+        assert_eq!(warnings.contains("from line 3 to 4"), is_doubtful, "{file:?}: {warnings}");
+    }
+}
+
+#[test]
+fn lines_of_utf_8_among_those_of_another_encoding_get_a_question() {
+    let western = encoding_rs::WINDOWS_1252.encode("Müller,Zürich,3\nSchäfer,Lübeck,4\nGroß,Düren,5\n").0;
+    let (header, unicode) = ("name,city,n\n".as_bytes(), "Zoë,Köln,1\n".as_bytes());
+    for file in [[header, unicode, &western[..]].concat(), [header, &western[..], unicode].concat()] {
+        assert!(load(&file).unwrap_err().contains("[Zoë] is UTF-8"));
+        let found = load_with(&file, "--encoding UTF-8 --header-line 1 --all-rows").unwrap();
+        assert_eq!(found["documents"], json!([{"name": "Zoë", "city": "Köln", "n": 1}]));
+    }
+}
+
+#[test]
+fn a_bare_exponent_is_a_number_only_beside_fractions() {
+    for (other, expected) in [("7654321", "text"), ("0.5", "double")] {
+        assert_eq!(load_with(format!("n,commit\na,1234e56\nb,{other}"), "--header-line 1").unwrap()["types"][1], expected);
+    }
+}
+
+#[test]
+fn a_source_that_is_not_that_of_a_hit_gets_a_warning() {
+    for (file, is_reshaped) in [
+        (r#"{"_source":"web","title":"x"}"#, true),
+        (r#"{"_source":{"name":"feed"},"title":"x"}"#, true),
+        (r#"{"_id":"1","_source":{"name":"feed"},"sort":[1]}"#, false),
+    ] {
+        assert_eq!(load(file).unwrap()["warnings"].to_string().contains("[_source] in line 1"), is_reshaped, "{file}");
+    }
+}
