@@ -40,6 +40,9 @@ const REOPEN_AFTER_FAILURE: Duration = Duration::from_secs(5);
 /// How often a patient connection repeats a request, and its first and longest pause.
 const PATIENT_RETRIES: u32 = 6;
 const PATIENT_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+/// The same for any other connection, after a 429.
+const BRIEF_RETRIES: u32 = 3;
+const BRIEF_PAUSES: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(100));
 /// The maximum number of characters of a refusal that are passed on.
 const REASON_CHARS_MAX: usize = 500;
 /// All but the unreserved characters of RFC 3986.
@@ -293,8 +296,24 @@ impl Connection {
         self.send_unguarded(method, target, body).await
     }
 
+    /// Repeats a `GET`, and any request of a guarded connection, that is rejected with 429. A step of many requests would otherwise
+    /// begin again at each, and never end on a busy server.
     #[tandem_common::boxed]
     async fn send_unguarded(&self, method: Method, target: &str, body: Body) -> Result<Reply> {
+        let repeats = self.1 == 0 && (method == Method::GET || self.2.is_some());
+        let mut retries = 0..if repeats { BRIEF_RETRIES } else { 0 };
+        let attempt = || async {
+            match self.send_once(method.clone(), target, body.clone()).await {
+                Ok(reply) if reply.status == 429 => Err(reply),
+                outcome => Ok(outcome),
+            }
+        };
+        let backoff = Backoff::new(BRIEF_PAUSES.0, BRIEF_PAUSES.1, BRIEF_PAUSES.0);
+        retry(backoff, attempt, |_: &Reply| retries.next().is_some()).await.unwrap_or_else(Ok)
+    }
+
+    #[tandem_common::boxed]
+    async fn send_once(&self, method: Method, target: &str, body: Body) -> Result<Reply> {
         let open = self.open().await?;
         let mut untried = open.clients.len();
         loop {

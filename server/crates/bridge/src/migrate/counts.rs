@@ -26,8 +26,8 @@ const PARAMETERS: [&str; 3] = ["&search_pipeline=_none&preference=_primary", "&s
 pub(super) struct Group {
     /// Their names here.
     pub(super) names: Vec<String>,
-    targets: BTreeSet<String>,
-    is_stream: bool,
+    pub(super) targets: BTreeSet<String>,
+    pub(super) is_stream: bool,
 }
 
 /// The groups, by the name of their index or data stream.

@@ -76,7 +76,7 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
     let old = survey::take(work).await?;
     let held = follow_all(work, &old).await?;
     for name in work.names() {
-        // This phase has no timeout.
+        // Waiting would not mend this.
         if old.get(&name).is_some_and(OldIndex::is_closed) {
             return Err(failed(format!("[{name}] is closed in the old cluster, so its last writes cannot be read; open it, or skip it")));
         }
@@ -84,7 +84,8 @@ pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
         let shards = follower::known_progress(work.services, &work.context, &name).await?;
         if let Some(shard) = shards.iter().find(|shard| shard.is_copying || shard.write_lag_millis > LAG_MAX_MILLIS) {
             let why = shard.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
-            return Ok(Attempt::Waiting(format!("[{name}] is still being copied{why}")));
+            let reason = format!("[{name}] is still being copied{why}");
+            return if shard.is_copying || why.is_empty() { Ok(Attempt::Waiting(reason)) } else { Err(Error::Timeout { reason }) };
         }
     }
     if let Some(detail) = held {

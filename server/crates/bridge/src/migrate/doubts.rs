@@ -2,8 +2,9 @@
 //!
 //! An old index is cleared if it has not changed since the cut-over, or if its push has caught up and has found no other writer. A push
 //! that cannot count needs a fence that was never found open instead. What takes no writes meanwhile must also have as many documents.
+//! A data stream has to rest for that, and must not have taken more operations there than here.
 
-use super::counts;
+use super::counts::{self, Group};
 use super::cutover::for_each;
 use super::only_blocked;
 use super::phases::Work;
@@ -14,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::Result;
 use tandem_following::drain::Drain;
-use tandem_state::migration::Ledger;
+use tandem_state::migration::{Ledger, WriteMark};
 use tandem_state::push::Push;
 use tandem_state::{IndexMetadata, IndexState};
 
@@ -140,11 +141,13 @@ async fn watch(work: &Work<'_>, mut targets: BTreeMap<String, String>) -> Result
     }
 }
 
-/// Returns the differences in the numbers of documents, for what has taken no write while it was counted.
+/// Returns the differences in the numbers of documents, for what has taken no write while it was counted, and the data streams that
+/// are not cleared.
 #[tandem_common::boxed]
 async fn count_quiet(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
     let mut groups = counts::groups(work, old);
     let names: Vec<String> = groups.values().flat_map(|group| group.names.iter().cloned()).collect();
+    let streams: Vec<String> = groups.iter().filter(|(_, group)| group.is_stream).map(|(name, _)| name.clone()).collect();
     let before = progress(work, names.clone()).await?;
     let has_rested = |name: &String, after: &Progress| {
         before
@@ -153,10 +156,42 @@ async fn count_quiet(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
             .is_some_and(|(before, after)| before.iter().zip(after).all(|(one, other)| is_quiet(one, other)))
     };
     groups.retain(|_, group| group.names.iter().all(|name| has_rested(name, &before)));
-    let mut differences = counts::differences(work, &groups).await?;
+    let mut differences: BTreeMap<String, String> = counts::differences(work, &groups).await?.into_iter().collect();
+    let backing: BTreeSet<String> =
+        groups.values().filter(|group| group.is_stream).flat_map(|group| group.targets.iter().cloned()).collect();
+    let marks = only_blocked::marks(&work.connection, &backing).await?;
     let after = progress(work, names).await?;
-    differences.retain(|(group, _)| groups[group].names.iter().all(|name| has_rested(name, &after)));
-    Ok(differences.into_iter().map(|(_, difference)| difference).collect())
+    groups.retain(|_, group| group.names.iter().all(|name| has_rested(name, &after)));
+    differences.retain(|group, _| groups.contains_key(group));
+    for name in streams {
+        let doubt = match groups.get(&name).and_then(|group| foreign_operations(work, group, &marks, &after)) {
+            Some(..=0) => continue,
+            Some(count) => format!("the data stream [{name}] has taken [{count}] more writes in the old cluster than were pushed"),
+            None => format!("the data stream [{name}] was not counted, for which its writers have to pause for a moment"),
+        };
+        differences.entry(name).or_insert(doubt);
+    }
+    Ok(differences.into_values().collect())
+}
+
+/// Returns how many more operations a resting data stream has taken there since the cut-over than its pushes have sent, unless an index
+/// has not answered. An update leaves the number of documents as it is, but not this one.
+fn foreign_operations(work: &Work<'_>, stream: &Group, marks: &BTreeMap<String, WriteMark>, sent: &Progress) -> Option<i64> {
+    // Release 0.10 has left no marks to count from.
+    let Some(at_cutover) = &work.migration.ledger.cutover_marks else { return Some(0) };
+    let operations = |mark: &WriteMark| mark.max_seq_nos.iter().map(|(_, max_seq_no)| max_seq_no + 1).sum::<i64>();
+    let (state, mut count) = (work.services.cluster.state(), 0_i64);
+    for target in &stream.targets {
+        let now = marks.get(target)?;
+        count += operations(now) - at_cutover.values().find(|then| then.uuid == now.uuid).map_or(0, operations);
+    }
+    for name in &stream.names {
+        let found = state.pushes.get(&state.index(name).ok()?.uuid)?;
+        for (start, shard) in found.starts.iter().zip(sent.get(name)?) {
+            count -= shard.position.next - start.snapshot.unwrap_or(start.next);
+        }
+    }
+    Some(count)
 }
 
 #[cfg(test)]

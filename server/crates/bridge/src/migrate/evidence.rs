@@ -2,21 +2,50 @@
 
 use super::cutover::{self, for_each};
 use super::inventory;
-use super::phases::{Attempt, Work, failed};
+use super::phases::{Attempt, Work, failed, is_lasting};
 use super::plan::Item;
 use crate::follower::{self, Depth};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::units::format_time;
 use tandem_common::{IndexUuid, Result, feature_level};
 use tandem_following::verify::Difference;
+
+/// How long the attempts may fail under the shortest `drain_timeout`.
+const FAILING_MIN: Duration = Duration::from_secs(5);
+
+/// By connection, the beginning of a cut-over, and since when all its attempts have failed.
+#[derive(Default)]
+struct Failing(Mutex<BTreeMap<String, (i64, Instant)>>);
 
 /// The copies that were found equal, each with the beginning of that cut-over. All of them may take longer than one attempt.
 #[derive(Default)]
 struct Verified(Mutex<BTreeMap<IndexUuid, i64>>);
 
-/// As [`cutover::catch_up`], but it is done only when every copy is verified and no data stream lacks an index.
+/// Waits for a copy as long as that takes, but gives up when every attempt has failed for the `drain_timeout`.
 #[tandem_common::boxed]
 pub(super) async fn catch_up(work: &mut Work<'_>) -> Result<Attempt> {
+    let attempted = catch_up_and_verify(work).await;
+    let (failing, alias, began) = (&work.services.memory::<Failing>().0, work.connection.alias(), work.migration.since_millis);
+    let earlier = failing.lock().remove(alias);
+    let error = match attempted {
+        Err(error) if !is_lasting(&error) => error,
+        other => return other,
+    };
+    let since = earlier.filter(|(cutover, _)| *cutover == began).map_or_else(clock::now, |(_, since)| since);
+    let limit = work.migration.drain_timeout;
+    if since.elapsed() >= limit.max(FAILING_MIN) {
+        return Err(failed(format!("[drain_timeout] of [{}] has passed: {error}", format_time(limit))));
+    }
+    failing.lock().insert(alias.to_owned(), (began, since));
+    Err(error)
+}
+
+/// As [`cutover::catch_up`], but it is done only when every copy is verified and no data stream lacks an index.
+#[tandem_common::boxed]
+async fn catch_up_and_verify(work: &mut Work<'_>) -> Result<Attempt> {
     let attempt = cutover::catch_up(work).await?;
     if !matches!(attempt, Attempt::Done(_)) {
         return Ok(attempt);

@@ -323,7 +323,7 @@ pub(crate) async fn end_history(services: &CcrServices, context: &Context, index
     change(services, context, &index.uuid, Some(push.epoch), Some(ended)).await
 }
 
-/// Resumes a push. What others have written to the target until now is accepted.
+/// Resumes a push. What others have written to the target until now is accepted only if it was paused for that, and so has said it.
 ///
 /// # Errors
 /// The index has no push, or it runs or has lost its history; the target is gone or does not answer.
@@ -342,7 +342,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str) -> Re
     connection.verify().await?;
     let max_seq_nos = target::max_seq_nos(&connection, &push.target, &push.target_uuid).await?;
     let mut push = Push::clone(&push);
-    if !push.offsets.is_empty() {
+    if !push.offsets.is_empty() && other_writers::found(&push).is_some() {
         let positions: Vec<FeedPosition> = progress(services, context, &index, &push).await?.iter().map(|shard| shard.position).collect();
         push.offsets = offsets(&max_seq_nos, &positions)?;
     }
