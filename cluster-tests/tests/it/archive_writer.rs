@@ -271,6 +271,12 @@ fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_las
     assert_eq!(node.must(200, "DELETE", ARCHIVE, None)["complete"], true);
     assert_eq!(count(&folder.marks(&timeline), "orders"), 20);
     node.must(400, "POST", &format!("{ARCHIVE}/_flush"), None);
+
+    node.must(200, "PUT", ARCHIVE, Some(&json!({})));
+    eventually(LIMIT, "the archive goes on", || flush(&node));
+    write(&node, "orders", 20..30);
+    node.must(200, "PUT", ARCHIVE, Some(&json!({"new_timeline": true})));
+    assert_eq!(count(&folder.marks(&timeline), "orders"), 30);
 }
 
 #[test]

@@ -12,7 +12,7 @@ use tandem_common::units::format_time;
 use tandem_common::{Context, Error, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
-use tandem_state::archive::KeyText;
+use tandem_state::archive::{ArchiveConfig, KeyText};
 use tandem_state::command::Command;
 use tandem_state::command::archive::{ArchiveCommand, StartArchive};
 
@@ -94,6 +94,11 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
         other_key_ids.extend(shelf.describe().await.ok().map(|timeline| timeline.key_id).filter(|id| *id != key.id()));
     }
     if !request.dry_run {
+        let ends_timeline = |config: &ArchiveConfig| config.repository != settings.repository || config.key != settings.key;
+        if state.archive.config.as_ref().is_some_and(|config| request.new_timeline || ends_timeline(config)) {
+            // The start goes on whatever the outcome: it may be the way out of a damaged timeline.
+            flush_if_on(services, context).await?;
+        }
         submit(services, context, ArchiveCommand::Start(settings.clone())).await?;
     }
     Ok(Started { settings, key_id: key.id(), made_key: is_made.then(|| key.text()), timelines: shelves.len(), other_key_ids })

@@ -88,6 +88,7 @@ impl Survey {
             }
         }
         survey.lines.sort_by_key(|line| line.record.began_millis);
+        survey.end_replaced();
         let mut contested = BTreeSet::new();
         for line in &survey.lines {
             let Some((parent, extent, Succession::Failover | Succession::Copy)) = survey.parent(line) else { continue };
@@ -98,6 +99,15 @@ impl Survey {
             }
         }
         Ok(Survey { contested, ..survey })
+    }
+
+    /// Ends each timeline that has had no mark since its own cluster began another.
+    fn end_replaced(&mut self) {
+        let beginnings: Vec<_> = self.lines.iter().map(|line| (line.record.cluster_uuid.clone(), line.record.began_millis)).collect();
+        for line in &mut self.lines {
+            let newest_millis = line.extent.map_or(i64::MAX, |extent| extent.newest.at_millis);
+            line.is_live &= !beginnings.iter().any(|(uuid, began)| *uuid == line.record.cluster_uuid && *began > newest_millis);
+        }
     }
 
     /// Looks up a timeline.
@@ -300,6 +310,17 @@ mod tests {
         survey
             .choose(minute.map(|minute| minute * MINUTE), own)
             .map_or_else(|error| error.status().to_string(), |line| line.record.id.clone())
+    }
+
+    #[test]
+    fn a_timeline_ends_when_its_own_cluster_begins_another() {
+        for (cluster, began, is_live) in [("", NOW + 1, false), ("", NOW - 1, true), ("other", NOW + 1, true)] {
+            let mut next = line("b", None, began, 0);
+            next.record.cluster_uuid = cluster.into();
+            let mut survey = Survey { lines: vec![line("a", None, 1, NOW), next], ..Survey::default() };
+            survey.end_replaced();
+            assert_eq!(survey.lines[0].is_live, is_live, "{cluster} {began}");
+        }
     }
 
     #[test]

@@ -38,6 +38,7 @@ impl Check {
         } else {
             page.toned(Tone::Bad, &format!("The check has failed: {}", text(&report["problem"])));
             page.line(&format!("If an object is damaged or missing: {}", api.command("archive start REPOSITORY --new-timeline")));
+            page.line("If that is refused, the repository itself is damaged: register an empty one, and start the archive there.");
         }
         output.print(&report, &page);
         Ok(trouble_if(!has_passed))

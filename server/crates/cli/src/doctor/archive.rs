@@ -47,7 +47,9 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     let unchecked = last["at_millis"].as_i64().or_else(|| status["timeline_began_millis"].as_i64()).map_or(0, age);
     if let Some(problem) = last["problem"].as_str() {
         report.add(Problem, "archive_check_failed", format!("the last check of the archive has failed: {problem}"));
-        report.advise("If an object is damaged or missing, store every shard anew. Then check again.");
+        report.advise(
+            "If an object is damaged or missing, store every shard anew; in another repository, if this one refuses. Then check again.",
+        );
         report.command(&format!("{start} --new-timeline")).command("archive check");
     } else if unchecked > age_max.saturating_add(CHECK_GRACE_MILLIS) {
         report.add(Warning, "archive_unchecked", format!("the archive has not been checked for {}", millis(unchecked)));
