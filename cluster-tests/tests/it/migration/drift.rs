@@ -117,6 +117,17 @@ fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+fn a_resume_does_not_accept_a_write_that_got_in_during_the_pause() {
+    let (old, node) = moved("", one_index);
+    node.must(200, "POST", "/_plugins/_replication/a/_push/_pause", None);
+    old.node.must(200, "PUT", "/a/_doc/1?pipeline=_none&wait_for_active_shards=1", Some(&json!({"n": 0})));
+    write(&node, "a", 30..31, "second");
+    node.must(200, "POST", "/_plugins/_replication/a/_push/_resume", None);
+    assert!(migrate(&node, 1, &["finish", "--yes"]).contains("another client"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn finish_finds_a_write_that_no_push_counts() {
     let (old, node) = super::copied("", one_index);
     migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
