@@ -1,4 +1,4 @@
-//! Looks for evidence that the old cluster has no write that this one lacks, while writes go on here.
+//! Looks for evidence that the old cluster has no write that this one lacks, without blocking writes here.
 //!
 //! An old index is cleared if it has not changed since the cut-over, or if its push has caught up and has found no other writer. A push
 //! that cannot count needs a fence that was never found open instead. What takes no writes meanwhile must also have as many documents.
@@ -10,13 +10,14 @@ use super::only_blocked;
 use super::phases::Work;
 use super::survey::{OldIndex, Survey, counterpart};
 use super::way_back::present;
-use crate::push::{self, ShardPush, other_writers};
+use crate::push::{self, CountDocuments, ShardPush, other_writers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::Result;
+use tandem_following::changes::ask_primaries;
 use tandem_following::drain::Drain;
 use tandem_state::migration::{Ledger, WriteMark};
-use tandem_state::push::Push;
+use tandem_state::push::{FeedPosition, Push};
 use tandem_state::{IndexMetadata, IndexState};
 
 /// How long the pushes have to catch up.
@@ -160,13 +161,23 @@ async fn count_quiet(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
     let backing: BTreeSet<String> =
         groups.values().filter(|group| group.is_stream).flat_map(|group| group.targets.iter().cloned()).collect();
     let marks = only_blocked::marks(&work.connection, &backing).await?;
+    let (state, mut live) = (work.services.cluster.state(), BTreeMap::new());
+    let backing_here: Vec<String> = groups.values().filter(|group| group.is_stream).flat_map(|group| group.names.iter().cloned()).collect();
+    for name in backing_here {
+        let documents: Vec<u64> = ask_primaries(work.services, &work.context, state.index(&name)?, CountDocuments).await?;
+        live.insert(name, documents);
+    }
     let after = progress(work, names).await?;
     groups.retain(|_, group| group.names.iter().all(|name| has_rested(name, &after)));
     differences.retain(|group, _| groups.contains_key(group));
     for name in streams {
-        let doubt = match groups.get(&name).and_then(|group| foreign_operations(work, group, &marks, &after)) {
-            Some(..=0) => continue,
-            Some(count) => format!("the data stream [{name}] has taken [{count}] more writes in the old cluster than were pushed"),
+        let doubt = match groups.get(&name).and_then(|group| foreign_operations(work, group, &marks, &after, &live)) {
+            Some(0) => continue,
+            Some(count) => format!(
+                "the writes of the data stream [{name}] in the old cluster differ by [{count}] from those known to be pushed, which a \
+                 delete that the push has repeated or a document that was deleted here can cause too: compare its documents in both \
+                 clusters, repeat here what is missing, and then use [force], because the difference stays"
+            ),
             None => format!("the data stream [{name}] was not counted, for which its writers have to pause for a moment"),
         };
         differences.entry(name).or_insert(doubt);
@@ -174,9 +185,16 @@ async fn count_quiet(work: &Work<'_>, old: &Survey) -> Result<Vec<String>> {
     Ok(differences.into_values().collect())
 }
 
-/// Returns how many more operations a resting data stream has taken there since the cut-over than its pushes have sent, unless an index
-/// has not answered. An update leaves the number of documents as it is, but not this one.
-fn foreign_operations(work: &Work<'_>, stream: &Group, marks: &BTreeMap<String, WriteMark>, sent: &Progress) -> Option<i64> {
+/// Returns how many more operations a resting data stream has taken there since the cut-over than its pushes are known to have sent,
+/// unless an index has not answered. An update leaves the number of documents as it is, but not this one. Below 0, the count is no
+/// evidence. `live` has the numbers of documents here, by index and shard.
+fn foreign_operations(
+    work: &Work<'_>,
+    stream: &Group,
+    marks: &BTreeMap<String, WriteMark>,
+    sent: &Progress,
+    live: &BTreeMap<String, Vec<u64>>,
+) -> Option<i64> {
     // Release 0.10 has left no marks to count from.
     let Some(at_cutover) = &work.migration.ledger.cutover_marks else { return Some(0) };
     let operations = |mark: &WriteMark| mark.max_seq_nos.iter().map(|(_, max_seq_no)| max_seq_no + 1).sum::<i64>();
@@ -187,17 +205,30 @@ fn foreign_operations(work: &Work<'_>, stream: &Group, marks: &BTreeMap<String, 
     }
     for name in &stream.names {
         let found = state.pushes.get(&state.index(name).ok()?.uuid)?;
-        for (start, shard) in found.starts.iter().zip(sent.get(name)?) {
-            count -= shard.position.next - start.snapshot.unwrap_or(start.next);
+        for ((start, shard), documents) in found.starts.iter().zip(sent.get(name)?).zip(live.get(name)?) {
+            count -= sent_at_least(*start, shard.position.next, *documents);
         }
     }
     Some(count)
 }
 
+/// Returns how many operations a push that has caught up at `next` has surely sent. A snapshot leaves out what was deleted, and its size
+/// is not kept, but each of the shard's live `documents` was sent. Pure.
+fn sent_at_least(start: FeedPosition, next: i64, documents: u64) -> i64 {
+    let since = next - start.next;
+    if start.snapshot.is_some() { since.max(i64::try_from(documents).unwrap_or(0)) } else { since }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_state::push::FeedPosition;
+
+    #[test]
+    fn what_a_snapshot_has_left_out_does_not_count_as_sent() {
+        for (snapshot, next, documents, expected) in [(None, 9, 9, 2), (Some(0), 9, 9, 9), (Some(0), 7, 3, 3), (Some(0), 12, 2, 5)] {
+            assert_eq!(sent_at_least(FeedPosition { next: 7, snapshot, ..FeedPosition::default() }, next, documents), expected);
+        }
+    }
 
     #[test]
     fn a_busy_push_has_counted_once_it_has_moved_after_it_has_caught_up() {
