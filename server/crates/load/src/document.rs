@@ -68,6 +68,10 @@ impl<'a> Document<'a> {
         let is_hit = has_source || outer.contains_key(INDEX);
         let is_data = |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());
         let is_reshaped = outer.contains_key(SOURCE) && (!has_source || outer.keys().any(is_data));
+        let has_values = |name: &&str| {
+            has_source && fields.get(*name).and_then(Value::as_object).is_some_and(|values| values.keys().any(|key| key != ROUTING))
+        };
+        document.left_out.extend(["fields", "highlight", "inner_hits"].into_iter().filter(has_values).map(str::to_owned));
         let beside = outer.into_iter().filter(|(name, _)| !has_source || (name != SOURCE && !OF_THE_SEARCH.contains(&name.as_str())));
         let (mut kept, inner) = (Members::new(), inner.into_iter().flatten().map(|member| (member, false)));
         for ((name, value), is_hit) in beside.map(|member| (member, is_hit)).chain(inner) {

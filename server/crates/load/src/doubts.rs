@@ -44,6 +44,7 @@ fn of_numbers(column: &Column<'_>, field_type: &str) -> Option<Question> {
             "which may be a year and a month",
         ),
         (&tally.open_range, is_whole || !is_money, "which may be a range, a grade or a negative number"),
+        (&tally.first, tally.dialling_codes == tally.values && !is_money, "whose plus may count, as in a dialling code"),
         (&tally.first, is_whole && tally.bracketed == tally.values, "which may be a label or a negative number"),
     ];
     let reason = reasons.into_iter().find_map(|(example, applies, why)| Some((example.as_ref().filter(|_| applies)?, why)));
@@ -63,6 +64,9 @@ fn of_dates(column: &Column<'_>) -> Option<Question> {
     if !is_said && tally.ratios == tally.values && !tally.has_varied_dates() {
         let choices = tally.fitting_orders().into_iter().map(Order::format).map(|format| ("date-format", format!("{name}={format}")));
         return Some(column.question(&format!("{}, which may be a date, a ratio or a code", tally.first.as_ref()?), choices));
+    }
+    if !is_said && tally.calendar_versions == tally.values {
+        return Some(column.question(&format!("{}, which may be a version", tally.first.as_ref()?), [("type", format!("{name}=date"))]));
     }
     let order = match column.order() {
         Ok(order) => order,

@@ -101,6 +101,13 @@ impl Attempt {
         self.has_words && ALPHABETS.iter().any(is_usual)
     }
 
+    /// Returns a question if the cells are no words, as when the file has a code page that is not supported.
+    fn doubt(&self) -> Option<Question> {
+        let cell = self.cells.iter().find(|cell| !self.has_words && is_odd(cell))?;
+        let text = format!("its encoding is not certain: a cell is {} in {}; if that is wrong, save it as UTF-8", shown(cell), self.name);
+        Some(Question::new(text, [("encoding", self.name)]))
+    }
+
     /// No other encoding gives three kana in a row by accident.
     fn is_japanese(&self) -> bool {
         let has_kana = |cell: &String| cell.split(|letter| !('ぁ'..='ー').contains(&letter)).any(|run| run.chars().count() > 2);
@@ -176,7 +183,7 @@ pub(crate) fn guess(bytes: &[u8]) -> Option<(&'static str, Option<Question>)> {
         let text = format!("its encoding is not certain: a cell is {}", readings.join(", and "));
         Question::new(text, rivals.iter().map(|rival| ("encoding", rival.name)))
     });
-    Some((rivals[0].name, question))
+    Some((rivals[0].name, question.or_else(|| rivals[0].doubt())))
 }
 
 /// Returns a question if bytes that are taken for the encoding `name` have lines of UTF-8, as joined files do.
@@ -223,6 +230,8 @@ fn is_odd(cell: &str) -> bool {
             '’' | '‘' | '´' | '–' | '—' | '…' | '·' | '°' | 'µ' | 'º' | 'ª' | '×' | '\u{a0}' | '\u{ad}' => false,
             '“' | '”' | '„' | '«' | '»' | '•' | '²' | '§' | '€' => before.is_some() && after.is_some(),
             '®' | '™' | '©' => after.is_some(),
+            // Unicode counts this accent as a letter.
+            'ˆ' => true,
             '¿' | '¡' => before.is_some(),
             '³' => after.is_some() || before.is_some_and(|unit| unit != 'm'),
             '£' => {

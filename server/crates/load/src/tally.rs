@@ -75,6 +75,10 @@ pub(crate) struct Tally {
     /// The dates that may be versions or codes, and those with dots.
     pub(crate) doubtful_dates: Count,
     pub(crate) dotted_dates: Count,
+    /// The dates such as `2024.03.05`, which builds are named after.
+    pub(crate) calendar_versions: Count,
+    /// The numbers such as `+44`.
+    pub(crate) dialling_codes: Count,
     /// The dates such as `10/20/30` without a time.
     pub(crate) ratios: Count,
     /// For each place of such dates, with a time too, a bit for each number that occurs there, modulo 32.
@@ -179,6 +183,7 @@ impl Tally {
         self.has_signs |= !numbers::is_digits(whole) || !numbers::is_digits(fraction);
         self.has_measures |= fraction.len() > 2 || self.has_signs;
         self.has_dialling |= cell.starts_with('+') || cell.contains(' ');
+        self.dialling_codes += u64::from(cell.strip_prefix('+').is_some_and(numbers::is_digits));
         self.first_decimals |= fraction.chars().next().and_then(|digit| digit.to_digit(10)).map_or(0, |digit| 1 << digit);
         self.has_ungrouped |= cell.len() > 3 && numbers::is_digits(cell);
         let has_cents = cell.split_once(['.', ',']).is_some_and(|(units, cents)| units.len() < 5 && cents.len() == 2);
@@ -291,6 +296,7 @@ impl Tally {
             self.add_short_year(&spelling, text, line);
             self.doubtful_dates += u64::from(spelling.may_be_code);
             self.dotted_dates += u64::from(spelling.has_dots);
+            self.calendar_versions += u64::from(text.len() == 10 && text.find('.') == Some(4));
             self.ratios += u64::from(spelling.may_be_ratio());
             for (seen, part) in self.slashed.iter_mut().zip(spelling.slashed.into_iter().flatten()) {
                 *seen |= 1_u32 << (part.unsigned_abs() % 32);

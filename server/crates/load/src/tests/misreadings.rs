@@ -7,6 +7,7 @@ fn quotes_that_join_rows_get_a_warning() {
     for (file, is_doubtful) in [
         ("name,city,qty\nAnn,Leeds,1\nBob,\",2\nCarl,\",3\nDan,York,4\n", true),
         ("name\tcity\tqty\nAnn\tLeeds\t1\nBob\t\"Hello\t2\nCarl\t27\"\t3\nDan\tYork\t4\n", true),
+        ("name,city,qty,note\nAnn,Leeds,1,new\nBob,\",2\nCarl,\",3\nDan,York,4\n", true),
         ("name,city,qty\nAnn,Leeds,1\nBob,\"Hull,\nEngland\",2\nDan,York,4\n", false),
     ] {
         let warnings = load_with(file, "--header-line 1").unwrap()["warnings"].to_string();
@@ -40,5 +41,22 @@ fn a_source_that_is_not_that_of_a_hit_gets_a_warning() {
         (r#"{"_id":"1","_source":{"name":"feed"},"sort":[1]}"#, false),
     ] {
         assert_eq!(load(file).unwrap()["warnings"].to_string().contains("[_source] in line 1"), is_reshaped, "{file}");
+    }
+}
+
+#[test]
+fn cells_that_are_words_in_no_encoding_get_a_question() {
+    assert!(load(b"name,city,n\nJan,\x9d\xa2d\xab,1\nEwa,Pozna\xe4,2\n").unwrap_err().contains("--encoding"));
+}
+
+#[test]
+fn what_a_value_or_a_hit_would_lose_gets_a_warning() {
+    for (file, warning) in [
+        (r#"{"build":"2024.03.05"}"#, "may be a version"),
+        ("name,ext\na,+44\nb,+1\nc,+353\n", "whose plus may count"),
+        (r#"{"_id":"1","_source":{"a":1},"fields":{"b":[77]}}"#, "[fields] is left out"),
+    ] {
+        let warnings = load(file).unwrap()["warnings"].to_string();
+        assert!(warnings.contains(warning), "{file}: {warnings}");
     }
 }
