@@ -6,6 +6,8 @@
 use super::cursor::{Batch, Cursor};
 use super::limits::Limits;
 use super::sides::{Hit, Leader, Range};
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result};
 
 /// The source bytes that a page is meant to have at most.
@@ -20,6 +22,8 @@ const UNPROBED_MAX: usize = 16;
 const SCOUTED_ONE_IN: usize = 8;
 /// The most numbers that count as what a shard usually takes between two rounds.
 const USUAL_MAX: i64 = 1_000;
+/// After a longer time without a read, the new documents are a backlog, and no steady writes.
+const STEADY_GAP_MAX: Duration = Duration::from_secs(5);
 /// How many requests must succeed after a refusal before they grow again.
 const PATIENCE: u32 = 32;
 
@@ -57,27 +61,32 @@ pub(super) struct Pager {
     size: Size,
     /// Whether the last page was full of documents that share one number, as in a shrunk index. No smaller page gets past it.
     is_stuck: bool,
-    /// How many new numbers the last read covered, if it reached the newest. Steady writes need no probe.
-    usual: i64,
+    /// How many new numbers each of the last two reads covered, or 0 if it did not reach the newest. Steady writes need no probe.
+    widths: [i64; 2],
+    read_at: Instant,
 }
 
 impl Pager {
     pub(super) fn new(limits: Limits) -> Self {
-        Self { size: Size::new(limits.page_first), is_stuck: false, usual: 0 }
+        Self { size: Size::new(limits.page_first), is_stuck: false, widths: [0; 2], read_at: clock::now() }
     }
 
     /// Reads the next documents that the cursor has not seen.
     pub(super) async fn read(&mut self, leader: &impl Leader, node: Option<&str>, cursor: &mut Cursor, max_seq_no: i64) -> Result<Batch> {
         let ranges = cursor.unseen(max_seq_no, self.size.now);
         let (start, width) = ranges.last().map_or((0, 0), |range| (*range.start(), max_seq_no.min(*range.end()) + 1 - *range.start()));
-        if !self.is_stuck && width > self.usual * 2 {
+        if clock::now() > self.read_at + STEADY_GAP_MAX {
+            self.widths = [0; 2];
+        }
+        if !self.is_stuck && width > self.widths[0].min(self.widths[1]) * 2 {
             self.probe(leader, node, start, width).await?;
         }
         let size = self.size.now;
         let hits = self.fetch(leader, node, &ranges, size).await?;
         self.adapt(&hits, cursor.limits());
         let batch = cursor.select(&ranges, size, hits);
-        self.usual = if batch.is_last() { width.clamp(0, USUAL_MAX) } else { 0 };
+        self.widths = [self.widths[1], if batch.is_last() { width.clamp(0, USUAL_MAX) } else { 0 }];
+        self.read_at = clock::now();
         Ok(batch)
     }
 
@@ -156,7 +165,6 @@ mod tests {
     use futures::FutureExt as _;
     use std::cell::RefCell;
     use std::collections::BTreeSet;
-    use std::time::Duration;
 
     /// A shard that only reads, and notes the bytes of each answer.
     struct Shard {
@@ -196,19 +204,39 @@ mod tests {
 
     /// Reads runs of `(documents, bytes of each)`, and returns the bytes of each answer.
     fn answers(runs: &[(usize, usize)]) -> Vec<usize> {
-        let sources = runs.iter().flat_map(|&(count, bytes)| std::iter::repeat_n(Bytes::from(vec![0; bytes]), count));
+        answers_in_rounds(&[runs], Duration::ZERO)
+    }
+
+    /// The runs of each round are written when those before are read. The last round comes after a `gap`.
+    fn answers_in_rounds(rounds: &[&[(usize, usize)]], gap: Duration) -> Vec<usize> {
         let hit = |(seq_no, source): (i64, Bytes)| Hit { seq_no, id: seq_no.to_string(), routing: None, version: 1, source };
-        let shard = Shard { hits: (0..).zip(sources).map(hit).collect(), answers: RefCell::default() };
+        let mut shard = Shard { hits: Vec::new(), answers: RefCell::default() };
         let (mut cursor, mut pager, mut taken) = (Cursor::resume(BTreeSet::new(), LIMITS), Pager::new(LIMITS), 0);
-        let end = shard.hits.len() as i64 - 1;
-        cursor.note_refresh(end);
-        while cursor.sealed() < end {
-            let batch = pager.read(&shard, None, &mut cursor, end).now_or_never().unwrap().unwrap();
-            cursor.advance(&batch);
-            taken += batch.hits.len();
+        for (number, runs) in rounds.iter().enumerate() {
+            let sources = runs.iter().flat_map(|&(count, bytes)| std::iter::repeat_n(Bytes::from(vec![0; bytes]), count));
+            shard.hits.extend((shard.hits.len() as i64..).zip(sources).map(hit));
+            if number + 1 == rounds.len() {
+                pager.read_at -= gap;
+            }
+            let end = shard.hits.len() as i64 - 1;
+            cursor.note_refresh(end);
+            while cursor.sealed() < end {
+                let batch = pager.read(&shard, None, &mut cursor, end).now_or_never().unwrap().unwrap();
+                cursor.advance(&batch);
+                taken += batch.hits.len();
+            }
         }
         assert_eq!(taken, shard.hits.len());
         shard.answers.into_inner()
+    }
+
+    #[test]
+    fn a_backlog_is_probed_after_a_first_copy_a_burst_or_an_outage() {
+        let (copy, small, large): (&[_], &[_], &[_]) = (&[(3_000, 100)], &[(500, 100)], &[(600, 400_000)]);
+        for (rounds, seconds) in [(&[copy, large][..], 0), (&[copy, &[(1, 100)], small, large], 0), (&[copy, small, small, large], 6)] {
+            let largest = answers_in_rounds(rounds, Duration::from_secs(seconds)).into_iter().max().unwrap();
+            assert!(largest <= 2 * PAGE_BYTES, "{largest} bytes in {rounds:?}");
+        }
     }
 
     #[test]
