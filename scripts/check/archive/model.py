@@ -103,7 +103,11 @@ class Run:
         return any(kind_of(key) == "pack" for key in self.stamps.keys() - self.site.store.objects(OBJECTS).keys())
 
     def require_unchanged_objects(self) -> None:
-        for key, stamp in self.site.store.objects(OBJECTS).items():
+        """In a folder, a file of a base grows under its own name. It is complete once the base has its record."""
+        objects = self.site.store.objects(OBJECTS)
+        for key, stamp in objects.items():
+            if kind_of(key) == "file" and f"{key.rpartition('/')[0]}/record" not in objects:
+                continue
             if self.stamps.setdefault(key, stamp) != stamp:
                 raise Failure(f"{key} was overwritten")
 
