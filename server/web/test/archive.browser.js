@@ -21,7 +21,7 @@ browserTest("the archive is checked, and a deleted index comes back", async (/**
   await open(page, "archive", east.url);
   await summary.getByText("east has no archive").waitFor();
 
-  await east.put(API, { repository: "vault", interval: "200ms" });
+  await east.put(API, { repository: "vault", interval: "200ms", key: btoa("k".repeat(32)) });
   await summary.getByText("It has not been checked yet.").waitFor();
   await page.getByRole("button", { name: "Check now" }).click();
   await summary.getByText("found 1 shard equal").waitFor();
