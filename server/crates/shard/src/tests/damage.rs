@@ -162,13 +162,15 @@ async fn block_checksums_go_with_their_file_which_an_older_searcher_still_reads(
 #[tokio::test]
 async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage() {
     let store = LargeStore::new().await;
+    // The writes below begin another segment, with a file of the same kind.
+    let stored_fields = store.file(".store");
     let source = store.open().await.unwrap();
     source.activate_primary(PrimaryTerm(2), &alone()).await.unwrap();
     source.one(delete("1")).await.unwrap();
     let point = Arc::new(BranchPoint::pin(Arc::clone(&source)).await.unwrap());
     let pinned = point.checkpoint();
     source.all(vec![index("before", "a"), delete("0"), index("after", "b")]).await;
-    flip(&store.file(".store"), 3 * BLOCK_BYTES);
+    flip(&stored_fields, 3 * BLOCK_BYTES);
 
     for (name, seq_no) in [("pinned", pinned), ("later", pinned.next().next())] {
         let open = || OpenShard { path: store.0.path().join(name), ..store.open_shard() };
