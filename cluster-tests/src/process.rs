@@ -519,12 +519,7 @@ pub fn make_hung_file(path: &Path) {
 /// # Panics
 /// When it does not hold within `limit`.
 pub fn eventually(limit: Duration, what: &str, mut condition: impl FnMut() -> bool) {
-    let limit = stretched(limit);
-    let end = Instant::now() + limit;
-    while !condition() {
-        assert!(Instant::now() < end, "waited {limit:?} in vain: {what}");
-        std::thread::sleep(POLL_PAUSE);
-    }
+    eventually_seen(limit, what, || Value::Bool(condition()), |holds| *holds == true);
 }
 
 /// Waits until `look` returns something that `is_awaited` accepts, and returns that.
