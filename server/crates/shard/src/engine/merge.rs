@@ -13,8 +13,9 @@ const SEGMENTS_PER_LEVEL: usize = 8;
 /// Segments with fewer documents all belong to the lowest level.
 pub(super) const LEVEL_FLOOR_DOCS: u32 = 10_000;
 
-/// Segments with more live documents are not merged with others.
-const MERGED_DOCS_MAX: usize = 5_000_000;
+/// No merge of several segments has more live documents, because its time and its memory grow with them. As in Lucene, a segment with more
+/// than half as many is not merged with others.
+const MERGED_DOCS_MAX: u32 = 5_000_000;
 
 /// A level is merged earlier when a segment in it has more than this share of deleted documents.
 const DELETED_RATIO_MAX: f32 = 0.3;
@@ -36,7 +37,7 @@ impl CountingMergePolicy {
         let mut inner = LogMergePolicy::default();
         inner.set_min_num_segments(SEGMENTS_PER_LEVEL);
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
-        inner.set_max_docs_before_merge(MERGED_DOCS_MAX);
+        inner.set_max_docs_before_merge(MERGED_DOCS_MAX as usize / 2);
         inner.set_del_docs_ratio_before_merge(DELETED_RATIO_MAX);
         Self { inner, started, limits }
     }
@@ -74,15 +75,17 @@ fn has_many_deletes(segment: &SegmentMeta) -> bool {
     segment.num_deleted_docs() as f32 / segment.max_doc().max(1) as f32 > DELETED_RATIO_MAX
 }
 
-/// Takes the largest segments out of a merge that would hardly grow them, unless it would reclaim many deleted documents or be left with
-/// fewer than half of a level.
+/// Takes the largest segments out of a merge that is too large. Also out of one that would hardly grow them, unless it would reclaim many
+/// deleted documents or be left with fewer than half of a level.
 fn leave_out_largest(candidate: &mut MergeCandidate, segments: &[SegmentMeta]) {
-    while candidate.0.len() > SEGMENTS_PER_LEVEL / 2
-        && let Some(largest) =
-            segments.iter().filter(|segment| candidate.0.contains(&segment.id())).max_by_key(|segment| segment.num_docs())
-        && (live_docs(segments, &candidate.0) as f32) < largest.num_docs() as f32 * MERGE_GROWTH_MIN
-        && !has_many_deletes(largest)
+    while let Some(largest) = segments.iter().filter(|segment| candidate.0.contains(&segment.id())).max_by_key(|segment| segment.num_docs())
     {
+        let documents = live_docs(segments, &candidate.0);
+        let grows_little = (documents as f32) < largest.num_docs() as f32 * MERGE_GROWTH_MIN;
+        let is_wasteful = grows_little && candidate.0.len() > SEGMENTS_PER_LEVEL / 2 && !has_many_deletes(largest);
+        if documents <= u64::from(MERGED_DOCS_MAX) && !is_wasteful {
+            return;
+        }
         candidate.0.retain(|id| *id != largest.id());
     }
 }
@@ -134,21 +137,36 @@ mod tests {
         assert_eq!(policy.start(&segments)[0].0.len(), SEGMENTS_PER_LEVEL);
     }
 
-    #[test]
-    fn frequent_small_refreshes_rewrite_a_document_only_a_few_times() {
+    /// Adds segments of one size, and merges what is due after each. Returns the segments, and how many documents were rewritten.
+    fn load(count: u32, documents: u32, check: impl Fn(&[SegmentMeta])) -> (Vec<SegmentMeta>, u64) {
         let (index, policy) = policy();
         let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
         let (mut segments, mut rewritten) = (Vec::new(), 0);
-        for _ in 0..900 {
-            segments.push(segment(10));
-            for MergeCandidate(chosen) in policy.due(&segments) {
+        for _ in 0..count {
+            segments.push(segment(documents));
+            while let Some(MergeCandidate(chosen)) = policy.due(&segments).pop() {
                 let documents = live_docs(&segments, &chosen);
                 rewritten += documents;
                 segments.retain(|segment| !chosen.contains(&segment.id()));
                 segments.push(segment(documents as u32));
             }
-            assert!(segments.len() < SEGMENTS_PER_LEVEL);
+            check(&segments);
         }
+        (segments, rewritten)
+    }
+
+    #[test]
+    fn frequent_small_refreshes_rewrite_a_document_only_a_few_times() {
+        let (_, rewritten) = load(900, 10, |segments| assert!(segments.len() < SEGMENTS_PER_LEVEL));
         assert!(rewritten < 12 * 9_000, "{rewritten}");
+    }
+
+    #[test]
+    fn a_large_load_makes_no_huge_segment_and_rewrites_a_document_at_most_three_times() {
+        for documents in [8_000, 10_000, 30_000, 300_000] {
+            let is_bounded = |segments: &[SegmentMeta]| assert!(segments.iter().all(|segment| segment.num_docs() <= MERGED_DOCS_MAX));
+            let (segments, rewritten) = load(60_000_000 / documents, documents, is_bounded);
+            assert!(rewritten <= 3 * 60_000_000 && segments.len() <= 40, "{documents}: {rewritten} in {}", segments.len());
+        }
     }
 }
