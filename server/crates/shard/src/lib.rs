@@ -302,7 +302,6 @@ impl IndexShard {
         let max_seq_no = inner.log.max_seq_no();
         let readers = searcher.searcher.segment_readers();
         let index_bytes = searcher.bytes_in(&store::open::index_folder(&inner.path));
-        let merges = inner.counters.force_merge.total();
         ShardStats {
             docs: searcher.searcher.num_docs(),
             deleted_docs: readers.iter().map(|reader| u64::from(reader.num_deleted_docs())).sum(),
@@ -324,7 +323,7 @@ impl IndexShard {
             refresh: inner.counters.refresh.total(),
             flush: inner.counters.flush.total(),
             periodic_flushes: inner.counters.periodic_flushes.load(Ordering::Relaxed),
-            merge: Total { count: inner.merges.started(), millis: merges.millis },
+            merge: inner.merges.total(),
             merged_docs: inner.merges.docs(),
             activity: inner.counters.activity(),
             held: self.ceiling().map(|_| HeldStats {
@@ -336,7 +335,8 @@ impl IndexShard {
             get_missing: inner.counters.get_missing.load(Ordering::Relaxed),
             rejected_documents: inner.counters.rejected_documents.load(Ordering::Relaxed),
             noop_updates: inner.counters.noop_updates.load(Ordering::Relaxed),
-            merges_running: inner.work.merging.load(Ordering::Relaxed) as u64,
+            // A force merge counts between its steps too.
+            merges_running: inner.merges.running().max(inner.work.merging.load(Ordering::Relaxed) as u64),
             query: inner.counters.query.total(),
             fetch: inner.counters.fetch.total(),
             search_groups: inner.counters.search_groups(),

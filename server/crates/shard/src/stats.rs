@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tandem_common::SeqNo;
+use tandem_common::env::{clock, simulation};
 
 /// An event count and the total time spent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,9 +68,9 @@ pub struct ShardStats {
     pub flush: Total,
     /// Flushes that the shard started itself, for example because of the translog size.
     pub periodic_flushes: u64,
-    /// Merges started.
+    /// Merges started, and the time of those that have ended.
     pub merge: Total,
-    /// Force merges in progress.
+    /// Merges in progress, forced or not.
     pub merges_running: u64,
     /// Gets by id.
     pub get: Total,
@@ -208,11 +209,34 @@ impl IndexShard {
     }
 }
 
-/// Counts the merges that are started.
+/// Counts the merges of one index.
 #[derive(Debug, Default)]
 pub(crate) struct MergeCounts {
     started: AtomicU64,
     docs: AtomicU64,
+    running: AtomicU64,
+    micros: AtomicU64,
+    /// While this is locked, a merge stops after it has begun.
+    #[cfg(test)]
+    pub(crate) pause: Mutex<()>,
+}
+
+/// Counts as a running merge until it is dropped.
+#[derive(Debug)]
+pub(crate) struct RunningMerge {
+    counts: Arc<MergeCounts>,
+    since: clock::Instant,
+}
+
+impl Drop for RunningMerge {
+    fn drop(&mut self) {
+        // A merge thread is outside a simulation, and its clock is the real one.
+        if !simulation::is_active() {
+            let micros = clock::now().saturating_duration_since(self.since).as_micros();
+            self.counts.micros.fetch_add(u64::try_from(micros).unwrap_or(0), Ordering::Relaxed);
+        }
+        self.counts.running.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl MergeCounts {
@@ -221,8 +245,20 @@ impl MergeCounts {
         self.docs.fetch_add(docs, Ordering::Relaxed);
     }
 
-    pub(crate) fn started(&self) -> u64 {
-        self.started.load(Ordering::Relaxed)
+    pub(crate) fn begin(self: &Arc<Self>) -> RunningMerge {
+        self.running.fetch_add(1, Ordering::Relaxed);
+        #[cfg(test)]
+        drop(self.pause.lock());
+        RunningMerge { counts: Arc::clone(self), since: clock::now() }
+    }
+
+    pub(crate) fn running(&self) -> u64 {
+        self.running.load(Ordering::Relaxed)
+    }
+
+    /// The merges that were started, and the time of those that have ended.
+    pub(crate) fn total(&self) -> Total {
+        Total { count: self.started.load(Ordering::Relaxed), millis: self.micros.load(Ordering::Relaxed) / 1000 }
     }
 
     pub(crate) fn docs(&self) -> u64 {
@@ -408,7 +444,6 @@ pub(crate) struct Counters {
     pub(crate) version_conflicts: AtomicU64,
     pub(crate) refresh: Counter,
     pub(crate) flush: Counter,
-    pub(crate) force_merge: Counter,
     pub(crate) get: Counter,
     pub(crate) get_missing: AtomicU64,
     pub(crate) get_missing_time: Counter,

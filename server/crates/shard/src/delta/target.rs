@@ -477,7 +477,7 @@ impl IndexShard {
         let number = prepared.generation;
         blocking::run_in(Lane::Stores, move || {
             let mut engine = engine;
-            engine.release_writer();
+            engine.close();
             let lock = owned.folder_lock.lock().take();
             let lock = lock.ok_or_else(|| owned.closed())?;
             generation::switch(&owned.base, number)?;

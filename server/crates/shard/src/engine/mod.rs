@@ -90,7 +90,6 @@ pub(crate) struct Engine {
     unseen: usize,
     /// The last operation that the translog had when the store was opened. No backlog counts the sources up to it.
     pub(crate) replay_end: SeqNo,
-    merges: Arc<MergeCounts>,
     merge_limits: MergeLimits,
     graph_threshold: Arc<AtomicUsize>,
     /// Without a codec, that of the last commit stays.
@@ -178,7 +177,6 @@ impl Engine {
             ages: Ages::default(),
             unseen: 0,
             replay_end: SeqNo::NONE,
-            merges: Arc::default(),
             graph_threshold,
             codec: None,
             views: Arc::default(),
@@ -239,7 +237,7 @@ impl Engine {
     }
 
     fn merge_policy(&self) -> CountingMergePolicy {
-        CountingMergePolicy::new(self.merges.clone(), self.merge_limits.clone())
+        CountingMergePolicy::new(self.merges(), self.merge_limits.clone())
     }
 
     /// Lowers the number of values that a merged column may have.
@@ -267,13 +265,15 @@ impl Engine {
         self.writer.as_mut().ok_or_else(|| Error::internal("no index writer"))
     }
 
-    /// Flushes the index with `payload`, which ties it to another translog. No merge is running afterwards.
+    /// Flushes the index with `payload`, which ties it to another translog. Running merges are abandoned: one can take minutes.
     pub(crate) fn adopt(&mut self, payload: CommitPayload) -> Result<ShardSearcher> {
         self.applied = payload.checkpoint;
         self.operation_id_max = payload.operation_id_max;
         self.unflushed = true;
         self.commit(|_| payload.clone())?;
-        self.settle_merges()?;
+        self.writer = None;
+        self.directory = self.directory.next_epoch()?;
+        self.reopen_index()?;
         self.flush(payload)?;
         self.reopen_searcher()
     }
@@ -495,9 +495,9 @@ impl Engine {
         *self.index.settings_mut() = codec.index_settings();
     }
 
-    /// Returns the counter of started merges.
+    /// Returns the statistics of merges.
     pub(crate) fn merges(&self) -> Arc<MergeCounts> {
-        self.merges.clone()
+        self.directory.merges()
     }
 
     /// The segments to merge into one so that no more than `max_segments` remain; empty when nothing more can be done.
@@ -528,7 +528,7 @@ impl Engine {
         if candidates.is_empty() {
             return Ok(None);
         }
-        self.merges.add(merge::live_docs(&self.index.searchable_segment_metas().map_err(failed)?, &candidates));
+        self.merges().add(merge::live_docs(&self.index.searchable_segment_metas().map_err(failed)?, &candidates));
         Ok(Some(self.writer()?.merge(&candidates)))
     }
 

@@ -2,6 +2,7 @@
 
 use crate::store::directory::NrtDirectory;
 use std::path::Path;
+use std::time::Duration;
 use tandem_common::env::disk::{Failure, Fault, Kind, TestDisk};
 use tandem_common::env::fs;
 use tantivy::collector::{Count, TopDocs};
@@ -135,20 +136,85 @@ fn apply(engine: &mut super::Engine, id: &str, kind: crate::LoggedKind) {
     engine.apply(&operation, None).unwrap();
 }
 
+fn source() -> crate::LoggedKind {
+    crate::LoggedKind::Index { source: bytes::Bytes::from_static(b"{}") }
+}
+
+fn payload(checkpoint: tandem_common::SeqNo) -> super::CommitPayload {
+    super::CommitPayload::new(checkpoint, 0, crate::Lineage::new(tandem_common::HistoryId("h".into())))
+}
+
+fn empty_engine(folder: &Path) -> super::Engine {
+    let shard = tandem_common::ShardId { index: "i".into(), index_uuid: tandem_common::IndexUuid("u".into()), shard: 0 };
+    let analysis = std::sync::Arc::new(tandem_analysis::AnalyzerRegistry::default());
+    let schema = super::ShardSchema::derive_with(std::sync::Arc::default(), None, &analysis);
+    super::Engine::create(folder, &shard, schema, &analysis, &payload(tandem_common::SeqNo::NONE)).unwrap()
+}
+
+fn await_running_merges(engine: &super::Engine, count: u64) {
+    let (merges, pause, limit) = (engine.merges(), Duration::from_millis(5), Duration::from_secs(60));
+    let running = tandem_common::poll_until(pause, limit, || async { merges.running() }, |running| *running == count);
+    assert_eq!(tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(running), count);
+}
+
+/// Adds enough segments for a merge in the background, and waits until that has begun.
+fn start_merge(engine: &mut super::Engine) {
+    for id in 0..8 {
+        apply(engine, &id.to_string(), source());
+        engine.refresh(payload).unwrap();
+    }
+    await_running_merges(engine, 1);
+}
+
+#[test]
+fn a_merge_in_the_background_counts_as_running_until_it_ends() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut engine = empty_engine(folder.path());
+    let merges = engine.merges();
+    let pause = merges.pause.lock();
+    start_merge(&mut engine);
+    drop(pause);
+    engine.settle_merges().unwrap();
+    assert_eq!((merges.running(), merges.total().count), (0, 1));
+    assert_eq!(engine.index.searchable_segment_ids().unwrap().len(), 1);
+}
+
+#[test]
+fn adopting_a_translog_abandons_a_running_merge() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut engine = empty_engine(folder.path());
+    let merges = engine.merges();
+    let pause = merges.pause.lock();
+    start_merge(&mut engine);
+    let searcher = engine.adopt(payload(engine.applied())).unwrap().searcher;
+    assert_eq!((searcher.num_docs(), searcher.segment_readers().len()), (8, 8));
+    let adopted = files(folder.path());
+    drop(pause);
+    await_running_merges(&engine, 0);
+    assert_eq!(files(folder.path()), adopted);
+}
+
+#[test]
+fn an_abandoned_merge_stops_in_the_middle_of_a_file() {
+    use std::io::Write;
+    let folder = tempfile::tempdir().unwrap();
+    let directory = NrtDirectory::open(folder.path()).unwrap();
+    let merge = std::thread::Builder::new().name("merge_thread_0".into()).spawn(move || {
+        let mut file = directory.open_write(Path::new("merged.idx")).unwrap();
+        let mut write = || file.write_all(b"postings").and_then(|()| file.flush());
+        write().unwrap();
+        directory.close();
+        assert!(write().is_err());
+    });
+    merge.unwrap().join().unwrap();
+}
+
 #[test]
 fn the_first_deletion_of_a_new_writer_survives_a_merge_that_starts_before_the_next_commit() {
-    use crate::LoggedKind::{Delete, Index as Put};
-    use std::sync::Arc;
-    let source = || Put { source: bytes::Bytes::from_static(b"{}") };
-    let payload = |checkpoint| super::CommitPayload::new(checkpoint, 0, crate::Lineage::new(tandem_common::HistoryId("h".into())));
+    use crate::LoggedKind::Delete;
     for order in [[0, 1], [1, 0]] {
         let folder = tempfile::tempdir().unwrap();
-        let shard = tandem_common::ShardId { index: "i".into(), index_uuid: tandem_common::IndexUuid("u".into()), shard: 0 };
-        let mapping = Arc::new(tandem_mapping::Mapping::default());
-        let analysis = Arc::new(tandem_analysis::AnalyzerRegistry::default());
-        let empty = payload(tandem_common::SeqNo::NONE);
-        let schema = super::ShardSchema::derive_with(mapping, None, &analysis);
-        let mut engine = super::Engine::create(folder.path(), &shard, schema, &analysis, &empty).unwrap();
+        let mut engine = empty_engine(folder.path());
         apply(&mut engine, "a", source());
         apply(&mut engine, "b", source());
         // Enough documents that one delete does not trigger a merge.
@@ -175,7 +241,6 @@ fn the_first_deletion_of_a_new_writer_survives_a_merge_that_starts_before_the_ne
 fn the_index_buffer_finishes_only_a_segment_that_is_far_larger_than_its_sources() {
     use serde_json::json;
     use std::sync::Arc;
-    let payload = |checkpoint| super::CommitPayload::new(checkpoint, 0, crate::Lineage::new(tandem_common::HistoryId("h".into())));
     let folder = tempfile::tempdir().unwrap();
     let shard = tandem_common::ShardId { index: "i".into(), index_uuid: tandem_common::IndexUuid("u".into()), shard: 0 };
     let text = json!({"type": "text"});

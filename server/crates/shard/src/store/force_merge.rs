@@ -5,7 +5,6 @@ use crate::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tantivy::TantivyError;
 use tokio::sync::oneshot;
@@ -46,14 +45,12 @@ impl IndexShard {
 impl Inner {
     /// Indexing continues while the merge runs. The inner error is that of a merge which has left the shard as it was.
     async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<Result<()>> {
-        let started = clock::now();
         // The shard may have been closed during the wait for a writer.
         self.check()?;
         self.catch_up(self.global()).await?;
         let (mut failure, mut failures) = (None, 0);
         for _ in 0..FORCE_MERGE_ATTEMPTS {
             let Some(merge) = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await? else {
-                self.counters.force_merge.add(1, clock::now().saturating_duration_since(started));
                 return self.with_engine(Inner::refresh).await.map(Ok);
             };
             failure = blocking::run_in(Lane::Express, move || Ok(merge.wait().err())).await?;

@@ -1,25 +1,21 @@
 //! What tantivy calls on an [`NrtDirectory`].
 
-use super::{Inner, NrtDirectory};
+use super::{Inner, NrtDirectory, merge_thread};
 use crate::store::block_checksums::{BlockHasher, ChecksummedFile};
 use crate::store::commit_point::CommitPoint;
 use crate::store::files::META;
 use crate::store::{checksum, norms};
-use std::cell::Cell;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
-use tandem_common::{blocking, planted};
+use tandem_common::planted;
 use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
     AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
 };
 
 const MANAGED: &str = ".managed.json";
-
-/// The name prefix of tantivy's merge threads.
-const MERGE_THREADS: &str = "merge_thread";
 
 /// A file being written. It is synced by the next flush that needs it, not here.
 struct NrtFile {
@@ -32,6 +28,10 @@ struct NrtFile {
 impl Write for NrtFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         planted!(LibraryPanics, self.file.path(), panic!("a planted panic"));
+        // An abandoned merge could otherwise spend minutes on one file.
+        if merge_thread::is_current() {
+            self.directory.check_epoch(&self.directory.inner.state.lock())?;
+        }
         self.file.write_all(bytes).map_err(|error| self.directory.inner.note_space(error))?;
         self.hasher.update(bytes);
         Ok(bytes.len())
@@ -68,22 +68,6 @@ impl Drop for HeldLock {
     }
 }
 
-/// tantivy spawns its merge threads itself, and only their names identify them.
-fn is_merge_thread() -> bool {
-    std::thread::current().name().is_some_and(|name| name.starts_with(MERGE_THREADS))
-}
-
-/// Lowers the priority of the current thread if it is a merge thread, so that searches and writes go first. Every merge opens a file early,
-/// so `open_write` is the hook.
-fn lower_merge_thread_priority() {
-    thread_local! {
-        static ASKED: Cell<bool> = const { Cell::new(false) };
-    }
-    if !ASKED.replace(true) && is_merge_thread() {
-        blocking::lower_thread_priority();
-    }
-}
-
 impl Directory for NrtDirectory {
     fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
         let contents = self.contents(path).map_err(|error| {
@@ -96,8 +80,8 @@ impl Directory for NrtDirectory {
         let bytes = if contents.is_empty() { OwnedBytes::empty() } else { OwnedBytes::new(contents) };
         let checksums = self.inner.state.lock().checksums.get(path).cloned();
         // A merge gives what it reads new checksums, so it does not rely on an earlier verification.
-        let checksums = checksums.map(|checksums| if is_merge_thread() { Arc::new(checksums.unverified()) } else { checksums });
-        if checksums.is_none() && is_merge_thread() {
+        let checksums = checksums.map(|checksums| if merge_thread::is_current() { Arc::new(checksums.unverified()) } else { checksums });
+        if checksums.is_none() && merge_thread::is_current() {
             let whole = self.root().join(path);
             let damaged = |error| OpenReadError::wrap_io_error(io::Error::other(self.damage().report(&whole, error)), path.to_owned());
             checksum::verify(&whole, &bytes).map_err(damaged)?;
@@ -113,7 +97,7 @@ impl Directory for NrtDirectory {
             };
             return norms::padded(path, file, &normed, &meta).map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()));
         }
-        Ok(file)
+        Ok(merge_thread::observed(path, file, &self.inner.merges))
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
@@ -142,7 +126,8 @@ impl Directory for NrtDirectory {
     }
 
     fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
-        lower_merge_thread_priority();
+        // Every merge opens a file early.
+        merge_thread::lower_priority();
         let failed = |error: io::Error| OpenWriteError::wrap_io_error(error, path.to_owned());
         let full = self.inner.root.join(path);
         let mut state = self.inner.state.lock();

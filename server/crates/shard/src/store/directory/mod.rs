@@ -10,6 +10,7 @@
 //! - A file name (`<segment>.<stamp>.del`) can be reused after work is discarded. An unreferenced file of that name is replaced.
 
 mod for_tantivy;
+mod merge_thread;
 mod segment_entry;
 
 pub(crate) use segment_entry::{SegmentEntry, segments_of};
@@ -18,6 +19,7 @@ use super::block_checksums::{self, BlockChecksums};
 use super::commit_point::CommitPoint;
 use super::damage::Damage;
 use super::files::META;
+use crate::stats::MergeCounts;
 use parking_lot::{Condvar, Mutex};
 use segment_entry::files_named;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -49,6 +51,7 @@ struct Inner {
     /// Signals each tantivy commit, including the one at the end of each merge.
     commits: watch::Sender<()>,
     damage: Arc<Damage>,
+    merges: Arc<MergeCounts>,
 }
 
 #[derive(Default)]
@@ -131,6 +134,7 @@ impl NrtDirectory {
             out_of_space: AtomicBool::new(false),
             commits: watch::Sender::default(),
             damage: Arc::default(),
+            merges: Arc::default(),
         };
         Ok(NrtDirectory { inner: Arc::new(inner), epoch: 0 })
     }
@@ -152,6 +156,11 @@ impl NrtDirectory {
     /// Returns what reads have found damaged.
     pub(crate) fn damage(&self) -> &Damage {
         &self.inner.damage
+    }
+
+    /// Returns the statistics of the merges in this folder.
+    pub(crate) fn merges(&self) -> Arc<MergeCounts> {
+        Arc::clone(&self.inner.merges)
     }
 
     /// Returns the path of the folder.
