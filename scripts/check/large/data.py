@@ -47,11 +47,17 @@ class Data:
             list(loaders.map(lambda count: send(cluster, self.bulk(count)), counts))
         self.acknowledged += documents
         cluster.call("POST", f"/{INDEX}/_refresh")
+        self.await_merges(cluster)
+
+    def await_merges(self, cluster: Cluster) -> None:
+        """Looks twice, because no merge runs for a moment between one and the next."""
+        seen: list[dict[str, int]] = []
 
         def is_merged() -> bool:
-            return not cluster.call("GET", f"/{INDEX}/_stats/merge")["_all"]["total"]["merges"]["current"]
+            seen.append(cluster.call("GET", f"/{INDEX}/_stats/merge")["_all"]["total"]["merges"])
+            return seen[-2:-1] == seen[-1:] and not seen[-1]["current"]
 
-        awaited("the merges to end", is_merged, LIMIT_SECONDS + documents / 10_000, pause=0.25)
+        awaited("the merges to end", is_merged, LIMIT_SECONDS + self.acknowledged / 10_000, pause=0.25)
 
     def write(self, cluster: Cluster) -> None:
         last_id = f"steady-{self.sent}"

@@ -66,6 +66,8 @@ class Steps:
             east.kill()
             east.start()
             data.verify(east)
+            # The merges since the last flush are made again.
+            data.await_merges(east)
         # Otherwise the next steps would cost whatever the translog happens to hold.
         east.call("POST", f"/{INDEX}/_flush")
         stored = east.call("GET", f"/{INDEX}/_stats/store")["_all"]["total"]["store"]["size_in_bytes"]
