@@ -218,7 +218,7 @@ pub(crate) struct MergeCounts {
     micros: AtomicU64,
     /// While this is locked, a merge stops after it has begun.
     #[cfg(test)]
-    pub(crate) pause: Mutex<()>,
+    pub(crate) pause: tokio::sync::Mutex<()>,
 }
 
 /// Counts as a running merge until it is dropped.
@@ -248,7 +248,7 @@ impl MergeCounts {
     pub(crate) fn begin(self: &Arc<Self>) -> RunningMerge {
         self.running.fetch_add(1, Ordering::Relaxed);
         #[cfg(test)]
-        drop(self.pause.lock());
+        drop(self.pause.blocking_lock());
         RunningMerge { counts: Arc::clone(self), since: clock::now() }
     }
 

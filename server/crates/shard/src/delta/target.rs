@@ -475,7 +475,7 @@ impl IndexShard {
         let engine = inner.engine.clone().lock_owned().await;
         let owned = inner.clone();
         let number = prepared.generation;
-        blocking::run_in(Lane::Stores, move || {
+        let switched = blocking::run_in(Lane::Stores, move || {
             let mut engine = engine;
             engine.close();
             let lock = owned.folder_lock.lock().take();
@@ -483,7 +483,11 @@ impl IndexShard {
             generation::switch(&owned.base, number)?;
             Ok(OpenedStore::open_locked(&open, lock)?.assemble(open))
         })
-        .await
+        .await?;
+        // The resync has abandoned its merges.
+        switched.inner.engine.lock().await.postpone_merges();
+        switched.inner.wake_index();
+        Ok(switched)
     }
 }
 

@@ -203,6 +203,22 @@ async fn a_lagging_copy_receives_new_documents_and_removes_deleted_ones() {
 }
 
 #[tokio::test]
+async fn the_deletes_of_a_resync_are_reclaimed_without_a_further_write() {
+    let (here, there) = (TestStore::new(), TestStore::new());
+    let (leader, follower) = pair(&here, &there, 400).await;
+    leader.all((0..200).map(|id| delete(&format!("{id}"))).collect()).await;
+    let (_, prepared) = delta(&follower, &leader).await;
+    let follower = follower.switch_generation(&prepared, there.open_shard()).await.unwrap();
+    let deleted = || async {
+        follower.inner.retire().await.unwrap();
+        follower.stats().deleted_docs
+    };
+    let (pause, limit) = (std::time::Duration::from_millis(10), std::time::Duration::from_secs(60));
+    assert_eq!(tandem_common::poll_until(pause, limit, deleted, |deleted| *deleted == 0).await, 0);
+    assert_eq!(digest(&follower).await, digest(&leader).await);
+}
+
+#[tokio::test]
 async fn a_resync_with_the_whole_translog_keeps_the_history_and_leases_of_followers() {
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
     let (primary, copy) = pair(&here, &there, 400).await;

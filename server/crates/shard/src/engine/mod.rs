@@ -533,21 +533,9 @@ impl Engine {
     }
 
     /// Records a finished merge, which changes the current commit but not its documents.
-    pub(crate) fn note_merged(&mut self) -> Result<()> {
+    pub(crate) fn note_merged(&mut self) {
         self.unflushed = true;
         self.unrefreshed = true;
-        Ok(())
-    }
-
-    /// Blocks until the running merges finish, and releases the writer. Does nothing if there are uncommitted changes.
-    pub(crate) fn settle_merges(&mut self) -> Result<()> {
-        if self.uncommitted {
-            return Ok(());
-        }
-        if let Some(writer) = self.writer.take() {
-            writer.wait_merging_threads().map_err(failed)?;
-        }
-        self.note_merged()
     }
 }
 

@@ -171,10 +171,10 @@ fn a_merge_in_the_background_counts_as_running_until_it_ends() {
     let folder = tempfile::tempdir().unwrap();
     let mut engine = empty_engine(folder.path());
     let merges = engine.merges();
-    let pause = merges.pause.lock();
+    let pause = merges.pause.blocking_lock();
     start_merge(&mut engine);
     drop(pause);
-    engine.settle_merges().unwrap();
+    engine.writer.take().unwrap().wait_merging_threads().unwrap();
     assert_eq!((merges.running(), merges.total().count), (0, 1));
     assert_eq!(engine.index.searchable_segment_ids().unwrap().len(), 1);
 }
@@ -184,7 +184,7 @@ fn adopting_a_translog_abandons_a_running_merge() {
     let folder = tempfile::tempdir().unwrap();
     let mut engine = empty_engine(folder.path());
     let merges = engine.merges();
-    let pause = merges.pause.lock();
+    let pause = merges.pause.blocking_lock();
     start_merge(&mut engine);
     let searcher = engine.adopt(payload(engine.applied())).unwrap().searcher;
     assert_eq!((searcher.num_docs(), searcher.segment_readers().len()), (8, 8));

@@ -39,7 +39,7 @@ pub(super) struct Share {
     keeping: Option<Keeping>,
     /// Whether the last writer that was created is brief.
     pub(super) is_brief: bool,
-    /// Whether a brief writer may have left a merge of large segments undone.
+    /// Whether a brief writer or a delta resync may have left a merge of large segments undone.
     pub(super) has_postponed: bool,
 }
 
@@ -143,7 +143,12 @@ impl Engine {
         self.commit(|_| payload)
     }
 
-    /// Starts the merges that brief writers have left undone, if a writer can be kept now. Returns whether some are still waiting.
+    /// Has [`Self::resume_merges`] look for merges that are due, even if no write comes.
+    pub(crate) fn postpone_merges(&mut self) {
+        self.share.has_postponed = true;
+    }
+
+    /// Starts the merges that were left undone, if a writer can be kept now. Returns whether some are still waiting.
     pub(crate) fn resume_merges(&mut self) -> Result<bool> {
         if !self.share.has_postponed || self.writer.is_some() {
             return Ok(self.share.has_postponed);

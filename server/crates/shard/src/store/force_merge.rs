@@ -4,13 +4,17 @@ use crate::engine::{FAILURES_MAX, is_disk_error};
 use crate::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, poll_until};
 use tantivy::TantivyError;
 use tokio::sync::oneshot;
 
 /// The attempt limit of a force merge. It retries when other merges hold its segments or new segments appear.
 const FORCE_MERGE_ATTEMPTS: usize = 20;
+
+const OTHER_MERGES_POLL: Duration = Duration::from_millis(20);
+const OTHER_MERGES_WAIT_MAX: Duration = Duration::from_secs(600);
 
 impl IndexShard {
     /// Merges the index down to `max_segments` segments, or as far as their columns allow, and refreshes.
@@ -50,21 +54,26 @@ impl Inner {
         self.catch_up(self.global()).await?;
         let (mut failure, mut failures) = (None, 0);
         for _ in 0..FORCE_MERGE_ATTEMPTS {
-            let Some(merge) = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await? else {
+            self.await_other_merges().await?;
+            let (merge, directory) =
+                self.with_engine(move |_, engine| Ok((engine.begin_force_merge(max_segments)?, engine.directory()))).await?;
+            let Some(merge) = merge else {
                 return self.with_engine(Inner::refresh).await.map(Ok);
             };
             failure = blocking::run_in(Lane::Express, move || Ok(merge.wait().err())).await?;
-            let merged = failure.is_none();
+            self.check()?;
+            let has_failed = failure.is_some();
             self.with_engine(move |_, engine| {
-                if merged {
-                    return engine.note_merged();
-                }
-                engine.settle_merges()?;
+                engine.note_merged();
                 let full = || Error::DiskFull { reason: "a merge found no space on the disk".into() };
-                if engine.ran_out_of_space() { Err(full()) } else { Ok(()) }
+                if has_failed && engine.ran_out_of_space() { Err(full()) } else { Ok(()) }
             })
             .await?;
-            // tantivy refuses the argument if other merges have the segments, or have replaced them.
+            // A new field has replaced the writer. The files of its merge were refused, which says nothing about the disk.
+            if !directory.can_write() {
+                failure = None;
+            }
+            // tantivy refuses the argument if other merges have replaced the segments.
             failures += u32::from(!matches!(failure, None | Some(TantivyError::InvalidArgument(_))));
             if failures == FAILURES_MAX {
                 break;
@@ -75,5 +84,13 @@ impl Inner {
             None => "the force merge did not come to an end".to_owned(),
         });
         if failure.as_ref().is_some_and(is_disk_error) { Err(error) } else { Ok(Err(error)) }
+    }
+
+    /// Waits until no merge runs. It may have the same segments, and tantivy would find that out only after merging them once more. That
+    /// waste is also the only harm if the wait reaches its bound.
+    async fn await_other_merges(&self) -> Result<()> {
+        let is_busy = || async { self.merges.running() > 0 && self.check().is_ok() };
+        poll_until(OTHER_MERGES_POLL, OTHER_MERGES_WAIT_MAX, is_busy, |is_busy| !is_busy).await;
+        self.check()
     }
 }

@@ -1,4 +1,4 @@
-//! Merges that fail, or would overflow a column.
+//! Merges that fail, are abandoned, or would overflow a column.
 
 use super::*;
 
@@ -65,4 +65,34 @@ async fn no_merge_makes_a_column_longer_than_its_limit() {
     shard.force_merge(1).await.unwrap();
     let documents: Vec<u32> = shard.searcher().searcher.segment_readers().iter().map(|segment| segment.max_doc()).collect();
     assert!(documents.iter().sum::<u32>() == 12 && documents.len() <= 6 && documents.iter().all(|count| *count <= 3), "{documents:?}");
+}
+
+/// Returns the outcome of a force merge of two segments that stands still until `meanwhile` is done.
+async fn force_merge_around(shard: &IndexShard, meanwhile: impl Future<Output = ()>) -> Result<()> {
+    add_segments(shard, 2, "{}").await;
+    let pause = shard.inner.merges.pause.lock().await;
+    let disturb = async {
+        let running = || async { shard.inner.merges.running() };
+        assert_eq!(tandem_common::poll_until(Duration::from_millis(5), Duration::from_secs(60), running, |running| *running == 1).await, 1);
+        meanwhile.await;
+        drop(pause);
+    };
+    tokio::join!(shard.force_merge(1), disturb).0
+}
+
+#[tokio::test]
+async fn a_force_merge_that_closing_abandons_is_no_failure_of_the_shard() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    let outcome = force_merge_around(&shard, async { shard.close().await.unwrap() }).await;
+    assert_eq!((outcome, shard.failure()), (Err(shard.inner.closed()), None));
+}
+
+#[tokio::test]
+async fn a_force_merge_that_a_new_field_abandons_begins_again() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    force_merge_around(&shard, add_segments(&shard, 1, r#"{"added":1}"#)).await.unwrap();
+    let stats = shard.stats();
+    assert_eq!((shard.failure(), stats.docs, stats.segments), (None, 2, 1));
 }
