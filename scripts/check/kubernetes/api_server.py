@@ -17,6 +17,7 @@ PACKAGING = pathlib.Path("server/packaging")
 CHART = PACKAGING / "helm/tandem"
 OPENSEARCH_VALUES = PACKAGING / "helm/opensearch-values.yaml"
 API_PORT, ETCD_PORT, ETCD_PEER_PORT = 43443, 43379, 43380
+SERVICE_RANGE = "10.96.0.0/24"
 COMMAND_SECONDS = 300
 
 
@@ -59,7 +60,7 @@ def api_server(folder: pathlib.Path) -> Iterator[None]:
         f"--service-account-key-file={key}",
         f"--service-account-signing-key-file={key}",
         "--service-account-issuer=check",
-        "--service-cluster-ip-range=10.96.0.0/24",
+        f"--service-cluster-ip-range={SERVICE_RANGE}",
     ]
     os.environ.update(HOME=str(folder), KUBECONFIG=str(folder / "kubeconfig"))
     address = (f"--server=https://127.0.0.1:{API_PORT}", f"--certificate-authority={folder}/apiserver.crt")
@@ -72,4 +73,5 @@ def api_server(folder: pathlib.Path) -> Iterator[None]:
         awaited("the API server", lambda: run("kubectl", "get", "--raw=/readyz"))
         # A controller would make it.
         awaited("the default namespace", lambda: run("kubectl", "create", "serviceaccount", "default"))
+        run("kubectl", "label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
         yield

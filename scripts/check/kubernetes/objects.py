@@ -9,6 +9,7 @@ from lib import Failure
 from .api_server import CHART, OPENSEARCH_VALUES, PACKAGING, get, install, run
 
 MANIFEST = PACKAGING / "statefulset.yaml"
+VERSION = tomllib.loads(pathlib.Path("Cargo.toml").read_text())["workspace"]["package"]["version"]
 # Each is tried on a running region of five pods, with a word of its refusal.
 REFUSED = {
     "image.tag=latest": "tag",
@@ -60,11 +61,10 @@ def admit_pod(release: str) -> None:
 
 
 def check_versions() -> None:
-    version = tomllib.loads(pathlib.Path("Cargo.toml").read_text())["workspace"]["package"]["version"]
     for path, line in (
-        (CHART / "Chart.yaml", f"version: {version}"),
-        (CHART / "Chart.yaml", f'appVersion: "{version}"'),
-        (OPENSEARCH_VALUES, f'  tag: "{version}"'),
+        (CHART / "Chart.yaml", f"version: {VERSION}"),
+        (CHART / "Chart.yaml", f'appVersion: "{VERSION}"'),
+        (OPENSEARCH_VALUES, f'  tag: "{VERSION}"'),
     ):
         expect(f"{path} has the line [{line}]", line in path.read_text().splitlines(), True)
 
@@ -103,7 +103,6 @@ def check_refusals() -> None:
 def check_objects(folder: pathlib.Path) -> None:
     check_versions()
     run("helm", "lint", "--strict", CHART)
-    run("kubectl", "label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
     check_manifest()
     check_refusals()
     (folder / "optional.json").write_text(json.dumps(OPTIONAL))
