@@ -53,8 +53,7 @@ pub async fn open(config: &Config) -> Result<Authenticator> {
     let prepare = move || {
         let data = data_path(&settings);
         fs::create_folders(&data.join("security"))?;
-        // The Raft log holds the hashes and keys.
-        if let Err(error) = user::set_mode(&data, 0o700) {
+        if let Err(error) = make_private(&data) {
             log::warn!(%error, "the data directory could not be closed to other users");
         }
         if fs::exists(&data.join(SEEN)) { Ok(None) } else { seed(&settings, &folder).map(Some) }
@@ -62,6 +61,17 @@ pub async fn open(config: &Config) -> Result<Authenticator> {
     let seed = blocking::run(prepare).await?;
     *authenticator.seed.lock() = seed;
     Ok(authenticator)
+}
+
+/// Closes the data directory to other users, because the Raft log holds the hashes and keys. If it belongs to another user, as a volume of
+/// Kubernetes does, its folders are closed instead.
+fn make_private(data: &Path) -> std::io::Result<()> {
+    user::set_mode(data, 0o700).or_else(|_| {
+        ["raft", "security", "indices"].into_iter().try_for_each(|name| {
+            fs::create_folders(&data.join(name))?;
+            user::set_mode(&data.join(name), 0o700)
+        })
+    })
 }
 
 /// Returns once the cluster has a security document.
