@@ -45,14 +45,33 @@ pub(crate) fn apply(function: &str, query: &[f32], vector: &[f32], squared_lengt
         "hamming" => query.iter().zip(vector).map(|(a, b)| ((*a as i32 ^ *b as i32) as u8).count_ones()).sum::<u32>() as f32,
         "innerProduct" => product(query, vector),
         _ => {
-            let lengths = squared_length.unwrap_or_else(|| product(query, query).into()) * f64::from(product(vector, vector));
-            if lengths == 0.0 { 0.0 } else { (f64::from(product(query, vector)) / lengths.sqrt()) as f32 }
+            // The products of very large or very small elements need double precision.
+            let product = |a, b| Some(product(a, b)).filter(|sum| sum.is_normal()).map_or_else(|| wide_product(a, b), f64::from);
+            let lengths = squared_length.unwrap_or_else(|| product(query, query)) * product(vector, vector);
+            if lengths == 0.0 { 0.0 } else { (product(query, vector) / lengths.sqrt()) as f32 }
         }
     })
+}
+
+fn wide_product(a: &[f32], b: &[f32]) -> f64 {
+    a.iter().zip(b).map(|(a, b)| f64::from(*a) * f64::from(*b)).sum()
 }
 
 fn sum(a: &[f32], b: &[f32], term: impl Fn(f32, f32) -> f32) -> f32 {
     let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<LANES>(), b.as_chunks::<LANES>());
     let sums = a.iter().zip(b).fold([0.0; LANES], |sums, (a, b)| std::array::from_fn(|lane| sums[lane] + term(a[lane], b[lane])));
     sums.into_iter().chain(a_rest.iter().zip(b_rest).map(|(a, b)| term(*a, *b))).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn extreme_vectors_of_one_direction_have_a_cosine_of_one() {
+        for (query, element) in [(1.0, 1e20), (1.0, 1e-30), (1e20, 1e20), (1e-30, 1e-30)] {
+            let cosine = apply("cosineSimilarity", &[query; 2], &[element; 2], None);
+            assert!(cosine.is_ok_and(|cosine| (cosine - 1.0).abs() < 1e-6), "{query} and {element}");
+        }
+    }
 }
