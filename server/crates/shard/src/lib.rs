@@ -196,6 +196,8 @@ struct Work {
     screens: AtomicBool,
     /// The number of running force merges.
     merging: AtomicUsize,
+    /// Held by the one of them whose turn it is.
+    merge_turn: tokio::sync::Mutex<()>,
     /// Whether a flush started by the indexing loop is running.
     flushing: AtomicBool,
     flush_pause: retry_pause::RetryPause,
@@ -231,6 +233,7 @@ impl Work {
             index_full: AtomicBool::new(false),
             screens: AtomicBool::new(false),
             merging: AtomicUsize::new(0),
+            merge_turn: tokio::sync::Mutex::default(),
             flushing: AtomicBool::new(false),
             flush_pause: retry_pause::RetryPause::new(),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),

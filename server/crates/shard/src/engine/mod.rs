@@ -501,10 +501,8 @@ impl Engine {
     }
 
     /// The segments to merge into one so that no more than `max_segments` remain; empty when nothing more can be done.
-    fn force_merge_candidates(&self, max_segments: usize) -> Result<Vec<SegmentId>> {
-        let mut segments = self.index.searchable_segment_metas().map_err(failed)?;
+    fn force_merge_candidates(&self, mut segments: Vec<SegmentMeta>, max_segments: usize) -> Vec<SegmentId> {
         segments.sort_by_key(SegmentMeta::num_docs);
-        let max_segments = max_segments.max(1);
         if segments.len() > max_segments {
             let mut fitting: Vec<SegmentId> = segments.iter().map(SegmentMeta::id).collect();
             let wanted = segments.len() - max_segments + 1;
@@ -513,23 +511,25 @@ impl Engine {
             // Merge the largest segments first. They are usually the oldest, so the merged segment stays close to indexing order.
             fitting.reverse();
             if fitting.len() > 1 {
-                return Ok(fitting);
+                return fitting;
             }
         }
-        Ok(segments.iter().find(|segment| max_segments == 1 && segment.has_deletes()).map(SegmentMeta::id).into_iter().collect())
+        segments.iter().find(|segment| max_segments == 1 && segment.has_deletes()).map(SegmentMeta::id).into_iter().collect()
     }
 
     /// Starts a force merge down to `max_segments`. If that is 1, also expunges deletes. Returns `None` if there is nothing to merge. All
     /// applied operations must have been refreshed.
-    pub(crate) fn begin_force_merge(&mut self, max_segments: usize) -> Result<Option<MergeInProgress>> {
+    pub(crate) fn begin_force_merge(&mut self, max_segments: usize) -> Result<Option<ForceMerge>> {
         // Clear a disk-full flag left by a background merge, so that it is not attributed to this merge.
         self.directory.ran_out_of_space();
-        let candidates = self.force_merge_candidates(max_segments)?;
+        let (segments, max_segments) = (self.index.searchable_segment_metas().map_err(failed)?, max_segments.max(1));
+        let candidates = self.force_merge_candidates(segments.clone(), max_segments);
         if candidates.is_empty() {
             return Ok(None);
         }
-        self.merges().add(merge::live_docs(&self.index.searchable_segment_metas().map_err(failed)?, &candidates));
-        Ok(Some(self.writer()?.merge(&candidates)))
+        self.merges().add(merge::live_docs(&segments, &candidates));
+        let outcome = self.writer()?.merge(&candidates);
+        Ok(Some(ForceMerge { outcome, directory: self.directory(), is_last: segments.len() - candidates.len() < max_segments }))
     }
 
     /// Records a finished merge, which changes the current commit but not its documents.
@@ -539,8 +539,14 @@ impl Engine {
     }
 }
 
-/// A running merge.
-pub(crate) type MergeInProgress = FutureResult<Option<SegmentMeta>>;
+/// A running step of a force merge.
+pub(crate) struct ForceMerge {
+    pub(crate) outcome: FutureResult<Option<SegmentMeta>>,
+    /// The handle through which it writes.
+    pub(crate) directory: NrtDirectory,
+    /// Whether it leaves few enough of the segments that existed when it began.
+    pub(crate) is_last: bool,
+}
 
 fn open_index(
     directory: &NrtDirectory,

@@ -1,6 +1,6 @@
 //! Force merge.
 
-use crate::engine::{FAILURES_MAX, is_disk_error};
+use crate::engine::{FAILURES_MAX, ForceMerge, is_disk_error};
 use crate::{IndexShard, Inner};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,14 +10,14 @@ use tandem_common::{Error, Result, poll_until};
 use tantivy::TantivyError;
 use tokio::sync::oneshot;
 
-/// The attempt limit of a force merge. It retries when other merges hold its segments or new segments appear.
+/// The attempt limit of a force merge. It retries when other merges have replaced its segments, or it was abandoned.
 const FORCE_MERGE_ATTEMPTS: usize = 20;
 
 const OTHER_MERGES_POLL: Duration = Duration::from_millis(20);
 const OTHER_MERGES_WAIT_MAX: Duration = Duration::from_secs(600);
 
 impl IndexShard {
-    /// Merges the index down to `max_segments` segments, or as far as their columns allow, and refreshes.
+    /// Merges the present segments down to `max_segments`, or as far as their columns allow, and refreshes.
     ///
     /// # Errors
     /// The error of a failed shard. The merge fails, which fails the shard only if the disk is the cause.
@@ -49,18 +49,18 @@ impl IndexShard {
 impl Inner {
     /// Indexing continues while the merge runs. The inner error is that of a merge which has left the shard as it was.
     async fn force_merge(self: &Arc<Self>, max_segments: usize) -> Result<Result<()>> {
-        // The shard may have been closed during the wait for a writer.
+        let _turn = self.work.merge_turn.lock().await;
+        // The shard may have been closed during the waits.
         self.check()?;
         self.catch_up(self.global()).await?;
         let (mut failure, mut failures) = (None, 0);
         for _ in 0..FORCE_MERGE_ATTEMPTS {
             self.await_other_merges().await?;
-            let (merge, directory) =
-                self.with_engine(move |_, engine| Ok((engine.begin_force_merge(max_segments)?, engine.directory()))).await?;
-            let Some(merge) = merge else {
+            let merge = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await?;
+            let Some(ForceMerge { outcome, directory, is_last }) = merge else {
                 return self.with_engine(Inner::refresh).await.map(Ok);
             };
-            failure = blocking::run_in(Lane::Express, move || Ok(merge.wait().err())).await?;
+            failure = blocking::run_in(Lane::Express, move || Ok(outcome.wait().err())).await?;
             self.check()?;
             let has_failed = failure.is_some();
             self.with_engine(move |_, engine| {
@@ -72,6 +72,9 @@ impl Inner {
             // A new field has replaced the writer. The files of its merge were refused, which says nothing about the disk.
             if !directory.can_write() {
                 failure = None;
+            } else if is_last && !has_failed {
+                // As in Lucene, the segments that were written meanwhile stay. Otherwise steady writes would keep this going.
+                return self.with_engine(Inner::refresh).await.map(Ok);
             }
             // tantivy refuses the argument if other merges have replaced the segments.
             failures += u32::from(!matches!(failure, None | Some(TantivyError::InvalidArgument(_))));

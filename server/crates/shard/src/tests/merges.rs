@@ -96,3 +96,22 @@ async fn a_force_merge_that_a_new_field_abandons_begins_again() {
     let stats = shard.stats();
     assert_eq!((shard.failure(), stats.docs, stats.segments), (None, 2, 1));
 }
+
+#[tokio::test]
+async fn a_force_merge_leaves_the_segments_that_are_written_meanwhile() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    force_merge_around(&shard, add_segments(&shard, 1, "{}")).await.unwrap();
+    let stats = shard.stats();
+    assert_eq!((stats.docs, stats.segments), (2, 2));
+}
+
+#[tokio::test]
+async fn two_force_merges_at_once_merge_once() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    add_segments(&shard, 3, "{}").await;
+    assert_eq!(tokio::join!(shard.force_merge(1), shard.force_merge(1)), (Ok(()), Ok(())));
+    let stats = shard.stats();
+    assert_eq!((stats.merged_docs, stats.segments), (3, 1));
+}
