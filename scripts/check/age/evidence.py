@@ -81,7 +81,7 @@ class Observer:
                 look()
 
     def read_logs(self) -> None:
-        for node in self.evidence.nodes:
+        for node in (*self.evidence.nodes, *self.pair.witness.nodes):
             name = node.data.name
             with node.log.open("rb") as log:
                 log.seek(self.read_bytes[name])

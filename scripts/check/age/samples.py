@@ -49,14 +49,17 @@ def stored_state(cluster: Cluster) -> str:
     return ""
 
 
-def of_cluster(cluster: Cluster) -> dict[str, int]:
+def of_cluster(cluster: Cluster) -> dict[str, int | None]:
+    """What cannot be read now is None, so that a series that is never sampled gets a verdict too."""
     nodes = [of_node(node) for node in cluster.nodes]
-    sample = {name: sum(node[name] for node in nodes) for name in nodes[0]}
+    shown = None
     with contextlib.suppress(*PROBLEMS):
-        sample["cluster state bytes, as shown"] = len(json.dumps(cluster.call("GET", "/_cluster/state")))
-    if state := stored_state(cluster):
-        sample["cluster state bytes, as stored"] = len(state)
-    return sample
+        shown = len(json.dumps(cluster.call("GET", "/_cluster/state")))
+    return {
+        **{name: sum(node[name] for node in nodes) for name in nodes[0]},
+        "cluster state bytes, as shown": shown,
+        "cluster state bytes, as stored": len(stored_state(cluster)) or None,
+    }
 
 
 class Sampler:
@@ -65,7 +68,7 @@ class Sampler:
     def __init__(self, clusters: Sequence[Cluster], stores: Mapping[str, Store], times: Times, path: pathlib.Path) -> None:
         self.clusters, self.stores, self.times, self.path = clusters, stores, times, path
         self.began = time.monotonic()
-        self.samples: list[tuple[float, dict[str, int]]] = []
+        self.samples: list[tuple[float, dict[str, int | None]]] = []
 
     def take(self) -> None:
         sample = {f"{cluster.name}: {name}": value for cluster in self.clusters for name, value in of_cluster(cluster).items()}
@@ -96,7 +99,7 @@ class Sampler:
         span = 4 * max(self.times.period, self.times.turn)
         for name in dict.fromkeys(name for _, sample in self.samples for name in sample):
             middle, end = (
-                [sample[name] for second, sample in self.samples if name in sample and until - span < second <= until]
+                [value for second, sample in self.samples if (value := sample[name]) is not None and until - span < second <= until]
                 for until in (self.times.whole / 2, self.times.whole)
             )
             yield name, statistics.fmean(middle) if middle else None, statistics.fmean(end) if end else None
