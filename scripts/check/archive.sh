@@ -14,5 +14,7 @@ if [[ -z ${TANDEM:-} ]]; then
   # The tests' own program takes a planted bug.
   cargo test --locked --no-run --quiet
   TANDEM=${CARGO_TARGET_DIR:-target}/debug/node
+else
+  TANDEM=$(callers_path "$TANDEM")
 fi
 PYTHONPATH=scripts:scripts/check exec python3 -m archive "$(realpath "$TANDEM")" "$@"

@@ -24,7 +24,7 @@ for argument; do
     --release) release=yes ;;
     -*) usage scripts/check/arm.sh ;;
     *::*) tests+=("$argument") ;;
-    *) binary=$(realpath -e "$argument") ;;
+    *) binary=$(callers_path "$argument") ;;
   esac
 done
 [[ -z $binary || -z $release$only_build ]] || usage scripts/check/arm.sh

@@ -25,12 +25,12 @@ while [[ $# -gt 0 ]]; do
     --small) options+=("$1") ;;
     --kubelet) options+=("$1") kubelet=yes ;;
     --from | --opensearch-chart)
-      [[ -e ${2:-} ]] || usage scripts/check/kubernetes.sh
-      options+=("$1" "$(realpath "$2")")
+      [[ -n ${2:-} ]] || usage scripts/check/kubernetes.sh
+      options+=("$1" "$(callers_path "$2")")
       shift
       ;;
     -*) usage scripts/check/kubernetes.sh ;;
-    *) binary=$1 ;;
+    *) binary=$(callers_path "$1") ;;
   esac
   shift
 done

@@ -15,7 +15,7 @@ source scripts/lib/lib.sh
 binary='' port=free lines=2000
 while [[ $# -gt 0 ]]; do
   case $1 in
-    --binary) binary=${2:?--binary needs a file}; shift 2 ;;
+    --binary) binary=$(callers_path "${2:?--binary needs a file}"); shift 2 ;;
     --port) port=${2:?--port needs a port}; shift 2 ;;
     --lines) lines=${2:-}; need_count "$1" "$lines"; shift 2 ;;
     *) usage scripts/check/shippers.sh ;;

@@ -16,6 +16,9 @@ usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$1" >&2; exit 2; }
 need_number() { [[ $2 =~ ^(0|[1-9][0-9]*)$ ]] || die "$1 needs a whole number, not [$2]"; }
 need_count() { [[ $2 =~ ^[1-9][0-9]*$ ]] || die "$1 needs a whole number above 0, not [$2]"; }
 
+# callers_path PATH: prints the absolute path of an argument, which must exist. For a script whose only `cd` so far was to the root.
+callers_path() { (cd "$OLDPWD" && realpath -e -- "$1"); }
+
 # built_binary ARGUMENT...: builds the server, showing Cargo's progress, and prints where Cargo put the binary.
 built_binary() {
   echo "Building Tandem. The first build takes many minutes." >&2
