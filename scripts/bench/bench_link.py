@@ -148,7 +148,7 @@ def figures(options: argparse.Namespace) -> Iterator[Figure]:
 
 def main() -> int:
     is_small = "--small" in sys.argv
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     parser.add_argument("tandem", help="the binary")
     parser.add_argument("--corpus", type=pathlib.Path, help="a folder of bulk files, *.ndjson, in place of generated documents")
     parser.add_argument("--small", action="store_true", help="small sizes, to try the script; only the bytes then have a limit")

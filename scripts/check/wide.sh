@@ -2,14 +2,14 @@
 # The trial of a wide cluster, in the simulation and with real processes. A zone is lost and returns, and nodes are added and drained.
 # No acknowledged write may be lost, and a small change of the cluster state may not cost more with ten times the shards.
 #
-#   scripts/check/wide.sh [--small] [--simulation | --processes] [--nodes N] [--zones N] [--shards N] [--seed N]
+#   scripts/check/wide.sh [--small] [--simulation] [--processes] [--nodes N] [--zones N] [--shards N] [--seed N]
 #
 #                  simulation                   processes                   build
 #   by default     15 nodes, 10,000 shards      9 nodes, 1,000 shards       --profile optimised-tests
 #   --small        9 nodes, 150 shards          6 nodes, 120 shards         the quick one
 #
-#   --simulation   only the simulation; it needs a hard limit of one open file for each shard, and 1,000 more
-#   --processes    only real processes; they need root, ip and iptables
+#   --simulation   the simulation; it needs a hard limit of one open file for each shard, and 1,000 more
+#   --processes    real processes; they need root, ip and iptables. With neither option, both run
 #   --nodes        a multiple of the zones
 #   --zones        three or more; the default is three
 #   --shards       primaries and replicas together, at least ten for each node
@@ -18,7 +18,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
 
-targets=(sim chaos)
+targets=()
 declare -A sizes=([sim]=',"nodes":15,"shards":10000' [chaos]=',"nodes":9,"shards":1000')
 build=(--profile optimised-tests)
 given=
@@ -30,10 +30,11 @@ while [[ $# -gt 0 ]]; do
       sizes=([sim]='' [chaos]='')
       build=()
       ;;
-    --simulation) targets=(sim) ;;
-    --processes) targets=(chaos) ;;
+    --simulation) targets+=(sim) ;;
+    --processes) targets+=(chaos) ;;
     --nodes | --zones | --shards | --seed)
       need_count "$1" "${2:-}"
+      [[ $1 != --zones || $2 -ge 3 ]] || die "--zones needs at least 3, not [$2]"
       if [[ $1 == --seed ]]; then seed=$2; else given+=",\"${1#--}\":$2"; fi
       shift
       ;;
@@ -41,6 +42,7 @@ while [[ $# -gt 0 ]]; do
   esac
   shift
 done
+[[ ${#targets[@]} -gt 0 ]] || targets=(sim chaos)
 
 test=wide::a_wide_cluster_keeps_every_write_and_pays_only_for_what_changes
 failed=()

@@ -9,6 +9,7 @@ stopped until the standby has taken over.
 import argparse
 import contextlib
 import itertools
+import math
 import pathlib
 import signal
 import sys
@@ -131,12 +132,16 @@ def run(binary: str, folder: pathlib.Path, times: Times, nodes: int) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     parser.add_argument("tandem", nargs="?", help="the binary; without it, the release is built")
     parser.add_argument("--small", action="store_true", help=f"{MINUTES_MIN} minutes, too short to judge growth")
     parser.add_argument("--minutes", type=float, default=MINUTES_MIN if "--small" in sys.argv else 120, help="(%(default)s)")
     parser.add_argument("--nodes", type=int, default=3, help="of each of the two clusters (%(default)s)")
     options = parser.parse_args()
+    if options.nodes < 1:
+        parser.error("--nodes must be at least 1")
+    if not math.isfinite(options.minutes):
+        parser.error("--minutes must be finite")
     if options.minutes < MINUTES_MIN:
         parser.error(f"the timers need at least {MINUTES_MIN} minutes to come due {TIMES_MIN} times")
     folder = begin_run("age")

@@ -63,7 +63,7 @@ def compare(small: dict[str, Cost], full: dict[str, Cost]) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     parser.add_argument("tandem", nargs="?", help="the binary; without it, the release is built")
     parser.add_argument("--small", action="store_true", help="100,000 documents, which fit into memory, to try the steps")
     parser.add_argument("--documents", type=int, default=100_000 if "--small" in sys.argv else 30_000_000, help="(%(default)s)")
@@ -72,6 +72,8 @@ def main() -> int:
     options = parser.parse_args()
     if options.documents < DOCUMENTS_MIN:
         parser.error(f"--documents must be at least {DOCUMENTS_MIN}")
+    if min(options.memory_mb, options.shards) < 1:
+        parser.error("--memory-mb and --shards must be at least 1")
     folder = begin_run("large")
     print(f"the logs are in {folder}", flush=True)
     try:
