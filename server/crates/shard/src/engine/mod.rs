@@ -10,6 +10,7 @@
 
 mod apply;
 mod commit;
+mod force_merge;
 mod merge;
 mod merge_limits;
 mod open_segment;
@@ -29,6 +30,7 @@ mod writers;
 
 pub(crate) use apply::Record;
 pub(crate) use commit::CommitPayload;
+pub(crate) use force_merge::ForceMerge;
 pub(crate) use merge_limits::{FAILURES_MAX, is_disk_error};
 pub(crate) use version_map::{Version, VersionMap};
 pub(crate) use writers::Writers;
@@ -54,10 +56,9 @@ use tandem_index::schema::ShardSchema;
 use tandem_index::searcher::{STORED_BLOCKS_CACHED, ShardSearcher};
 use tandem_index::vectors::{self, VectorsPlugin};
 use tandem_mapping::Mapping;
-use tantivy::index::SegmentId;
 use tantivy::indexer::IndexWriterOptions;
 use tantivy::merge_policy::NoMergePolicy;
-use tantivy::{FutureResult, Index, IndexReader, IndexWriter, ReloadPolicy, SegmentMeta};
+use tantivy::{Index, IndexReader, IndexWriter, ReloadPolicy};
 use tokio::sync::watch;
 use writers::Share;
 
@@ -500,52 +501,11 @@ impl Engine {
         self.directory.merges()
     }
 
-    /// The segments to merge into one so that no more than `max_segments` remain; empty when nothing more can be done.
-    fn force_merge_candidates(&self, mut segments: Vec<SegmentMeta>, max_segments: usize) -> Vec<SegmentId> {
-        segments.sort_by_key(SegmentMeta::num_docs);
-        if segments.len() > max_segments {
-            let mut fitting: Vec<SegmentId> = segments.iter().map(SegmentMeta::id).collect();
-            let wanted = segments.len() - max_segments + 1;
-            self.merge_limits.fit(&mut fitting, &segments);
-            fitting.truncate(wanted);
-            // Merge the largest segments first. They are usually the oldest, so the merged segment stays close to indexing order.
-            fitting.reverse();
-            if fitting.len() > 1 {
-                return fitting;
-            }
-        }
-        segments.iter().find(|segment| max_segments == 1 && segment.has_deletes()).map(SegmentMeta::id).into_iter().collect()
-    }
-
-    /// Starts a force merge down to `max_segments`. If that is 1, also expunges deletes. Returns `None` if there is nothing to merge. All
-    /// applied operations must have been refreshed.
-    pub(crate) fn begin_force_merge(&mut self, max_segments: usize) -> Result<Option<ForceMerge>> {
-        // Clear a disk-full flag left by a background merge, so that it is not attributed to this merge.
-        self.directory.ran_out_of_space();
-        let (segments, max_segments) = (self.index.searchable_segment_metas().map_err(failed)?, max_segments.max(1));
-        let candidates = self.force_merge_candidates(segments.clone(), max_segments);
-        if candidates.is_empty() {
-            return Ok(None);
-        }
-        self.merges().add(merge::live_docs(&segments, &candidates));
-        let outcome = self.writer()?.merge(&candidates);
-        Ok(Some(ForceMerge { outcome, directory: self.directory(), is_last: segments.len() - candidates.len() < max_segments }))
-    }
-
     /// Records a finished merge, which changes the current commit but not its documents.
     pub(crate) fn note_merged(&mut self) {
         self.unflushed = true;
         self.unrefreshed = true;
     }
-}
-
-/// A running step of a force merge.
-pub(crate) struct ForceMerge {
-    pub(crate) outcome: FutureResult<Option<SegmentMeta>>,
-    /// The handle through which it writes.
-    pub(crate) directory: NrtDirectory,
-    /// Whether it leaves few enough of the segments that existed when it began.
-    pub(crate) is_last: bool,
 }
 
 fn open_index(

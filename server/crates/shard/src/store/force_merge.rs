@@ -53,13 +53,14 @@ impl Inner {
         // The shard may have been closed during the waits.
         self.check()?;
         self.catch_up(self.global()).await?;
-        let (mut failure, mut failures) = (None, 0);
+        let (mut failure, mut failures, mut first_step) = (None, 0, None);
         for _ in 0..FORCE_MERGE_ATTEMPTS {
             self.await_other_merges().await?;
-            let merge = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments)).await?;
-            let Some(ForceMerge { outcome, directory, is_last }) = merge else {
+            let merge = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments, first_step)).await?;
+            let Some(ForceMerge { outcome, directory, is_last, first }) = merge else {
                 return self.with_engine(Inner::refresh).await.map(Ok);
             };
+            first_step = Some(first);
             failure = blocking::run_in(Lane::Express, move || Ok(outcome.wait().err())).await?;
             self.check()?;
             let has_failed = failure.is_some();

@@ -11,10 +11,14 @@ async fn unmergeable(store: &TestStore) -> Arc<IndexShard> {
     store.with_type_of_n("long").await
 }
 
+async fn add_segment(shard: &IndexShard, id: &str, source: &str) {
+    shard.write_dynamic(id, source).await;
+    shard.refresh().await.unwrap();
+}
+
 async fn add_segments(shard: &IndexShard, count: usize, source: &str) {
     for id in 0..count {
-        shard.write_dynamic(&id.to_string(), source).await;
-        shard.refresh().await.unwrap();
+        add_segment(shard, &id.to_string(), source).await;
     }
 }
 
@@ -92,18 +96,28 @@ async fn a_force_merge_that_closing_abandons_is_no_failure_of_the_shard() {
 async fn a_force_merge_that_a_new_field_abandons_begins_again() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
-    force_merge_around(&shard, add_segments(&shard, 1, r#"{"added":1}"#)).await.unwrap();
+    force_merge_around(&shard, add_segment(&shard, "new", r#"{"added":1}"#)).await.unwrap();
     let stats = shard.stats();
-    assert_eq!((shard.failure(), stats.docs, stats.segments), (None, 2, 1));
+    assert_eq!((shard.failure(), stats.docs, stats.segments, stats.merged_docs), (None, 3, 2, 4));
 }
 
 #[tokio::test]
 async fn a_force_merge_leaves_the_segments_that_are_written_meanwhile() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
-    force_merge_around(&shard, add_segments(&shard, 1, "{}")).await.unwrap();
+    force_merge_around(&shard, add_segment(&shard, "new", "{}")).await.unwrap();
     let stats = shard.stats();
-    assert_eq!((stats.docs, stats.segments), (2, 2));
+    assert_eq!((stats.docs, stats.segments, stats.merged_docs), (3, 2, 2));
+}
+
+#[tokio::test]
+async fn a_force_merge_whose_segment_an_update_has_emptied_does_not_chase_that_document() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.with_type_of_n("long").await;
+    add_segment(&shard, "old", "{}").await;
+    force_merge_around(&shard, add_segment(&shard, "0", "{}")).await.unwrap();
+    let stats = shard.stats();
+    assert_eq!((stats.docs, stats.segments, stats.merged_docs), (3, 2, 3 + 2));
 }
 
 #[tokio::test]
