@@ -12,6 +12,7 @@ import itertools
 import math
 import pathlib
 import signal
+import statistics
 import sys
 import time
 from collections.abc import Iterator
@@ -90,12 +91,17 @@ def verdicts(evidence: Evidence, observer: Observer, sampler: Sampler) -> Iterat
         yield f"{kind}: in {count} periods", count >= TIMES_MIN
     is_judged = sampler.times.whole >= JUDGED_FROM_MINUTES * 60
     for name, middle, end in sampler.levels():
-        if middle is None or end is None:
+        if not middle or not end:
             yield f"{name}: not sampled both in the middle and at the end", not is_judged
             continue
-        growth = end / max(middle, 1) - 1
-        line = f"{name}: {middle:,.0f} to {end:,.0f}, {growth:+.1%}"
-        yield (line, growth < GROWTH_MAX) if is_judged else (f"{line} (not judged)", True)
+        before, after = statistics.fmean(middle), statistics.fmean(end)
+        growth = after / max(before, 1) - 1
+        line = f"{name}: {before:,.0f} to {after:,.0f}, {growth:+.1%}"
+        # A few files that stay for some turns, such as those of a delta resync, are a large share of a small count.
+        has_returned = growth >= GROWTH_MAX and max(end[-len(end) // 4 :]) <= min(middle)
+        if has_returned:
+            line += f", but back at {end[-1]:,} for the last quarter of that time"
+        yield (line, growth < GROWTH_MAX or has_returned) if is_judged else (f"{line} (not judged)", True)
     yield "\n".join([f"errors in the logs: {len(observer.errors)}", *observer.errors[:10]]), not observer.errors
 
 

@@ -4,7 +4,6 @@ import contextlib
 import json
 import os
 import pathlib
-import statistics
 import time
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -94,12 +93,12 @@ class Sampler:
         files += [f"{name}/{key} {size}" for name, store in self.stores.items() for key, (size, _) in store.objects("").items()]
         (folder / "files.txt").write_text("\n".join(sorted(files)))
 
-    def levels(self) -> Iterator[tuple[str, float | None, float | None]]:
-        """Yields the mean of each series before the middle of the run, and before its end. A mean spans whole periods and turns."""
+    def levels(self) -> Iterator[tuple[str, list[int], list[int]]]:
+        """Yields the samples of each series before the middle of the run, and before its end. Both span whole periods and turns."""
         span = 4 * max(self.times.period, self.times.turn)
         for name in dict.fromkeys(name for _, sample in self.samples for name in sample):
             middle, end = (
                 [value for second, sample in self.samples if (value := sample[name]) is not None and until - span < second <= until]
                 for until in (self.times.whole / 2, self.times.whole)
             )
-            yield name, statistics.fmean(middle) if middle else None, statistics.fmean(end) if end else None
+            yield name, middle, end
