@@ -215,6 +215,7 @@ pub(crate) struct MergeCounts {
     started: AtomicU64,
     docs: AtomicU64,
     running: AtomicU64,
+    ended: AtomicU64,
     micros: AtomicU64,
     /// While this is locked, a merge stops after it has begun.
     #[cfg(test)]
@@ -235,6 +236,7 @@ impl Drop for RunningMerge {
             let micros = clock::now().saturating_duration_since(self.since).as_micros();
             self.counts.micros.fetch_add(u64::try_from(micros).unwrap_or(0), Ordering::Relaxed);
         }
+        self.counts.ended.fetch_add(1, Ordering::Relaxed);
         self.counts.running.fetch_sub(1, Ordering::Relaxed);
     }
 }
@@ -254,6 +256,11 @@ impl MergeCounts {
 
     pub(crate) fn running(&self) -> u64 {
         self.running.load(Ordering::Relaxed)
+    }
+
+    /// Whether one of the first `started` merges still runs. They run in the order of their start.
+    pub(crate) fn runs_one_of(&self, started: u64) -> bool {
+        self.running() > 0 && self.ended.load(Ordering::Relaxed) < started
     }
 
     /// The merges that were started, and the time of those that have ended.

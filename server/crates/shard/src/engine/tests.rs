@@ -173,6 +173,7 @@ fn a_merge_in_the_background_counts_as_running_until_it_ends() {
     let merges = engine.merges();
     let pause = merges.pause.blocking_lock();
     start_merge(&mut engine);
+    assert_eq!([0, 1].map(|started| merges.runs_one_of(started)), [false, true]);
     drop(pause);
     engine.writer.take().unwrap().wait_merging_threads().unwrap();
     assert_eq!((merges.running(), merges.total().count), (0, 1));

@@ -90,10 +90,11 @@ impl Inner {
         if failure.as_ref().is_some_and(is_disk_error) { Err(error) } else { Ok(Err(error)) }
     }
 
-    /// Waits until no merge runs. It may have the same segments, and tantivy would find that out only after merging them once more. That
-    /// waste is also the only harm if the wait reaches its bound.
+    /// Waits for the merges that were started so far. They may have the same segments, and tantivy would find that out only after merging
+    /// them once more. That waste is also the only harm if the wait reaches its bound. Later merges never end under steady writes.
     async fn await_other_merges(&self) -> Result<()> {
-        let is_busy = || async { self.merges.running() > 0 && self.check().is_ok() };
+        let started = self.merges.total().count;
+        let is_busy = || async { self.merges.runs_one_of(started) && self.check().is_ok() };
         poll_until(OTHER_MERGES_POLL, OTHER_MERGES_WAIT_MAX, is_busy, |is_busy| !is_busy).await;
         self.check()
     }
