@@ -34,9 +34,11 @@ crate::requests! {
     Flush(uuid: IndexUuid, shard: u32) -> (), "Flush" => "Done" {
         services.indices.serving(context, &(uuid, shard)).await?.flush().await
     }
-    /// Force-merges one copy down to the given number of segments.
+    /// Force-merges one copy down to the given number of segments, and flushes it.
     ForceMerge(uuid: IndexUuid, shard: u32, segments: usize) -> (), "ForceMerge" => "Done" {
-        services.indices.serving(context, &(uuid, shard)).await?.force_merge(segments).await.map(drop)
+        let copy = services.indices.serving(context, &(uuid, shard)).await?;
+        copy.force_merge(segments).await?;
+        copy.flush().await
     }
     /// The statistics of the copies of these indices.
     GetCopyStats(uuids: Vec<IndexUuid>) -> Vec<CopyStats>, "Figures" => "Figures" { Ok(local_copy_stats(services, &uuids)) }
