@@ -95,7 +95,7 @@ def check_pods(release: ContainedRelease, memory_bytes: int) -> None:
         for path in ("data", "tls/tls.key"):
             owner = (process / "root" / path).stat()
             expect(f"the owner of /{path} in {pod}", (owner.st_uid, owner.st_gid), (0, USER))
-        for path in ("data/raft", "data/security", "data/indices"):
+        for path in ("data/raft", "data/security", "data/indices", "data/dropped", "data/tasks"):
             expect(f"the mode of /{path} in {pod}", oct((process / "root" / path).stat().st_mode & 0o777), "0o700")
     release.expect_restarts([0] * release.size())
 
