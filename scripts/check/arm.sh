@@ -24,7 +24,10 @@ for argument; do
     --release) release=yes ;;
     -*) usage scripts/check/arm.sh ;;
     *::*) tests+=("$argument") ;;
-    *) binary=$(callers_path "$argument") ;;
+    *)
+      [[ -z $binary ]] || usage scripts/check/arm.sh
+      binary=$(callers_path "$argument")
+      ;;
   esac
 done
 [[ -z $binary || -z $release$only_build ]] || usage scripts/check/arm.sh

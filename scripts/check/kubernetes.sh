@@ -30,7 +30,10 @@ while [[ $# -gt 0 ]]; do
       shift
       ;;
     -*) usage scripts/check/kubernetes.sh ;;
-    *) binary=$(callers_path "$1") ;;
+    *)
+      [[ -z $binary ]] || usage scripts/check/kubernetes.sh
+      binary=$(callers_path "$1")
+      ;;
   esac
   shift
 done
