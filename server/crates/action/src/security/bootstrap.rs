@@ -67,7 +67,7 @@ pub async fn open(config: &Config) -> Result<Authenticator> {
 /// Kubernetes does, its folders are closed instead.
 fn make_private(data: &Path) -> std::io::Result<()> {
     user::set_mode(data, 0o700).or_else(|_| {
-        ["raft", "security", "tls", "indices", "dropped", "tasks"].into_iter().try_for_each(|name| {
+        ["raft", "security", "indices", "dropped", "tasks"].into_iter().try_for_each(|name| {
             fs::create_folders(&data.join(name))?;
             user::set_mode(&data.join(name), 0o700)
         })
