@@ -2,6 +2,7 @@
 
 use super::merge_limits::MergeLimits;
 use crate::stats::MergeCounts;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use tandem_common::env::simulation;
 use tantivy::index::{SegmentId, SegmentMeta};
@@ -16,6 +17,12 @@ pub(super) const LEVEL_FLOOR_DOCS: u32 = 10_000;
 /// No merge of several segments has more live documents, because its time and its memory grow with them. As in Lucene, a segment with more
 /// than half as many is not merged with others.
 const MERGED_DOCS_MAX: u32 = 5_000_000;
+
+/// The live documents of the largest segments that are still merged with others.
+const TOP_LEVEL_DOCS: RangeInclusive<u32> = MERGED_DOCS_MAX / 2 / SEGMENTS_PER_LEVEL as u32..=MERGED_DOCS_MAX / 2;
+
+/// The top level is merged only once it has this many segments. Its merges cost as much as those of any level, and save few segments.
+const SEGMENTS_IN_TOP_LEVEL: usize = 32;
 
 /// A level is merged earlier when a segment in it has more than this share of deleted documents.
 const DELETED_RATIO_MAX: f32 = 0.3;
@@ -37,7 +44,7 @@ impl CountingMergePolicy {
         let mut inner = LogMergePolicy::default();
         inner.set_min_num_segments(SEGMENTS_PER_LEVEL);
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
-        inner.set_max_docs_before_merge(MERGED_DOCS_MAX as usize / 2);
+        inner.set_max_docs_before_merge(*TOP_LEVEL_DOCS.end() as usize);
         inner.set_del_docs_ratio_before_merge(DELETED_RATIO_MAX);
         Self { inner, started, limits }
     }
@@ -45,7 +52,7 @@ impl CountingMergePolicy {
     /// Returns the merges that are due.
     pub(super) fn due(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
         let segments: Vec<SegmentMeta> = segments.iter().filter(|segment| !self.limits.is_resting(segment)).cloned().collect();
-        let mut candidates = self.inner.compute_merge_candidates(&segments);
+        let mut candidates = self.inner.compute_merge_candidates(&without_sparse_top_level(&segments));
         for candidate in &mut candidates {
             leave_out_largest(candidate, &segments);
             self.limits.fit(&mut candidate.0, &segments);
@@ -73,6 +80,12 @@ impl CountingMergePolicy {
 
 fn has_many_deletes(segment: &SegmentMeta) -> bool {
     segment.num_deleted_docs() as f32 / segment.max_doc().max(1) as f32 > DELETED_RATIO_MAX
+}
+
+fn without_sparse_top_level(segments: &[SegmentMeta]) -> Vec<SegmentMeta> {
+    let is_in_top_level = |segment: &&SegmentMeta| TOP_LEVEL_DOCS.contains(&segment.num_docs());
+    let is_full = segments.iter().filter(is_in_top_level).count() >= SEGMENTS_IN_TOP_LEVEL;
+    segments.iter().filter(|segment| is_full || !is_in_top_level(segment)).cloned().collect()
 }
 
 /// Takes the largest segments out of a merge that is too large. Also out of one that would hardly grow them, unless it would reclaim many
@@ -166,7 +179,15 @@ mod tests {
         for documents in [8_000, 10_000, 30_000, 300_000] {
             let is_bounded = |segments: &[SegmentMeta]| assert!(segments.iter().all(|segment| segment.num_docs() <= MERGED_DOCS_MAX));
             let (segments, rewritten) = load(60_000_000 / documents, documents, is_bounded);
-            assert!(rewritten <= 3 * 60_000_000 && segments.len() <= 40, "{documents}: {rewritten} in {}", segments.len());
+            assert!(rewritten <= 3 * 60_000_000 && segments.len() <= 60, "{documents}: {rewritten} in {}", segments.len());
+        }
+    }
+
+    #[test]
+    fn ten_times_the_documents_do_not_cost_a_whole_level_of_merges_more() {
+        for documents in [8_000, 10_000, 15_000, 30_000] {
+            let [few, many] = [3_000_000, 30_000_000].map(|total| load(total / documents, documents, |_| ()).1 as f64 / f64::from(total));
+            assert!(many - few < 0.7, "{documents}: a document is rewritten {few} and {many} times");
         }
     }
 }
