@@ -58,6 +58,11 @@ impl CountingMergePolicy {
             self.limits.fit(&mut candidate.0, &segments);
         }
         candidates.retain(|candidate| candidate.0.len() > 1);
+        // One merge makes the top level sparse again. A second would then no longer be due, and an idle shard would abandon it.
+        let top_level: Vec<SegmentId> = segments.iter().filter(|segment| is_in_top_level(segment)).map(SegmentMeta::id).collect();
+        if let Some(smallest) = candidates.iter().rposition(|candidate| candidate.0.iter().any(|id| top_level.contains(id))) {
+            candidates.drain(..smallest);
+        }
         // A segment that is too large to be merged with others is rewritten alone.
         let is_chosen = |segment: &SegmentMeta| candidates.iter().any(|candidate| candidate.0.contains(&segment.id()));
         let alone = segments.iter().filter(|segment| has_many_deletes(segment) && !is_chosen(segment));
@@ -82,9 +87,12 @@ fn has_many_deletes(segment: &SegmentMeta) -> bool {
     segment.num_deleted_docs() as f32 / segment.max_doc().max(1) as f32 > DELETED_RATIO_MAX
 }
 
+fn is_in_top_level(segment: &SegmentMeta) -> bool {
+    TOP_LEVEL_DOCS.contains(&segment.num_docs())
+}
+
 fn without_sparse_top_level(segments: &[SegmentMeta]) -> Vec<SegmentMeta> {
-    let is_in_top_level = |segment: &&SegmentMeta| TOP_LEVEL_DOCS.contains(&segment.num_docs());
-    let is_full = segments.iter().filter(is_in_top_level).count() >= SEGMENTS_IN_TOP_LEVEL;
+    let is_full = segments.iter().filter(|segment| is_in_top_level(segment)).count() >= SEGMENTS_IN_TOP_LEVEL;
     segments.iter().filter(|segment| is_full || !is_in_top_level(segment)).cloned().collect()
 }
 
@@ -148,6 +156,14 @@ mod tests {
         assert_eq!([(); 4].map(|()| policy.start(&segments).len()), [1, 1, 0, 0]);
         segments.extend(std::iter::repeat_with(segment).take(SEGMENTS_PER_LEVEL));
         assert_eq!(policy.start(&segments)[0].0.len(), SEGMENTS_PER_LEVEL);
+    }
+
+    #[test]
+    fn a_full_top_level_starts_only_one_merge() {
+        let (index, policy) = policy();
+        let sizes = [400_000, 1_000_000].into_iter().cycle().take(SEGMENTS_IN_TOP_LEVEL);
+        let segments: Vec<SegmentMeta> = sizes.map(|documents| index.new_segment_meta(SegmentId::generate_random(), documents)).collect();
+        assert_eq!((policy.due(&segments[1..]).len(), policy.due(&segments).len()), (0, 1));
     }
 
     /// Adds segments of one size, and merges what is due after each. Returns the segments, and how many documents were rewritten.
