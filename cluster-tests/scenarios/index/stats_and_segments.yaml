@@ -2,6 +2,10 @@ about: What shards hold and did.
 
 indices: [st-a, st-b]
 
+differences:
+  - name: force-merge-without-flush
+    why: Tandem flushes after every force merge, also with `flush=false`.
+
 before:
   - {do: PUT /st-a, body: {settings: {number_of_replicas: 0}}, status: 200}
 
@@ -61,6 +65,25 @@ scenarios:
       - {do: 'GET /_cat/segments/st-a?h=index,shard,prirep,segment,docs.count,docs.deleted,committed,searchable', status: 200, text: "st-a 0 p _0 1 0 true true\n"}
       - {do: GET /st-none/_segments, status: 404, error: {type: index_not_found_exception, reason: 'no such index [st-none]'}}
       - {do: 'GET /st-none*/_segments', status: 200, match: {'': {_shards: {total: 0, successful: 0, failed: 0}, indices: {}}}}
+
+  - name: a force merge flushes
+    steps:
+      - {do: PUT /st-a/_doc/1?refresh=true, body: {a: 1}, status: 201}
+      - {do: PUT /st-a/_doc/2?refresh=true, body: {a: 2}, status: 201}
+      - {do: GET /st-a/_segments, status: 200, match: {indices.st-a.shards.0.0.num_search_segments: 2, indices.st-a.shards.0.0.num_committed_segments: 0}}
+      - {do: 'POST /st-a/_forcemerge?max_num_segments=1', status: 200, match: {_shards.failed: 0}}
+      - {do: GET /st-a/_segments, status: 200, match: {indices.st-a.shards.0.0.num_committed_segments: 1}}
+
+  - name: a force merge that is asked not to flush
+    steps:
+      - {do: PUT /st-a/_doc/1?refresh=true, body: {a: 1}, status: 201}
+      - {do: PUT /st-a/_doc/2?refresh=true, body: {a: 2}, status: 201}
+      - {do: 'POST /st-a/_forcemerge?max_num_segments=1&flush=false', status: 200, match: {_shards.failed: 0}}
+      - do: GET /st-a/_segments
+        differs:
+          name: force-merge-without-flush
+          tandem: {status: 200, match: {indices.st-a.shards.0.0.num_committed_segments: 1}}
+          opensearch: {status: 200, match: {indices.st-a.shards.0.0.num_committed_segments: 0}}
 
   - name: the memory of words and the size of suggestions are shown by field
     steps:
