@@ -18,7 +18,7 @@ from lib.clusters import Cluster
 from lib.processes import begin_run, built_release
 
 from .cgroups import capped
-from .steps import REPLAY, Cost, Steps
+from .steps import MERGES, REPLAY, Cost, Steps
 
 GROWTH = 10
 # For the noise of a measurement: a factor, and CPU seconds.
@@ -53,7 +53,8 @@ def compare(small: dict[str, Cost], full: dict[str, Cost]) -> bool:
     """Wall times are shown and not judged: they depend on the disk, and on what else the machine does."""
     print(f"with {GROWTH} times the documents")
     # A replay costs what was written since the last flush, which is anything up to the threshold at either size.
-    judged = [name for name in full if name != REPLAY]
+    # Whether a few more writes make a large merge due is chance at either size, too.
+    judged = [name for name in full if not name.startswith((REPLAY, MERGES))]
     too_dear = [name for name in judged if full[name].cpu > small[name].cpu * GROWTH * TOLERANCE + SLACK_SECONDS]
     for name, cost in full.items():
         cpu, wall = cost.cpu / max(small[name].cpu, 0.01), cost.wall / small[name].wall

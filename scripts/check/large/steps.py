@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import functools
 import pathlib
 import re
 import resource
@@ -21,6 +22,7 @@ from .searches import search
 WRITE_PAUSE_SECONDS = 0.2
 READS = 2000
 REPLAY = "restart after a crash"
+MERGES = "merges after"
 
 
 @dataclasses.dataclass
@@ -55,6 +57,16 @@ class Steps:
         peak = max(peak_megabytes(node.pid) for cluster in self.clusters for node in cluster.serving)
         print(f"  {name + remark:<34}{cost.cpu:9.2f} s of CPU {cost.wall:9.2f} s   most resident so far: {peak} MB", flush=True)
 
+    def await_merges(self, data: Data, after: str) -> None:
+        """A step of its own, so that the merges that one step has left count for no later one. Nothing else may write meanwhile."""
+        with self.step(f"{MERGES} {after}"):
+            # Merges that a delta resync has abandoned start again with the refresh of a write.
+            data.write(self.pair.leader)
+            for cluster in (self.pair.east, self.pair.west):
+                if cluster.serving:
+                    data.verify(cluster)
+                    data.await_merges(cluster)
+
     def run(self, shards: int, memory: int, *, must_exceed_memory: bool) -> None:
         pair, data, east, west = self.pair, Data(), self.pair.east, self.pair.west
         for cluster in self.clusters:
@@ -78,22 +90,27 @@ class Steps:
             data.await_write()
             pair.protect()
             pair.await_standby()
-        data.verify(west)
+        self.await_merges(data, "the bootstrap")
         with self.step("search both clusters"):
             search(east, self.documents)
             search(west, self.documents)
-        with Repeated(lambda: data.try_to_write(pair.leader), WRITE_PAUSE_SECONDS):
-            with self.step("fail over"):
-                east.kill()
-                pair.await_takeover()
-                data.await_write()
-            with self.step("rejoin under writes"):
-                east.start()
-                pair.await_standby()
-            with self.step("fail back under writes"):
-                pair.switch_over()
-                data.await_write()
-                pair.await_standby()
+        writes = functools.partial(Repeated, lambda: data.try_to_write(pair.leader), WRITE_PAUSE_SECONDS)
+        with self.step("fail over"), writes():
+            east.kill()
+            pair.await_takeover()
+            data.await_write()
+        self.await_merges(data, "the failover")
+        with self.step("rejoin under writes"), writes():
+            data.await_write()
+            east.start()
+            pair.await_standby()
+        self.await_merges(data, "the rejoin")
+        with self.step("fail back under writes"), writes():
+            data.await_write()
+            pair.switch_over()
+            data.await_write()
+            pair.await_standby()
+        self.await_merges(data, "the failback")
         with self.step("restart both clusters"):
             for cluster in (west, east):
                 cluster.nodes[0].stop()
