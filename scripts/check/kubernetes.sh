@@ -20,31 +20,44 @@ source scripts/lib/lib.sh
 options=()
 binary=
 kubelet=
+chart=
+small=
 while [[ $# -gt 0 ]]; do
   case $1 in
-    --small) options+=("$1") ;;
+    --small) options+=("$1") small=yes ;;
     --kubelet) options+=("$1") kubelet=yes ;;
-    --from | --opensearch-chart)
-      [[ -n ${2:-} ]] || usage scripts/check/kubernetes.sh
-      options+=("$1" "$(callers_path "$2")")
+    --from)
+      [[ -n ${2:-} ]] || die "--from needs a program"
+      old=$(callers_program "$2")
+      options+=("$1" "$old")
+      shift
+      ;;
+    --opensearch-chart)
+      [[ -n ${2:-} ]] || die "--opensearch-chart needs a folder"
+      chart=$(callers_path "$2")
+      options+=("$1" "$chart")
       shift
       ;;
     -*) usage scripts/check/kubernetes.sh ;;
     *)
       [[ -z $binary ]] || usage scripts/check/kubernetes.sh
-      binary=$(callers_path "$1")
+      binary=$(callers_program "$1")
       ;;
   esac
   shift
 done
+[[ -z $kubelet || -z $small$chart ]] || die "--kubelet takes no --small and no --opensearch-chart"
 need helm "the package kubernetes-helm of conda-forge"
+if [[ -n $chart ]]; then
+  about=$(helm show chart "$chart") || die "$chart is no chart"
+  grep -qx 'name: opensearch' <<< "$about" || die "$chart is not the chart named opensearch"
+fi
 need kubectl "the package kubernetes-client of conda-forge"
 need kube-apiserver "the package kubernetes-server of conda-forge"
 need etcd "the package etcd of conda-forge"
 need openssl "the package openssl"
 need ip "the package iproute2"
 if [[ -n $kubelet ]]; then
-  [[ " ${options[*]} " != *" --small "* && " ${options[*]} " != *" --opensearch-chart "* ]] || usage scripts/check/kubernetes.sh
   [[ $EUID -eq 0 ]] || die "--kubelet needs root"
   [[ -f /sys/fs/cgroup/memory/cgroup.procs ]] || die "--kubelet needs cgroup v1"
   for program in kube-controller-manager kube-scheduler; do need "$program" "the package kubernetes-server of conda-forge"; done

@@ -28,6 +28,20 @@ while [ $# -gt 0 ]; do
     shift 2
 done
 [[ $program == chaos || -z $faults ]] || die "--replication takes no --faults: it always injects all of its own"
+if [[ -n $faults ]]; then
+    nemesis=cluster-tests/src/chaos/nemesis.rs
+    fault_names() { grep -oP 'Fault::\K\w+' | paste -sd ' '; }
+    known=$(rust_constant "$nemesis" ALL | fault_names)
+    of_network=$(sed -n '/fn needs_network/,/^    }/p' "$nemesis" | fault_names) || die "$nemesis has no needs_network"
+    of_disk=$(sed -n '/fn needs_disk/,/^    }/p' "$nemesis" | fault_names) || die "$nemesis has no needs_disk"
+    while IFS= read -r fault; do
+        [[ $fault != *' '* && " $known " == *" $fault "* ]] || die "there is no fault [$fault], only $known"
+        [[ " $of_network " != *" $fault "* ]] || need_networks "the fault $fault"
+        [[ " $of_disk " != *" $fault "* || $EUID -eq 0 ]] || die "the fault $fault needs root, to mount a small disk"
+    done <<< "${faults//,/$'\n'}"
+else
+    need_networks "a soak with all faults"
+fi
 
 cargo build --release --workspace --bin tandem --bin "$program"
 echo "seed $seed, $minutes minutes"

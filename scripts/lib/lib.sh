@@ -12,12 +12,36 @@ need() { command -v "$1" > /dev/null || die "$1 is missing; install $2"; }
 # usage SCRIPT: prints the comment at the head of a script and exits.
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$1" >&2; exit 2; }
 
-# need_number NAME VALUE and need_count NAME VALUE: die unless the value is a whole number, from 0 and from 1 on.
-need_number() { [[ $2 =~ ^(0|[1-9][0-9]*)$ ]] || die "$1 needs a whole number, not [$2]"; }
-need_count() { [[ $2 =~ ^[1-9][0-9]*$ ]] || die "$1 needs a whole number above 0, not [$2]"; }
+# need_number NAME VALUE and need_count NAME VALUE: die unless the value is a whole number. A number fits 64 bits without a sign. A count
+# is above 0, and small enough for the shell's arithmetic.
+need_number() {
+  [[ $2 =~ ^(0|[1-9][0-9]*)$ ]] || die "$1 needs a whole number, not [$2]"
+  printf '%s\n' "$2" 18446744073709551615 | sort -nC || die "$1 needs a number below 2^64, not [$2]"
+}
+need_count() { [[ $2 =~ ^[1-9][0-9]{0,8}$ ]] || die "$1 needs a whole number from 1 to 999999999, not [$2]"; }
+
+# need_networks WHO: dies unless the nodes of a test can get network namespaces.
+need_networks() {
+  [[ $EUID -eq 0 ]] || die "$1 needs root, for the network namespaces of the nodes"
+  need ip "the package iproute2"
+  need iptables "the package iptables"
+}
+
+# rust_constant FILE NAME: prints the value of a constant in one line, so that a script can check its options before the build.
+rust_constant() {
+  tr '\n' ' ' < "$1" | grep -oP "\bconst $2: [^=]+= \K[^;]+" || die "$1 has no constant $2"
+}
 
 # callers_path PATH: prints the absolute path of an argument, which must exist. For a script whose only `cd` so far was to the root.
 callers_path() { (cd "$OLDPWD" && realpath -e -- "$1"); }
+
+# callers_program PATH: the same for a file that must be executable.
+callers_program() {
+  local path
+  path=$(callers_path "$1") || exit
+  [[ -f $path && -x $path ]] || die "$path is no program"
+  echo "$path"
+}
 
 # built_binary ARGUMENT...: builds the server, showing Cargo's progress, and prints where Cargo put the binary.
 built_binary() {

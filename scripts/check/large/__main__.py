@@ -8,6 +8,7 @@ It fails if a node dies, a search is refused, a document is lost, or the CPU tim
 import argparse
 import contextlib
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -17,7 +18,7 @@ from lib.client import PROBLEMS
 from lib.clusters import Cluster
 from lib.processes import begin_run, built_release
 
-from .cgroups import capped
+from .cgroups import capped, require_cgroups
 from .steps import MERGES, REPLAY, Cost, Steps
 
 GROWTH = 10
@@ -26,6 +27,14 @@ TOLERANCE, SLACK_SECONDS = 1.2, 1.0
 # Two copies, each with room for its merges and its translog.
 DISK_BYTES_OF_DOCUMENT = 1000
 DOCUMENTS_MIN = 10_000
+# An empty node takes most of this.
+MEMORY_MB_MIN = 64
+CLUSTER_SETTINGS = pathlib.Path(__file__).resolve().parents[3] / "server/crates/common/src/settings/catalogue/cluster.rs"
+
+
+def shards_max() -> int:
+    (default,) = re.findall(r'"cluster\.max_shards_per_node", "(\d+)"', CLUSTER_SETTINGS.read_text())
+    return int(default)
 
 
 def require_disk(folder: pathlib.Path, documents: int) -> None:
@@ -73,12 +82,17 @@ def main() -> int:
     options = parser.parse_args()
     if options.documents < DOCUMENTS_MIN:
         parser.error(f"--documents must be at least {DOCUMENTS_MIN}")
-    if min(options.memory_mb, options.shards) < 1:
-        parser.error("--memory-mb and --shards must be at least 1")
+    if options.memory_mb < MEMORY_MB_MIN:
+        parser.error(f"--memory-mb must be at least {MEMORY_MB_MIN}, or not even an empty node can work")
+    if not options.small and options.documents * DISK_BYTES_OF_DOCUMENT <= options.memory_mb << 20:
+        parser.error("the index would fit into memory; raise --documents, lower --memory-mb, or add --small to only try the steps")
+    if not 1 <= options.shards <= shards_max():
+        parser.error(f"--shards must be from 1 to {shards_max()}, which is what one node may hold")
     folder = begin_run("large")
     print(f"the logs are in {folder}", flush=True)
     try:
         require_disk(folder, options.documents)
+        require_cgroups()
         binary, sizes = options.tandem or built_release(), (options.documents // GROWTH, options.documents)
         small, full = (measure(binary, folder / str(documents), documents, options) for documents in sizes)
     except PROBLEMS as problem:

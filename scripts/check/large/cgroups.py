@@ -27,6 +27,19 @@ def parent_and_limits(limit: int) -> tuple[pathlib.Path, dict[str, int]]:
     raise OSError(f"no cgroup from {below} upwards hands down the memory controller")
 
 
+def cannot_cap(problem: OSError) -> Failure:
+    return Failure(f"cannot cap the memory of a node: {problem}. That needs root, and {MOUNT} mounted for writing.")
+
+
+def require_cgroups() -> None:
+    try:
+        parent, _ = parent_and_limits(0)
+        if not os.access(parent, os.W_OK):
+            raise OSError(f"{parent} is not writable")
+    except OSError as problem:
+        raise cannot_cap(problem) from problem
+
+
 @contextlib.contextmanager
 def capped(node: Node, limit: int) -> Iterator[None]:
     """Makes a node start in a cgroup of its own. It must have ended before the context does."""
@@ -41,6 +54,6 @@ def capped(node: Node, limit: int) -> Iterator[None]:
                 if "swap" not in name or (cgroup / name).exists():
                     (cgroup / name).write_text(str(value))
         except OSError as problem:
-            raise Failure(f"cannot cap the memory of a node: {problem}. That needs root, and {MOUNT} mounted for writing.") from problem
+            raise cannot_cap(problem) from problem
         node.command = ["sh", "-c", 'echo $$ > "$0" && exec "$@"', cgroup / "cgroup.procs", *node.command]
         yield
