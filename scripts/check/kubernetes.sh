@@ -71,6 +71,8 @@ fi
 scratch=$(mktemp -d)
 cgroups=()
 finish() {
+  # A second Ctrl-C would leave the cgroups and gigabytes of images behind.
+  trap '' INT TERM HUP
   # The end of its first process ends all others, and with them their mounts and networks.
   for job in $(jobs -pr); do kill -KILL "$job" || true; done
   wait 2> /dev/null

@@ -3,6 +3,7 @@
 import argparse
 import os
 import pathlib
+import shutil
 import sys
 
 from lib.client import PROBLEMS
@@ -46,9 +47,12 @@ def check_as_processes(options: argparse.Namespace) -> None:
 
 
 def check_on_kubelet(options: argparse.Namespace) -> None:
+    # The machine covers folders that they may be in, such as dist.
+    binary = shutil.copy(options.binary, options.folder / "tandem")
+    old = shutil.copy(options.old, options.folder / "tandem-old") if options.old else binary
     with machine(options.folder):
-        import_tandem(options.folder, options.old or options.binary, VERSION)
-        import_tandem(options.folder, options.binary, NEXT_TAG)
+        import_tandem(options.folder, str(old), VERSION)
+        import_tandem(options.folder, str(binary), NEXT_TAG)
         check_contained_region(options.folder)
         passed("a region on a kubelet")
         check_contained_witness(options.folder)

@@ -23,7 +23,10 @@ COMMAND_SECONDS = 300
 
 def run(*command: Word, given: str = "") -> str:
     """Returns the output of a command that must succeed."""
-    done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
+    try:
+        done = subprocess.run(command, input=given, capture_output=True, text=True, timeout=COMMAND_SECONDS, check=False)
+    except subprocess.TimeoutExpired:
+        raise Failure(f"{' '.join(map(str, command))} has not ended in {COMMAND_SECONDS} s") from None
     if done.returncode:
         raise Failure(f"{' '.join(map(str, command))} failed:\n{done.stdout}{done.stderr}")
     return done.stdout

@@ -160,6 +160,7 @@ def check_contained_region(folder: pathlib.Path) -> None:
     region.deploy(NEXT_VERSION)
     expect("the documents after a new installation", region.count(), before)
     expect("the nodes in the end", region.node_ids(), ids)
+    region.expect_restarts([0, 0, 0])
 
 
 def check_contained_witness(folder: pathlib.Path) -> None:

@@ -40,5 +40,7 @@ def import_tandem(folder: pathlib.Path, binary: str, tag: str) -> None:
     if not programs.exists():
         programs.mkdir()
         (programs / "docker").symlink_to(str(shutil.which("buildah")))
-    run("env", f"PATH={programs}:{os.environ['PATH']}", f"STATIC_TANDEM={binary}", "scripts/release/image.sh", image)
+    # When the check is interrupted, the script is killed and cannot remove its temporary copy of the program.
+    variables = (f"PATH={programs}:{os.environ['PATH']}", f"STATIC_TANDEM={binary}", f"TMPDIR={folder}")
+    run("env", *variables, "scripts/release/image.sh", image)
     transfer(folder, image)

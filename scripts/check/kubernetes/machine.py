@@ -8,6 +8,7 @@ import resource
 import socket
 from collections.abc import Iterator
 
+from lib import Failure
 from lib.clusters import awaited
 from lib.processes import Child
 
@@ -33,6 +34,8 @@ KERNEL_SETTINGS = {
 def isolate_files(folder: pathlib.Path) -> None:
     """Covers the paths that the programs write whatever their options say."""
     for path in ("/run", "/var/lib", "/var/log", "/var/tmp"):
+        if folder.resolve().is_relative_to(path):
+            raise Failure(f"the check covers {path}, and with it {folder}; let TMPDIR name another folder")
         own = folder / path.lstrip("/")
         own.mkdir(parents=True)
         run("mount", "--bind", own, path)
