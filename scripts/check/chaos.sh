@@ -59,6 +59,7 @@ if [[ $turn != all ]]; then
   targets=("${targets[turn % count]}")
   turn=$((turn / count))
 fi
+ran=
 for target in "${targets[@]}"; do
   built=${target^^}_PROGRAM
   program=${!built:-$(test_program "$target")}
@@ -76,5 +77,7 @@ for target in "${targets[@]}"; do
     printf 'chaos runs %s\n' "${chosen[@]}"
     chosen+=(--exact)
   fi
+  ran+=$("$program" "${chosen[@]}" --list | test_names)
   (cd cluster-tests && "$program" "${chosen[@]}" --test-threads=1 --nocapture)
 done
+[[ -n $ran ]] || die "no test matches [$*]"

@@ -45,4 +45,5 @@ fi
 
 cargo build --release --workspace --bin tandem --bin "$program"
 echo "seed $seed, $minutes minutes"
-exec "target/release/$program" target/release/tandem "$minutes" "$seed" ${faults:+"$faults"}
+built=${CARGO_TARGET_DIR:-target}/release
+exec "$built/$program" "$built/tandem" "$minutes" "$seed" ${faults:+"$faults"}
