@@ -4,8 +4,8 @@ use super::{Engine, failed, merge};
 use crate::store::directory::NrtDirectory;
 use std::collections::HashSet;
 use tandem_common::{Result, SeqNo};
-use tantivy::FutureResult;
 use tantivy::index::{SegmentId, SegmentMeta};
+use tantivy::{FutureResult, SegmentReader};
 
 /// A running step of a force merge.
 pub(crate) struct ForceMerge {
@@ -41,6 +41,13 @@ impl Engine {
         segments.iter().find(|segment| max_segments == 1 && segment.has_deletes()).map(SegmentMeta::id).into_iter().collect()
     }
 
+    /// A segment that cannot be read counts as old. Its merge then finds the damage, and reports it.
+    fn lowest_seq_no(&self, segment: &SegmentMeta) -> SeqNo {
+        let name = self.schema.tantivy().get_field_name(self.schema.seq_no());
+        let column = SegmentReader::open(&self.index.segment(segment.clone())).and_then(|reader| reader.fast_fields().i64(name));
+        column.map_or(SeqNo::NONE, |column| SeqNo(column.min_value()))
+    }
+
     /// Starts a force merge down to `max_segments`. If that is 1, also expunges deletes. Returns `None` if there is nothing to merge. All
     /// applied operations must have been refreshed. `first` is from the step before, if there was one.
     pub(crate) fn begin_force_merge(&mut self, max_segments: usize, first: Option<FirstStep>) -> Result<Option<ForceMerge>> {
@@ -51,7 +58,9 @@ impl Engine {
         // tantivy discards a merge if all documents of one of its segments were deleted meanwhile. Under steady updates, that would happen
         // to a new small segment in every attempt.
         if self.applied > first.applied {
-            segments.retain(|segment| first.segments.contains(&segment.id()) || segment.num_docs() >= merge::LEVEL_FLOOR_DOCS);
+            let is_kept = |segment: &SegmentMeta| first.segments.contains(&segment.id()) || segment.num_docs() >= merge::LEVEL_FLOOR_DOCS;
+            // Another merge may have moved old documents into a new small segment.
+            segments.retain(|segment| is_kept(segment) || self.lowest_seq_no(segment) <= first.applied);
         }
         let candidates = self.force_merge_candidates(segments.clone(), max_segments);
         if candidates.is_empty() {

@@ -53,7 +53,7 @@ impl Inner {
         // The shard may have been closed during the waits.
         self.check()?;
         self.catch_up(self.global()).await?;
-        let (mut failure, mut failures, mut first_step) = (None, 0, None);
+        let (mut failure, mut failures, mut abandoned, mut first_step) = (None, 0, 0, None);
         for _ in 0..FORCE_MERGE_ATTEMPTS {
             self.await_other_merges().await?;
             let merge = self.with_engine(move |_, engine| engine.begin_force_merge(max_segments, first_step)).await?;
@@ -73,6 +73,7 @@ impl Inner {
             // A new field has replaced the writer. The files of its merge were refused, which says nothing about the disk.
             if !directory.can_write() {
                 failure = None;
+                abandoned += 1;
             } else if is_last && !has_failed {
                 // As in Lucene, the segments that were written meanwhile stay. Otherwise steady writes would keep this going.
                 return self.with_engine(Inner::refresh).await.map(Ok);
@@ -85,6 +86,7 @@ impl Inner {
         }
         let error = Error::internal(match &failure {
             Some(error) => format!("the force merge failed: {error}"),
+            None if abandoned > 0 => format!("new fields interrupted the force merge {abandoned} times; repeat it when no more are added"),
             None => "the force merge did not come to an end".to_owned(),
         });
         if failure.as_ref().is_some_and(is_disk_error) { Err(error) } else { Ok(Err(error)) }
