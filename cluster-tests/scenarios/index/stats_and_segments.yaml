@@ -5,6 +5,8 @@ indices: [st-a, st-b]
 differences:
   - name: force-merge-without-flush
     why: Tandem flushes after every force merge, also with `flush=false`.
+  - name: force-merge-refreshes
+    why: Tandem refreshes before and after a force merge, so the statistics show its result at once.
 
 before:
   - {do: PUT /st-a, body: {settings: {number_of_replicas: 0}}, status: 200}
@@ -73,6 +75,22 @@ scenarios:
       - {do: GET /st-a/_segments, status: 200, match: {indices.st-a.shards.0.0.num_search_segments: 2, indices.st-a.shards.0.0.num_committed_segments: 0}}
       - {do: 'POST /st-a/_forcemerge?max_num_segments=1', status: 200, match: {_shards.failed: 0}}
       - {do: GET /st-a/_segments, status: 200, match: {indices.st-a.shards.0.0.num_committed_segments: 1}}
+
+  - name: a force merge takes the writes that are acknowledged and not yet synced
+    steps:
+      - {do: PUT /st-b, body: {settings: {number_of_replicas: 0, translog: {durability: async, sync_interval: 1h}}}, status: 200}
+      - {do: PUT /st-b/_doc/1, body: {a: 1}, status: 201}
+      - {do: PUT /st-b/_doc/2?refresh=true, body: {a: 2}, status: 201}
+      - {do: DELETE /st-b/_doc/1?refresh=true, status: 200}
+      - {do: PUT /st-b/_doc/3?refresh=true, body: {a: 3}, status: 201}
+      - {do: DELETE /st-b/_doc/2, status: 200}
+      - {do: PUT /st-b/_doc/4, body: {a: 4}, status: 201}
+      - {do: 'POST /st-b/_forcemerge?max_num_segments=1', status: 200, match: {_shards.failed: 0}}
+      - do: GET /st-b/_stats
+        differs:
+          name: force-merge-refreshes
+          tandem: {status: 200, match: {_all.total.segments.count: 1, _all.total.docs: {count: 2, deleted: 0}}}
+          opensearch: {status: 200}
 
   - name: a force merge that is asked not to flush
     steps:

@@ -14,6 +14,7 @@ use std::time::Duration;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_cluster::service::PendingChange;
+use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::fs;
 use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};
 use tandem_indices::recovery::progress::RecoveryCounters;
@@ -34,9 +35,12 @@ crate::requests! {
     Flush(uuid: IndexUuid, shard: u32) -> (), "Flush" => "Done" {
         services.indices.serving(context, &(uuid, shard)).await?.flush().await
     }
-    /// Force-merges one copy down to the given number of segments, and flushes it.
+    /// Force-merges the acknowledged writes of one copy down to the given number of segments, and flushes it.
     ForceMerge(uuid: IndexUuid, shard: u32, segments: usize) -> (), "ForceMerge" => "Done" {
-        let copy = services.indices.serving(context, &(uuid, shard)).await?;
+        // Only the merge itself may take hours.
+        let waiting = context.within(context.remaining().min(DEFAULT_TIMEOUT));
+        let copy = services.indices.serving(&waiting, &(uuid, shard)).await?;
+        copy.refresh_acknowledged(waiting.deadline).await?;
         copy.force_merge(segments).await?;
         copy.flush().await
     }

@@ -4,11 +4,16 @@ use crate::ask::ask;
 use crate::requests::{Flush, ForceMerge, Refresh};
 use crate::{Services, ShardsHeader};
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_cluster::ClusterService;
+use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{IndexMetadata, IndexState, ShardRouting};
+
+/// How long the force merge of a copy on another node is awaited. It is the limit of OpenSearch's lifecycle action.
+pub const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 
 /// The action to run on every copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,7 +90,8 @@ async fn send_to_copy(
             BroadcastAction::Refresh => ask(services, context, &node, Refresh(uuid, number), limit).await,
             BroadcastAction::Flush => ask(services, context, &node, Flush(uuid, number), limit).await,
             BroadcastAction::ForceMerge { max_segments, .. } => {
-                ask(services, context, &node, ForceMerge(uuid, number, max_segments.unwrap_or(1).max(1)), limit).await
+                let patient = Context { deadline: clock::now() + FORCE_MERGE_LIMIT, ..context.clone() };
+                ask(services, &patient, &node, ForceMerge(uuid, number, max_segments.unwrap_or(1).max(1)), FORCE_MERGE_LIMIT).await
             }
         }
     };

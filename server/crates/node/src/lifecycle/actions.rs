@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::aliases::{self, AliasAction};
-use tandem_action::admin::broadcast::{self, BroadcastAction};
+use tandem_action::admin::broadcast::{self, BroadcastAction, FORCE_MERGE_LIMIT};
 use tandem_action::admin::{delete_index, open_close, put_settings};
 use tandem_action::snapshots::{self, SnapshotState};
 use tandem_archive::write::flush;
@@ -25,8 +25,6 @@ use tandem_state::snapshots::SNAPSHOT_IN_PROGRESS;
 use tandem_state::{IndexMetadata, IndexState, ReplicationEntry};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// OpenSearch's limit on a force merge.
-const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
 const SNAPSHOT_POLL: Duration = Duration::from_secs(1);
 const AWAITS_SNAPSHOT: &str = "Index had snapshot in progress";
 const CLOSE: &str = "indices:admin/close";
