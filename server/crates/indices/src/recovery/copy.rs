@@ -17,6 +17,8 @@ use tandem_shard::{CommitFile, CopiedCommit, CopiedLog, IndexShard, Lineage, Log
 
 /// The timeout of one request to the source.
 pub(super) const CALL_LIMIT: Duration = Duration::from_secs(60);
+/// The timeout for pinning a commit, for which the source reads and verifies all its files.
+const BEGIN_LIMIT: Duration = Duration::from_secs(3_600);
 /// How many bytes of translog are requested at once.
 const LOG_BYTES: u32 = 4 << 20;
 /// On a slow connection, file requests shrink down to this many bytes.
@@ -46,7 +48,7 @@ impl Copying<'_> {
     pub(super) async fn run(&self, lease_id: String, lease_source: String, whole_log: bool) -> Result<Arc<IndexShard>> {
         let begin =
             wire::BeginRequest { shard: Some(self.shard.clone()), lease_id, lease_source, whole_log, feature_level: self.feature_level };
-        let commit = self.calls.begin(begin, CALL_LIMIT).await?;
+        let commit = self.calls.begin(begin, BEGIN_LIMIT).await?;
         let copied = self.read_commit(&commit, whole_log).await;
         // Release the commit on success and on failure. If this request is lost, the pin expires on the source.
         let finish = wire::FinishRequest { commit_id: commit.commit_id, shard: Some(self.shard.clone()) };
