@@ -16,7 +16,7 @@ use tandem_cluster::ClusterService;
 use tandem_cluster::service::PendingChange;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::fs;
-use tandem_common::{Context, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};
 use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_indices::{Role, ShardKey};
 use tandem_proto::shard as wire;
@@ -40,7 +40,11 @@ crate::requests! {
         // Only the merge itself may take hours.
         let waiting = context.within(context.remaining().min(DEFAULT_TIMEOUT));
         let copy = services.indices.serving(&waiting, &(uuid, shard)).await?;
-        copy.refresh_acknowledged(waiting.deadline).await?;
+        match copy.refresh_acknowledged(waiting.deadline).await {
+            // Under `async` durability, a replica may have writes that came after its primary's sync, and cannot ask for another.
+            Ok(()) | Err(Error::Timeout { .. }) => {}
+            Err(error) => return Err(error),
+        }
         copy.force_merge(segments).await?;
         copy.flush().await
     }
