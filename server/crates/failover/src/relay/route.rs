@@ -7,6 +7,7 @@ use super::calls::{self, Call, Reply};
 use super::{Kind, Purpose, Request, Response, Role, catch_up, serve};
 use crate::synchronous::is_in_step;
 use std::time::Duration;
+use tandem_action::admin::broadcast::FORCE_MERGE_LIMIT;
 use tandem_action::write::forward::CLIENT_PATIENCE;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::context::DEFAULT_TIMEOUT;
@@ -135,9 +136,10 @@ async fn finish(services: &CcrServices, context: &Context, group: &Group, reply:
     }
 }
 
-/// The `timeout` of a search is not that of its call.
+/// The `timeout` of a search is not that of its call, and a force merge has none.
 fn limit(context: &Context) -> Duration {
-    context.timeout.max(DEFAULT_TIMEOUT) + ANSWER_MARGIN
+    let least = if context.action.0 == "indices:admin/forcemerge" { FORCE_MERGE_LIMIT } else { DEFAULT_TIMEOUT };
+    context.timeout.max(least) + ANSWER_MARGIN
 }
 
 fn not_done(group: &Group, why: &str) -> Error {
