@@ -24,7 +24,7 @@ const LEVEL_LIMIT: Duration = Duration::from_secs(30);
 /// The poll interval during that wait.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 /// How long one digest may take on the leader: it reads every document of the range.
-const DIGEST_LIMIT: Duration = Duration::from_secs(300);
+const DIGEST_LIMIT: Duration = Duration::from_secs(3_600);
 /// The timeout for pinning a searcher on the leader.
 const PIN_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout for releasing that searcher.

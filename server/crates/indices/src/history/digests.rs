@@ -1,12 +1,13 @@
 //! Pins searchers and computes digests of their documents, to compare shard copies.
 
 use super::guard::{FILE_CHUNK, Need};
-use super::pins::{PinLimits, Pins};
+use super::pins::{KEEP_ALIVE, PinLimits, Pins};
 use super::{HistoryServices, elsewhere, pinned_for, shard_key, shard_of};
 use crate::ShardKey;
 use bytes::Bytes;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
+use tandem_common::env::clock;
 use tandem_common::{Context, Error, Result, SeqNo};
 use tandem_index::searcher::ShardSearcher;
 use tandem_proto::history as wire;
@@ -70,7 +71,14 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
         return calls.digest_range(request, context.remaining()).await;
     }
     let searcher = pinned_for(services.indices.searchers().get(request.pin_id)?, request.shard.as_ref())?;
-    let digest = of_range(searcher, SeqNo(request.from_seq_no), SeqNo(request.to_seq_no)).await?;
+    let mut reading = std::pin::pin!(of_range(searcher, SeqNo(request.from_seq_no), SeqNo(request.to_seq_no)));
+    let digest = loop {
+        match clock::timeout(KEEP_ALIVE, &mut reading).await {
+            Some(digest) => break digest?,
+            // The pin must outlast a long digest, because a bisection may follow.
+            None => drop(services.indices.searchers().get(request.pin_id)),
+        }
+    };
     Ok(wire::DigestRangeResponse { documents: digest.documents, sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()) })
 }
 

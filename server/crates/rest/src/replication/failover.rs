@@ -9,7 +9,8 @@ use http::Method;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_common::{Action, Error, Result};
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Error, Result};
 use tandem_failover::readiness;
 use tandem_following::promote::{self, PromoteRequest, Promoted, PromotedShard};
 use tandem_following::verify::{self, Depth, Difference, VerifiedShard};
@@ -18,6 +19,8 @@ use tandem_state::definitions::Lacks;
 const PARSER: &str = "PromoteReplicationRequestParser";
 /// The default for `drain_timeout`: how long a promotion waits for the leader's remaining operations.
 pub(super) const DRAIN: Duration = Duration::from_secs(30);
+/// The default `timeout` of `_verify`, which reads every document.
+const VERIFY_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
@@ -169,8 +172,13 @@ impl LacksJson {
 
 async fn verify(app: App, call: Call) -> Result<Json<VerifiedJson>> {
     let index = call.value("index");
-    let shards = verify::verify(&app.services, &call.context, index, depth(&call)?).await?;
+    let shards = verify::verify(&app.services, &verify_context(&call), index, depth(&call)?).await?;
     Json::ok(&VerifiedJson::of(index, &shards))
+}
+
+pub(super) fn verify_context(call: &Call) -> Context {
+    let deadline = if call.params.get("timeout").is_some() { call.context.deadline } else { clock::now() + VERIFY_TIMEOUT };
+    Context { deadline, ..call.context.clone() }
 }
 
 pub(super) fn depth(call: &Call) -> Result<Depth> {

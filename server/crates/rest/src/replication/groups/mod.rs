@@ -149,8 +149,8 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
 
 async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
     let name = call.value("name");
-    let depth = super::failover::depth(&call)?;
-    Json::ok(&GroupVerifiedJson::of(name, &groups::verify(&app.services, &call.context, name, depth).await?))
+    let (context, depth) = (super::failover::verify_context(&call), super::failover::depth(&call)?);
+    Json::ok(&GroupVerifiedJson::of(name, &groups::verify(&app.services, &context, name, depth).await?))
 }
 
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
