@@ -4,6 +4,7 @@ use super::copies::{PrepareVectors, tell_copies};
 use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::time::Duration;
 use tandem_common::settings::catalogue::INDEX_KNN;
 use tandem_common::{Context, Error, Result, blocking};
 use tandem_index::vectors::usage::VectorCounts;
@@ -12,6 +13,9 @@ use tandem_query::{Query, SearchSource};
 use tandem_security::access;
 use tandem_shard::IndexShard;
 use tandem_state::resolve::{self, IndexNames, Purpose};
+
+/// How long a copy on another node is awaited. A warm-up reads all its vectors from disk.
+const ORDER_LIMIT: Duration = Duration::from_secs(3_600);
 
 /// What every copy does with its vectors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +51,7 @@ pub async fn execute(services: &Services, context: &Context, names: IndexNames, 
         let reason = format!("{request} request rejected. One or more indices have 'index.knn' set to false: [{}]", without.join(", "));
         return Err(Error::illegal_argument(reason));
     }
-    Ok(tell_copies(services, context, &state, &found, &|uuid, shard| PrepareVectors { uuid, shard, order }).await)
+    Ok(tell_copies(services, &context.within(ORDER_LIMIT), &state, &found, &|uuid, shard| PrepareVectors { uuid, shard, order }).await)
 }
 
 /// The vectors of one node.
