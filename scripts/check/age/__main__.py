@@ -29,7 +29,7 @@ from lib.stores import Folder
 from . import timers
 from .evidence import TIMES_MIN, Evidence, Observer
 from .ledger import PAUSE_SECONDS, Ledger
-from .samples import Sampler
+from .samples import FILES, OBJECTS, Sampler
 from .timers import SNAPSHOTS, VAULT, Times
 
 GROWTH_MAX = 0.05
@@ -97,11 +97,7 @@ def verdicts(evidence: Evidence, observer: Observer, sampler: Sampler) -> Iterat
         before, after = statistics.fmean(middle), statistics.fmean(end)
         growth = after / max(before, 1) - 1
         line = f"{name}: {before:,.0f} to {after:,.0f}, {growth:+.1%}"
-        # A few files that stay for some turns, such as those of a delta resync, are a large share of a small count.
-        has_returned = growth >= GROWTH_MAX and max(end[-len(end) // 4 :]) <= min(middle)
-        if has_returned:
-            line += f", but back at {end[-1]:,} for the last quarter of that time"
-        yield (line, growth < GROWTH_MAX or has_returned) if is_judged else (f"{line} (not judged)", True)
+        yield (line, growth < GROWTH_MAX) if is_judged and not name.endswith((FILES, OBJECTS)) else (f"{line} (not judged)", True)
     yield "\n".join([f"errors in the logs: {len(observer.errors)}", *observer.errors[:10]]), not observer.errors
 
 

@@ -5,7 +5,7 @@ import json
 import os
 import pathlib
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from lib import Failure
 from lib.client import PROBLEMS
@@ -14,6 +14,15 @@ from lib.processes import Node
 from lib.stores import Store
 
 from .timers import Times
+
+# The number of segments swings by more than the allowed growth, and these counts with it. A leak shows in LASTING instead.
+FILES, OBJECTS = "files on disk", "objects"
+# The paused follower, which is the oldest of what comes and goes, lives for about three.
+LASTING = "most files older than five periods"
+
+
+def files_of(cluster: Cluster) -> list[str]:
+    return [os.path.join(parent, name) for node in cluster.nodes for parent, _, names in os.walk(node.data) for name in names]
 
 
 def sizes_below(folder: pathlib.Path) -> Iterator[int]:
@@ -34,7 +43,7 @@ def of_node(node: Node) -> dict[str, int]:
         "open files": len(list((process / "fd").iterdir())),
         "threads": int(status["Threads"][0]),
         "maps": (process / "maps").read_bytes().count(b"\n"),
-        "files on disk": len(list(sizes_below(node.data))),
+        FILES: len(list(sizes_below(node.data))),
         "bytes of indices": sum(sizes_below(node.data / "indices")),
     }
 
@@ -61,6 +70,20 @@ def of_cluster(cluster: Cluster) -> dict[str, int | None]:
     }
 
 
+class Lasting:
+    """Counts the names that have been present for longer than `age` seconds."""
+
+    def __init__(self, age: float) -> None:
+        self.age, self.most = age, 0
+        self.since: dict[str, float] = {}
+
+    def count(self, names: Iterable[str], second: float) -> int:
+        """Returns the highest count so far, because a shard that moves lowers it for a while."""
+        self.since = {name: self.since.get(name, second) for name in names}
+        self.most = max(self.most, sum(second - since > self.age for since in self.since.values()))
+        return self.most
+
+
 class Sampler:
     """Appends each sample to `path`, as a line of JSON."""
 
@@ -68,13 +91,17 @@ class Sampler:
         self.clusters, self.stores, self.times, self.path = clusters, stores, times, path
         self.began = time.monotonic()
         self.samples: list[tuple[float, dict[str, int | None]]] = []
+        self.lasting = {name: Lasting(5 * times.period) for name in [*(cluster.name for cluster in clusters), *stores]}
 
     def take(self) -> None:
         sample = {f"{cluster.name}: {name}": value for cluster in self.clusters for name, value in of_cluster(cluster).items()}
+        files = {cluster.name: files_of(cluster) for cluster in self.clusters}
         for name, store in self.stores.items():
-            sizes = [size for size, _ in store.objects("").values()]
-            sample |= {f"{name}: objects": len(sizes), f"{name}: bytes": sum(sizes)}
+            objects = store.objects("")
+            files[name] = list(objects)
+            sample |= {f"{name}: {OBJECTS}": len(objects), f"{name}: bytes": sum(size for size, _ in objects.values())}
         second = time.monotonic() - self.began
+        sample |= {f"{name}: {LASTING}": self.lasting[name].count(names, second) for name, names in files.items()}
         self.samples.append((second, sample))
         cpu_seconds = sum(cluster.cpu_seconds() for cluster in self.clusters)
         with self.path.open("a") as file:
@@ -88,8 +115,7 @@ class Sampler:
         folder.mkdir(parents=True)
         for cluster in self.clusters:
             (folder / f"{cluster.name}.json").write_text(stored_state(cluster))
-        roots = [node.data for cluster in self.clusters for node in cluster.nodes]
-        files = [os.path.join(parent, name) for root in roots for parent, _, names in os.walk(root) for name in names]
+        files = [file for cluster in self.clusters for file in files_of(cluster)]
         files += [f"{name}/{key} {size}" for name, store in self.stores.items() for key, (size, _) in store.objects("").items()]
         (folder / "files.txt").write_text("\n".join(sorted(files)))
 
