@@ -76,3 +76,15 @@ fn ordinals_and_block_bounds_change_no_answer() {
         }
     }
 }
+
+#[test]
+fn a_digest_reserves_no_more_memory_for_more_values() {
+    let node = TestNode::start(NODE, "digests");
+    let document = json!({"n": (0..1_000).collect::<Vec<u32>>()});
+    node.bulk("i", &format!("{{\"index\":{{}}}}\n{document}\n").repeat(100)).unwrap();
+    node.must(200, "POST", "/i/_refresh", None);
+    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"indices.breaker.request.limit": "512kb"}})));
+    let body = json!({"size": 0, "aggs": {"a": {"percentiles": {"field": "n", "percents": [50]}}}});
+    let median = node.must(200, "POST", "/i/_search", Some(&body))["aggregations"]["a"]["values"]["50.0"].as_f64().unwrap();
+    assert!((median - 500.0).abs() < 20.0, "{median}");
+}

@@ -279,7 +279,8 @@ struct DigestCollector<'s> {
     asked: &'s PercentilesAggregation,
     values: Doubles,
     format: Format,
-    found: Vec<Option<Digest>>,
+    /// Each digest with the most bytes that it has had, which are reserved. Its buffer is freed and grows again all the time.
+    found: Vec<Option<(Digest, usize)>>,
     memory: Arc<Memory>,
 }
 
@@ -296,11 +297,14 @@ impl Collector for DigestCollector<'_> {
                 self.found.resize_with(owning + 1, || None);
             }
             let Some(slot) = self.found.get_mut(owning) else { continue };
-            match &mut slot.get_or_insert_with(|| self.asked.digest()).kind {
+            let (digest, reserved) = slot.get_or_insert_with(|| (self.asked.digest(), 0));
+            match &mut digest.kind {
                 Kind::Centroids(digest) => {
-                    let before = digest.bytes();
                     digest.add(*value, 1.0);
-                    self.memory.take(digest.bytes().saturating_sub(before))?;
+                    if digest.bytes() > *reserved {
+                        self.memory.take(digest.bytes() - *reserved)?;
+                        *reserved = digest.bytes();
+                    }
                 }
                 Kind::Hdr(_) if *value < 0.0 => {
                     let reason = format!("The value {value:?} is out of bounds for histogram: Negative values cannot be recorded");
@@ -322,7 +326,7 @@ impl Collector for DigestCollector<'_> {
 
     fn take(&mut self, owning: u32) -> Result<Partial> {
         let found = self.found.get_mut(owning as usize).and_then(Option::take);
-        let mut digest = found.unwrap_or_else(|| self.asked.digest());
+        let mut digest = found.map_or_else(|| self.asked.digest(), |(digest, _)| digest);
         digest.format = self.format.clone();
         if let Kind::Centroids(digest) = &mut digest.kind {
             digest.compress();
