@@ -44,7 +44,7 @@ def require_disk(folder: pathlib.Path, documents: int) -> None:
         raise Failure(f"{folder} has {free >> 20:,} MB free, and needs {needed >> 20:,}; let TMPDIR name another folder")
 
 
-def measure(binary: str, folder: pathlib.Path, documents: int, options: argparse.Namespace) -> dict[str, Cost]:
+def measure(binary: str, folder: pathlib.Path, documents: int, options: argparse.Namespace) -> Steps:
     print(f"{documents:,} documents", flush=True)
     folder.mkdir()
     memory = options.memory_mb << 20
@@ -55,7 +55,7 @@ def measure(binary: str, folder: pathlib.Path, documents: int, options: argparse
             stack.enter_context(cluster)
         steps = Steps(east, west, witness, documents)
         steps.run(options.shards, memory, must_exceed_memory=documents == options.documents and not options.small)
-    return steps.costs
+    return steps
 
 
 def compare(small: dict[str, Cost], full: dict[str, Cost]) -> bool:
@@ -98,7 +98,10 @@ def main() -> int:
     except PROBLEMS as problem:
         print(f"FAILS {problem}")
         return 1
-    return 0 if compare(small, full) else 1
+    is_linear, failed = compare(small.costs, full.costs), len(small.problems + full.problems)
+    if failed:
+        print(f"FAILS {failed} searches, see above")
+    return 0 if is_linear and not failed else 1
 
 
 if __name__ == "__main__":

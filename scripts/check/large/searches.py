@@ -3,7 +3,6 @@
 from concurrent.futures import ThreadPoolExecutor
 
 from bench_archive.documents import FIRST_SECOND, INDEX
-from lib import Failure
 from lib.client import PROBLEMS
 from lib.clusters import Cluster
 
@@ -43,8 +42,8 @@ def searches(documents: int) -> dict[str, dict[str, object]]:
     }
 
 
-def search(cluster: Cluster, documents: int) -> None:
-    """Sends them from several clients at once. Any refusal fails, also that of a single shard."""
+def search(cluster: Cluster, documents: int) -> list[str]:
+    """Sends them from several clients at once, and returns the problems. Any refusal is one, also that of a single shard."""
 
     def send(name: str, body: object) -> str | None:
         try:
@@ -55,5 +54,4 @@ def search(cluster: Cluster, documents: int) -> None:
 
     with ThreadPoolExecutor(CLIENTS) as clients:
         outcomes = clients.map(lambda named: send(*named), list(searches(documents).items()) * ROUNDS)
-        if problems := [problem for problem in outcomes if problem]:
-            raise Failure("\n".join([f"{len(problems)} searches in {cluster.name} have failed", *problems[:10]]))
+        return [f"a search in {cluster.name} has failed: {problem}" for problem in outcomes if problem]

@@ -21,6 +21,7 @@ from .searches import search
 
 WRITE_PAUSE_SECONDS = 0.2
 READS = 2000
+PROBLEMS_SHOWN = 10
 REPLAY = "restart after a crash"
 MERGES = "merges after"
 
@@ -38,6 +39,7 @@ class Steps:
         self.pair = Pair(east, west, witness, LIMIT_SECONDS + documents / 10_000)
         self.clusters, self.documents = (east, west, witness), documents
         self.costs: dict[str, Cost] = {}
+        self.problems: list[str] = []
 
     def cpu_seconds(self) -> float:
         ended = resource.getrusage(resource.RUSAGE_CHILDREN)
@@ -92,8 +94,10 @@ class Steps:
             pair.await_standby()
         self.await_merges(data, "the bootstrap")
         with self.step("search both clusters"):
-            search(east, self.documents)
-            search(west, self.documents)
+            self.problems = search(east, self.documents) + search(west, self.documents)
+        # The load has taken too long to give up the other steps.
+        for problem in self.problems[:PROBLEMS_SHOWN]:
+            print(f"FAILS {problem}", flush=True)
         writes = functools.partial(Repeated, lambda: data.try_to_write(pair.leader), WRITE_PAUSE_SECONDS)
         with self.step("fail over"), writes():
             east.kill()
