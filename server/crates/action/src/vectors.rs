@@ -5,17 +5,22 @@ use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_common::blocking::{self, Lane};
 use tandem_common::settings::catalogue::INDEX_KNN;
-use tandem_common::{Context, Error, Result, blocking};
+use tandem_common::{Context, Error, Result};
 use tandem_index::vectors::usage::VectorCounts;
 use tandem_query::query::KnnLimit;
 use tandem_query::{Query, SearchSource};
 use tandem_security::access;
 use tandem_shard::IndexShard;
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tokio::sync::Mutex;
 
 /// How long a copy on another node is awaited. A warm-up reads all its vectors from disk.
 const ORDER_LIMIT: Duration = Duration::from_secs(3_600);
+
+/// One copy is warmed at a time: the disk is the limit, and other work needs the threads.
+static WARM_UP: Mutex<()> = Mutex::const_new(());
 
 /// What every copy does with its vectors.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +35,14 @@ impl VectorOrder {
     pub(crate) async fn carry_out(self, shard: &IndexShard) -> Result<()> {
         let searcher = shard.searcher();
         match self {
-            Self::Warm => blocking::run(move || searcher.warm_vectors()).await?,
+            Self::Warm => {
+                let turn = WARM_UP.lock().await;
+                let warm = move || {
+                    let _turn = turn;
+                    searcher.warm_vectors()
+                };
+                blocking::run_in(Lane::Stores, warm).await?;
+            }
             Self::Close => searcher.close_vectors(),
         }
         Ok(())
