@@ -88,7 +88,7 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
 /// The index cannot be read.
 #[tandem_common::boxed]
 pub async fn of_range(searcher: ShardSearcher, from: SeqNo, to: SeqNo) -> Result<Digest> {
-    blocking::run_in(Lane::Stores, move || tandem_shard::delta::digest(&searcher, from..=to)).await
+    blocking::run_stoppable(Lane::Stores, move || tandem_shard::delta::digest(&searcher, from..=to)).await
 }
 
 /// Parses the digest from a response.

@@ -3,7 +3,7 @@
 use super::source::{document_at, visit_live};
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
-use tandem_common::{Result, SeqNo};
+use tandem_common::{Result, SeqNo, budget};
 use tandem_index::searcher::ShardSearcher;
 
 /// The number of live documents, and a hash over the id, sequence number, op term, version and source of each. Stable across releases.
@@ -37,6 +37,7 @@ pub fn digest(searcher: &ShardSearcher, range: RangeInclusive<SeqNo>) -> Result<
     let mut digest = Digest::default();
     visit_live(searcher, |seq_no, address| {
         if range.contains(&seq_no) {
+            budget::checkpoint();
             let document = document_at(searcher, seq_no, address)?;
             let numbers = [document.seq_no.0.to_le_bytes(), document.op_term.0.to_le_bytes(), document.version.to_le_bytes()];
             let hash = Hash(Hash::BASIS).add(document.id.as_bytes()).add(numbers.as_flattened()).add(&document.source);

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::Instant;
 use tandem_common::env::fs::{self, File};
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, budget};
 
 /// The commit point, which references the other files of a commit.
 pub(crate) const META: &str = "meta.json";
@@ -103,7 +103,7 @@ impl CommitLease {
             let path = directory.root().join(name);
             let file = File::open_read(&path)?;
             let length = file.len()?;
-            let crc32 = Verification::begin(file).and_then(|verification| verification.finish(|_| ()));
+            let crc32 = Verification::begin(file).and_then(|verification| verification.finish(|_| budget::checkpoint()));
             files.push(CommitFile { name: name.clone(), length, crc32: crc32.map_err(|error| directory.damage().report(&path, error))? });
         }
         Ok(CommitLease {
@@ -168,7 +168,7 @@ impl IndexShard {
         let directory = self.inner.directory.clone();
         let files = self.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
-        blocking::run_in(Lane::Stores, move || CommitLease::new(directory, files)).await
+        blocking::run_stoppable(Lane::Stores, move || CommitLease::new(directory, files)).await
     }
 
     /// Like [`Self::acquire_commit`], for a commit that holds every acknowledged write. A new primary first waits until its global
