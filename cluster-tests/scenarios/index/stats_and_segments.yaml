@@ -117,6 +117,6 @@ scenarios:
     steps:
       - {do: PUT /st-a/_doc/1?refresh=true, body: {a: 1}, status: 201}
       - {do: POST /st-a/_flush, status: 200}
-      - {do: POST /st-a/_close, status: 200}
+      - {do: 'POST /st-a/_close?wait_for_active_shards=1', status: 200}
       - {do: 'GET /st-a/_stats/segments?expand_wildcards=closed&forbid_closed_indices=false', status: 200, match: {indices.st-a.primaries.segments.count: 0}}
       - {do: 'GET /st-a/_stats/segments?expand_wildcards=closed&forbid_closed_indices=false&include_unloaded_segments=true', status: 200, match: {indices.st-a.primaries.segments.count: 1}}
