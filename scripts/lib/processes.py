@@ -153,5 +153,6 @@ def cluster_of(binary: Word, folder: Word, name: str, ports: Sequence[tuple[int,
 def built_release() -> str:
     """Builds the release binary of this checkout, and returns its path."""
     root = pathlib.Path(__file__).resolve().parents[2]
-    subprocess.run(["cargo", "build", "--locked", "--release", "--workspace", "--bin", "tandem"], cwd=root, check=True)
+    if subprocess.run(["cargo", "build", "--locked", "--release", "--workspace", "--bin", "tandem"], cwd=root, check=False).returncode:
+        raise Failure("the release build has failed, see above")
     return str(root / os.environ.get("CARGO_TARGET_DIR", "target") / "release" / "tandem")
