@@ -71,6 +71,7 @@ fi
 scratch=$(mktemp -d)
 cgroups=()
 finish() {
+  local status=$?
   # A second Ctrl-C would leave the cgroups and gigabytes of images behind.
   trap '' INT TERM HUP
   # The end of its first process ends all others, and with them their mounts and networks.
@@ -81,9 +82,12 @@ finish() {
       find "$cgroup" -depth -type d -delete 2> /dev/null && break
       sleep 0.3
     done
-    [[ ! -d $cgroup ]] || echo "kubernetes: cannot remove $cgroup" >&2
+    [[ ! -d $cgroup ]] || { echo "kubernetes: cannot remove $cgroup" >&2; status=1; }
   done
   rm -rf --one-file-system "$scratch"
+  # The machine makes it as a mount point.
+  [[ ! -d dist ]] || rmdir --ignore-fail-on-non-empty dist
+  exit "$status"
 }
 trap finish EXIT
 
