@@ -1,5 +1,6 @@
 //! Tests of a whole shard in a temporary folder.
 
+mod abandoned;
 mod bad_sector;
 mod ceiling;
 mod codecs;
