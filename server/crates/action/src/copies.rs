@@ -22,7 +22,7 @@ crate::requests! {
     }
     /// Opens or closes the vectors of one copy.
     PrepareVectors { uuid: IndexUuid, shard: u32, order: VectorOrder } -> (), "Stream/Vectors" => "Stream/Done" {
-        order.carry_out(&*services.indices.serving(context, &(uuid, shard)).await?).await
+        order.carry_out(services, context, (uuid, shard)).await
     }
 }
 

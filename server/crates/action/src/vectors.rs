@@ -4,19 +4,22 @@ use super::copies::{PrepareVectors, tell_copies};
 use super::{Services, ShardsHeader};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
+use tandem_common::context::DEFAULT_TIMEOUT;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::INDEX_KNN;
-use tandem_common::{Context, Error, Result};
+use tandem_common::{Context, Error, Result, Tasks};
 use tandem_index::vectors::usage::VectorCounts;
+use tandem_indices::ShardKey;
 use tandem_query::query::KnnLimit;
 use tandem_query::{Query, SearchSource};
 use tandem_security::access;
-use tandem_shard::IndexShard;
 use tandem_state::resolve::{self, IndexNames, Purpose};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, oneshot};
 
-/// How long a copy on another node is awaited. A warm-up reads all its vectors from disk.
+/// How long a copy waits for its turn, and one on another node is awaited. A warm-up reads all its vectors from disk.
 const ORDER_LIMIT: Duration = Duration::from_secs(3_600);
 
 /// One copy is warmed at a time: the disk is the limit, and other work needs the threads.
@@ -32,21 +35,36 @@ pub enum VectorOrder {
 }
 
 impl VectorOrder {
-    pub(crate) async fn carry_out(self, shard: &IndexShard) -> Result<()> {
-        let searcher = shard.searcher();
-        match self {
-            Self::Warm => {
-                let turn = WARM_UP.lock().await;
-                let warm = move || {
-                    let _turn = turn;
-                    searcher.warm_vectors()
-                };
-                blocking::run_in(Lane::Stores, warm).await?;
+    pub(crate) async fn carry_out(self, services: &Services, context: &Context, key: ShardKey) -> Result<()> {
+        let (indices, own) = (Arc::clone(&services.indices), context.clone());
+        // The copy is looked up in its turn, so that a warm-up in the queue keeps neither a closed copy nor merged segments.
+        let work = async move {
+            let waiting = own.within(own.remaining().min(DEFAULT_TIMEOUT));
+            let searcher = indices.serving(&waiting, &key).await?.searcher();
+            match self {
+                Self::Warm => blocking::run_in(Lane::Stores, move || searcher.warm_vectors()).await?,
+                Self::Close => searcher.close_vectors(),
             }
-            Self::Close => searcher.close_vectors(),
+            Ok(())
+        };
+        match self {
+            Self::Warm => warm_in_turn(&services.tasks, context.remaining(), work).await,
+            Self::Close => work.await,
         }
-        Ok(())
     }
+}
+
+/// Runs `warm` after the earlier warm-ups, if they end within `limit`. It outlives its caller, because clients time out much sooner.
+async fn warm_in_turn(tasks: &Tasks, limit: Duration, warm: impl Future<Output = Result<()>> + Send + 'static) -> Result<()> {
+    let (sender, outcome) = oneshot::channel();
+    tasks.spawn("warm-vectors", async move {
+        let warmed = match clock::timeout(limit, WARM_UP.lock()).await {
+            Some(_turn) => warm.await,
+            None => Err(Error::Timeout { reason: "the warm-up of other shards on the node has not ended in time".into() }),
+        };
+        drop(sender.send(warmed));
+    });
+    outcome.await.unwrap_or_else(|_| Err(Error::ShardNotReady { reason: "the node is stopping".into() }))
 }
 
 /// Gives the order to the started copies of the matching indices. The header counts copies.
@@ -122,5 +140,40 @@ impl VectorQueries {
             };
             *counts = (counts.0 + 1, counts.1 + u64::from(has_filter));
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt as _;
+
+    /// Only a hanging call misses it.
+    const LIMIT: Duration = Duration::from_secs(30);
+
+    #[tokio::test]
+    async fn warm_ups_run_one_at_a_time_and_outlive_their_callers() {
+        let tasks = Tasks::new();
+        let (begin, mut begun) = tokio::sync::mpsc::unbounded_channel();
+        let abandon = |name: &'static str| {
+            let (begin, (end, ended)) = (begin.clone(), oneshot::channel::<()>());
+            let warm = async move {
+                begin.send(name).unwrap();
+                drop(ended.await);
+                Ok(())
+            };
+            assert_eq!(warm_in_turn(&tasks, LIMIT, warm).now_or_never(), None);
+            end
+        };
+        let first = abandon("first");
+        assert_eq!(clock::timeout(LIMIT, begun.recv()).await, Some(Some("first")));
+        let second = abandon("second");
+        let impatient = warm_in_turn(&tasks, Duration::ZERO, async { Ok(()) }).await;
+        assert!(matches!(impatient, Err(Error::Timeout { .. })), "{impatient:?}");
+        assert!(begun.try_recv().is_err(), "the second has begun beside the first");
+        drop(first);
+        assert_eq!(clock::timeout(LIMIT, begun.recv()).await, Some(Some("second")));
+        drop(second);
+        assert_eq!(warm_in_turn(&tasks, LIMIT, async { Ok(()) }).await, Ok(()));
     }
 }
