@@ -51,6 +51,14 @@ scenarios:
       - {do: GET /_plugins/_replication/over-a/_verify, on: follower, status: 200, match: {equal: true}}
       - {do: GET /over-a/_doc/4, on: follower, within_seconds: 10, status: 200}
 
+  - name: a comparison ends at its timeout, and is not in the way of the next
+    steps:
+      - {do: POST /_plugins/_replication/over-b/_pause, on: follower, status: 200}
+      - {do: PUT /over-b/_doc/1, body: {n: 1}, status: 201}
+      - {do: 'GET /_plugins/_replication/over-b/_verify?timeout=1s', on: follower, status: 504, error: {type: timeout_exception, reason: 'index [over-b] was not verified: the [timeout] has passed'}}
+      - {do: POST /_plugins/_replication/over-b/_resume, on: follower, body: {}, status: 200}
+      - {do: GET /_plugins/_replication/over-b/_verify, on: follower, within_seconds: 30, status: 200, match: {equal: true, shards.0.follower_documents: 1}}
+
   - name: what does not follow is not compared
     steps:
       - {do: GET /_plugins/_replication/over-plain/_verify, on: follower, status: 400, error: {type: illegal_argument_exception, reason: 'No replication in progress for index:over-plain'}}

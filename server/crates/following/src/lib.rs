@@ -26,6 +26,7 @@ pub mod mapping_trial;
 pub mod names;
 mod native;
 pub mod overrides;
+mod pinned_searcher;
 pub mod promote;
 mod reports;
 pub mod requests;

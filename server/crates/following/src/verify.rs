@@ -8,11 +8,13 @@ use super::CcrServices;
 use super::api::{entry_of, refuse_member};
 use super::calls::shard_ref;
 use super::follow_progress::FollowProgress;
+use super::pinned_searcher::PinnedSearcher;
 pub use super::reports::{Depth, Difference, VerifiedShard};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, Result, SeqNo, log, poll_until};
+use tandem_common::{Context, Error, Result, SeqNo, poll_until};
 use tandem_index::searcher::ShardSearcher;
 use tandem_indices::history::digests;
 use tandem_proto::history as wire;
@@ -25,24 +27,36 @@ const LEVEL_LIMIT: Duration = Duration::from_secs(30);
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 /// How long one digest may take on the leader: it reads every document of the range.
 const DIGEST_LIMIT: Duration = Duration::from_secs(3_600);
-/// The timeout for pinning a searcher on the leader.
-const PIN_LIMIT: Duration = Duration::from_secs(30);
-/// The timeout for releasing that searcher.
-const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 /// Bisection stops at a range of at most this many sequence numbers.
 const NAMED_RANGE: i64 = 16;
 
 /// Compares every shard of a follower index.
 ///
 /// # Errors
-/// No replication is in progress, the index is in a group, a shard is not active, or the leader does not respond.
+/// No replication is in progress, the index is in a group, a shard is not active, the leader does not respond, or the
+/// deadline passes.
 #[tandem_common::boxed]
 pub async fn verify(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
     refuse_member(&services.cluster.state(), context, index, "_verify")?;
-    verify_index(services, context, index, depth).await
+    verify_in_time(services, context, index, depth).await
 }
 
 /// As [`verify`], also for a member of a group.
+///
+/// # Errors
+/// As [`verify`].
+#[tandem_common::boxed]
+pub async fn verify_in_time(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
+    let late = || Error::Timeout { reason: format!("index [{index}] was not verified: the [timeout] has passed") };
+    if context.remaining().is_zero() {
+        return Err(late());
+    }
+    let outcome = clock::timeout(context.remaining(), verify_index(services, context, index, depth)).await;
+    // A request to another node fails at the same moment, with an error that says less.
+    outcome.filter(|outcome| outcome.is_ok() || !context.remaining().is_zero()).ok_or_else(late)?
+}
+
+/// As [`verify_in_time`], but the deadline does not stop a shard on this node.
 ///
 /// # Errors
 /// As [`verify`].
@@ -79,20 +93,15 @@ async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Resul
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     let leader = shard_ref(entry, number);
     let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;
-    let pinned = remote.pin_searcher(wire::PinSearcherRequest { shard: Some(leader.clone()) }, PIN_LIMIT).await?;
-    let release = wire::ReleaseSearcherRequest { shard: Some(leader.clone()), pin_id: pinned.pin_id };
-    let verified = compare_at(&remote, (&shard, number), pinned, leader, held).await;
-    if let Err(error) = remote.release_searcher(release, RELEASE_LIMIT).await {
-        log::info!(index, shard = number, %error, "the leader keeps a searcher open until its keep-alive expires");
-    }
-    verified
+    let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone()).await?;
+    compare_at(&remote, (&shard, number), &pinned.response, leader, held).await
 }
 
 /// Compares a shard with a searcher pinned on the leader.
 async fn compare_at(
     remote: &RemoteCluster,
     (shard, number): (&IndexShard, u32),
-    pinned: wire::PinSearcherResponse,
+    pinned: &wire::PinSearcherResponse,
     leader: wire::ShardRef,
     held: Held<'_>,
 ) -> Result<VerifiedShard> {

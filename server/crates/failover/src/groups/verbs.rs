@@ -3,7 +3,7 @@
 use super::{require_whole, submit};
 use tandem_common::{Context, Error, Result, log};
 use tandem_following::follower::listing;
-use tandem_following::verify::{Depth, VerifiedShard, verify_index};
+use tandem_following::verify::{Depth, VerifiedShard, verify_in_time};
 use tandem_following::{CcrServices, api, lineage};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
 use tandem_state::command::{ResumeReplication, WantedDeltas};
@@ -126,7 +126,7 @@ pub async fn verify(
     }
     let mut verified = Vec::new();
     for (member, _) in state.followers_of(group) {
-        verified.push((member.clone(), verify_index(services, context, member, depth).await));
+        verified.push((member.clone(), verify_in_time(services, context, member, depth).await));
     }
     Ok(verified)
 }
