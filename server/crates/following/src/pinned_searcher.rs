@@ -2,13 +2,19 @@
 //!
 //! A task of its own holds the pin, because a verification is dropped wherever its timeout ends or its caller hangs up.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
+use tandem_common::env::clock;
 use tandem_common::{Error, Result, Tasks, log};
 use tandem_proto::history as wire;
 use tokio::sync::oneshot;
 
+/// How long one digest may take on the leader: it reads every document of the range.
+pub(crate) const DIGEST_LIMIT: Duration = Duration::from_secs(3_600);
+/// How often the pin is used. The leader drops one that has been idle for five minutes.
+const KEEP_ALIVE: Duration = Duration::from_secs(60);
 /// The timeout for pinning the searcher.
 const PIN_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout for releasing it.
@@ -43,9 +49,23 @@ async fn hold(remote: Arc<RemoteCluster>, shard: wire::ShardRef, sender: oneshot
     let pin_id = response.pin_id;
     let (in_use, dropped) = oneshot::channel();
     drop(sender.send(Ok(PinnedSearcher { response, _in_use: in_use })));
-    _ = dropped.await;
+    tokio::select! {
+        biased;
+        _ = dropped => {}
+        never = keep_alive(&remote, &shard, pin_id) => match never {},
+    }
     let release = wire::ReleaseSearcherRequest { shard: Some(shard.clone()), pin_id };
     if let Err(error) = remote.release_searcher(release, RELEASE_LIMIT).await {
         log::info!(index = shard.index, shard = shard.shard, %error, "the leader keeps a searcher open until its keep-alive expires");
+    }
+}
+
+/// Asks for the digest of an empty range now and then, because the follower's own digest may take much longer than the leader's.
+async fn keep_alive(remote: &RemoteCluster, shard: &wire::ShardRef, pin_id: u64) -> Infallible {
+    loop {
+        clock::sleep(KEEP_ALIVE).await;
+        // A leader of 0.10 visits every document even for this range. If the pin is gone, the next real digest says so.
+        let request = wire::DigestRangeRequest { shard: Some(shard.clone()), pin_id, from_seq_no: 1, to_seq_no: 0 };
+        drop(remote.digest_range(request, DIGEST_LIMIT).await);
     }
 }

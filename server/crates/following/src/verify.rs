@@ -8,7 +8,7 @@ use super::CcrServices;
 use super::api::{entry_of, refuse_member};
 use super::calls::shard_ref;
 use super::follow_progress::FollowProgress;
-use super::pinned_searcher::PinnedSearcher;
+use super::pinned_searcher::{DIGEST_LIMIT, PinnedSearcher};
 pub use super::reports::{Depth, Difference, VerifiedShard};
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +25,6 @@ use tandem_shard::delta::Digest;
 const LEVEL_LIMIT: Duration = Duration::from_secs(30);
 /// The poll interval during that wait.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
-/// How long one digest may take on the leader: it reads every document of the range.
-const DIGEST_LIMIT: Duration = Duration::from_secs(3_600);
 /// Bisection stops at a range of at most this many sequence numbers.
 const NAMED_RANGE: i64 = 16;
 
@@ -244,6 +242,15 @@ mod tests {
             assert!(difference.to - difference.from < NAMED_RANGE);
             assert!(difference.leader_documents > difference.follower_documents);
         }
+    }
+
+    #[tokio::test]
+    async fn a_pin_that_is_lost_during_the_bisection_gives_no_verdict() {
+        let digests = |from: i64, to: i64| {
+            let gone = || Error::ShardNotReady { reason: "the searcher is no longer kept".into() };
+            std::future::ready((to - from > 100).then(|| (digest(&[], from, to), digest(&[7], from, to))).ok_or_else(gone))
+        };
+        assert!(matches!(compare(0, SeqNo(1_000), digests).await, Err(Error::ShardNotReady { .. })));
     }
 
     #[test]

@@ -88,6 +88,10 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
 /// The index cannot be read.
 #[tandem_common::boxed]
 pub async fn of_range(searcher: ShardSearcher, from: SeqNo, to: SeqNo) -> Result<Digest> {
+    // A follower keeps its pin alive with an empty range.
+    if from > to {
+        return Ok(Digest::default());
+    }
     blocking::run_stoppable(Lane::Stores, move || tandem_shard::delta::digest(&searcher, from..=to)).await
 }
 
