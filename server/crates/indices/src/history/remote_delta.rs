@@ -15,7 +15,7 @@ use tandem_shard::delta::{DeltaBegin, DeltaPeer, DeltaRequest, DocumentChunk, Li
 use wire::read_delta_request::Part;
 
 /// The timeout for pinning the state, for which the source visits every document.
-const BEGIN_LIMIT: Duration = Duration::from_secs(300);
+const BEGIN_LIMIT: Duration = Duration::from_secs(3_600);
 /// The timeout for reading one part.
 const READ_LIMIT: Duration = Duration::from_secs(60);
 /// How long releasing the pinned state may take.

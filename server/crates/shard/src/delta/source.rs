@@ -6,7 +6,7 @@ use crate::{IndexShard, Inner};
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, budget};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocAddress;
 
@@ -112,6 +112,7 @@ impl Inner {
         let mut live = SeqNoSet::default();
         let mut above = Vec::new();
         visit_live(&searcher, |seq_no, address| {
+            budget::tick();
             if seq_no <= shared {
                 live.insert(seq_no);
             } else if above.len() < DOCUMENTS_ABOVE_MAX {
@@ -159,7 +160,7 @@ impl IndexShard {
             other => drop(other?),
         }
         let source = request.lease_source.clone();
-        let pinned = blocking::run_in(Lane::Stores, move || inner.pin(&request)).await?;
+        let pinned = blocking::run_stoppable(Lane::Stores, move || inner.pin(&request)).await?;
         if !whole_log {
             self.renew_lease(&lease, pinned.begin.checkpoint.next(), &source).await?;
         }
