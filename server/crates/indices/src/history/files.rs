@@ -14,6 +14,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_proto::history as wire;
 use tandem_shard::CommitLease;
+use tandem_state::ClusterState;
 
 /// The maximum number of file bytes in one response.
 pub(crate) const PART_BYTES_MAX: u32 = 16 << 20;
@@ -66,7 +67,13 @@ pub(crate) fn pinned_commits() -> PinnedCommits {
 #[tandem_common::boxed]
 pub async fn begin(services: &HistoryServices, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
     guard::check_lease(&services.access, context, &request.lease_id)?;
-    let mut answer = pin(services, context, request).await?;
+    let (uuid, _) = shard_key(request.shard.as_ref());
+    let index = request.shard.as_ref().map(|shard| shard.index.clone()).unwrap_or_default();
+    // Verifying the files takes long, and a deleted index may keep them. Only a recovery within this cluster still needs them then.
+    let is_watched = context.subject != Subject::Node && services.cluster.state().live_index(&uuid).is_some();
+    let is_wanted = |state: &ClusterState| !is_watched || state.live_index(&uuid).is_some();
+    let pinning = Box::pin(pin(services, context, request));
+    let mut answer = services.cluster.while_holds(pinning, is_wanted, || Error::IndexNotFound { index }).await?;
     if guard::hides_leases(&services.access, context) {
         answer.leases = Bytes::from_static(b"[]");
     }
