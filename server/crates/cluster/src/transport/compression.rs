@@ -2,7 +2,7 @@
 //!
 //! tonic can do this too, but on the threads that serve the network, for messages of any size, and unknown to any budget. Here a large
 //! message goes to the blocking pool, and one that is small or does not shrink is sent as it is. Each message is one frame that states its
-//! size, so the limits are checked before memory is allocated.
+//! size, so the limits are checked before memory is allocated. It has a checksum, because one flipped bit would change many documents.
 
 use super::{MESSAGE_BYTES_MAX, status};
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
@@ -164,8 +164,7 @@ async fn compress(message: Bytes) -> Result<Bytes> {
         return Ok(message);
     }
     let work = move || {
-        let frame = zstd::bulk::compress(&message[PREFIX_BYTES..], LEVEL);
-        let frame = frame.map_err(|error| Error::internal(format!("cannot compress: {error}")))?;
+        let frame = checked_frame(&message[PREFIX_BYTES..]).map_err(|error| Error::internal(format!("cannot compress: {error}")))?;
         if frame.len() >= length {
             return Ok(message);
         }
@@ -174,6 +173,12 @@ async fn compress(message: Bytes) -> Result<Bytes> {
         Ok(Bytes::from(smaller))
     };
     run(length, work).await
+}
+
+fn checked_frame(content: &[u8]) -> std::io::Result<Vec<u8>> {
+    let mut compressor = zstd::bulk::Compressor::new(LEVEL)?;
+    compressor.include_checksum(true)?;
+    compressor.compress(content)
 }
 
 async fn expand(message: Bytes, budget: Budget) -> Result<Bytes> {
@@ -222,7 +227,7 @@ mod tests {
     }
 
     fn frame_of(content: &[u8]) -> Vec<u8> {
-        zstd::bulk::compress(content, LEVEL).unwrap()
+        checked_frame(content).unwrap()
     }
 
     fn body_of(bytes: &[u8], frame_bytes: usize) -> Body {
@@ -265,6 +270,20 @@ mod tests {
         ] {
             let error = bytes_of(converted(body_of(&wire, 100), Conversion::Expand(Budget::new(limits)))).await.unwrap_err();
             assert!(error.to_string().contains(expected), "{expected}: {error}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_flipped_bit_never_changes_what_arrives() {
+        let text: String = (0..100).map(|number| format!(r#"{{"order":{number}}}"#)).collect();
+        let sent = message(PLAIN, text.as_bytes());
+        let wire = compress(sent.clone().into()).await.unwrap();
+        assert_eq!(wire[0], COMPRESSED);
+        for bit in PREFIX_BYTES * 8..wire.len() * 8 {
+            let mut damaged = wire.to_vec();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            let arrived = expand(damaged.into(), Budget::default()).await;
+            assert!(arrived.ok().is_none_or(|arrived| arrived == sent), "bit {bit}");
         }
     }
 
