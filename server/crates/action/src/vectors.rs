@@ -17,6 +17,7 @@ use tandem_query::query::KnnLimit;
 use tandem_query::{Query, SearchSource};
 use tandem_security::access;
 use tandem_state::resolve::{self, IndexNames, Purpose};
+use tandem_state::{ClusterState, IndexState};
 use tokio::sync::{Mutex, oneshot};
 
 /// How long a copy waits for its turn, and one on another node is awaited. A warm-up reads all its vectors from disk.
@@ -36,13 +37,18 @@ pub enum VectorOrder {
 
 impl VectorOrder {
     pub(crate) async fn carry_out(self, services: &Services, context: &Context, key: ShardKey) -> Result<()> {
-        let (indices, own) = (Arc::clone(&services.indices), context.clone());
+        let (indices, cluster, own) = (Arc::clone(&services.indices), services.cluster.clone(), context.clone());
         // The copy is looked up in its turn, so that a warm-up in the queue keeps neither a closed copy nor merged segments.
         let work = async move {
             let waiting = own.within(own.remaining().min(DEFAULT_TIMEOUT));
             let searcher = indices.serving(&waiting, &key).await?.searcher();
             match self {
-                Self::Warm => blocking::run_in(Lane::Stores, move || searcher.warm_vectors()).await?,
+                Self::Warm => {
+                    let warming = blocking::run_stoppable(Lane::Stores, move || searcher.warm_vectors());
+                    let is_open = |state: &ClusterState| state.live_index(&key.0).is_some_and(|index| index.state == IndexState::Open);
+                    let gone = || Error::ShardNotReady { reason: "the index was closed or deleted during the warm-up".into() };
+                    cluster.while_holds(warming, is_open, gone).await?;
+                }
                 Self::Close => searcher.close_vectors(),
             }
             Ok(())
