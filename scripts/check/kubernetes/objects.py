@@ -24,6 +24,7 @@ REFUSED = {
     "settings.transport.tcp.port=9301": "old name",
     "settings.discovery.zen.ping.unicast.hosts=other": "old name",
     "settings.cluster.initial_master_nodes=other": "old name",
+    "settings.opendistro_security.disabled=true": "old name",
     "settings.discovery.type=single-node": "cannot be single-node",
     "settings.plugins.security.disabled=true": "probes use HTTPS",
     "region.storage=abc": "must be a size",

@@ -21,14 +21,14 @@ tlsSecret: ""
 region:
   replicas: 3
   storage: 20Gi
-  # A node sizes its buffers and circuit breakers by the limit.
+  # A node sizes its buffers and circuit breakers by the limit. Kubernetes takes that for the request, too.
   resources:
-    requests: {cpu: 500m, memory: 2Gi}
+    requests: {cpu: 500m}
     limits: {memory: 2Gi}
 witness:
   storage: 1Gi
   resources:
-    requests: {cpu: 100m, memory: 512Mi}
+    requests: {cpu: 100m}
     limits: {memory: 512Mi}
 storageClass: ""
 

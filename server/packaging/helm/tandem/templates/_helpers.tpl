@@ -76,6 +76,11 @@ plugins.security.ssl.http.enabled: true
 {{- fail (printf "[%s] is the old name of [%s], which the chart sets itself: remove it from settings" $old $new) }}
 {{- end }}
 {{- end }}
+{{- range keys .settings }}
+{{- if hasPrefix "opendistro_security." . }}
+{{- fail (printf "[%s] is an old name: write plugins.security. for its prefix" .) }}
+{{- end }}
+{{- end }}
 {{- if and (eq .role "region") (eq (get .settings "discovery.type" | toString | lower) "single-node") }}
 {{- fail "discovery.type cannot be single-node in a region: its pods must form one cluster" }}
 {{- end }}
