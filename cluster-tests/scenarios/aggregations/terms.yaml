@@ -248,6 +248,16 @@ scenarios:
         body: {size: 0, aggs: {t: {terms: {field: tag, min_doc_count: 1, shard_min_doc_count: 3}}}}
         status: 200
         match: {aggregations.t.buckets: [{key: a, doc_count: 3}, {key: b, doc_count: 2}, {key: c, doc_count: 1}]}
+      - do: POST /terms-a/_search
+        body:
+          size: 0
+          aggs:
+            coordinator: {terms: {field: tag, min_doc_count: 2}}
+            shard: {terms: {field: tag, min_doc_count: 2, shard_min_doc_count: 2}}
+            numbers: {terms: {field: l, min_doc_count: 9, shard_min_doc_count: 9}}
+            pairs: {multi_terms: {terms: [{field: tag}, {field: l}], min_doc_count: 9, shard_min_doc_count: 9}}
+        status: 200
+        match: {aggregations.coordinator.sum_other_doc_count: 0, aggregations.shard.sum_other_doc_count: 0, aggregations.numbers.sum_other_doc_count: 0, aggregations.pairs.sum_other_doc_count: 0}
       - {do: POST /terms-a/_search, body: {size: 0, aggs: {t: {terms: {field: tag, min_doc_count: 10}}}}, status: 200, match: {aggregations.t.buckets: []}}
 
   - name: documents without a value get the one given as missing
