@@ -70,6 +70,15 @@ scenarios:
       - {do: PUT /write-a/_doc/1?refresh=wait_for, body: {a: 1}, status: 201, absent: [forced_refresh]}
       - {do: GET /write-a/_count, status: 200, match: {count: 1}}
 
+  - name: no refresh waits for the sync interval of async durability
+    steps:
+      - {do: PUT /write-b, body: {settings: {number_of_replicas: 0, translog: {durability: async, sync_interval: 1h}}}, status: 200}
+      - {do: PUT /write-b/_doc/1?refresh=true, body: {a: 1}, status: 201}
+      - {do: PUT /write-b/_doc/2?refresh=wait_for, body: {a: 1}, status: 201}
+      - {do: GET /write-b/_count, status: 200, match: {count: 2}}
+      - {do: PUT /write-b/_doc/3, body: {a: 1}, status: 201}
+      - {do: GET /write-b/_count, within_seconds: 30, status: 200, match: {count: 3}}
+
   - name: refresh=false leaves searches alone
     steps:
       - {do: PUT /write-a/_settings, body: {refresh_interval: -1}, status: 200}

@@ -78,7 +78,7 @@ scenarios:
 
   - name: a force merge takes the writes that are acknowledged and not yet synced
     steps:
-      - {do: PUT /st-b, body: {settings: {number_of_replicas: 0, translog: {durability: async, sync_interval: 1h}}}, status: 200}
+      - {do: PUT /st-b, body: {settings: {number_of_replicas: 0, refresh_interval: -1, translog: {durability: async, sync_interval: 1h}}}, status: 200}
       - {do: PUT /st-b/_doc/1, body: {a: 1}, status: 201}
       - {do: PUT /st-b/_doc/2?refresh=true, body: {a: 2}, status: 201}
       - {do: DELETE /st-b/_doc/1?refresh=true, status: 200}

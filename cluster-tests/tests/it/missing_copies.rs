@@ -118,7 +118,7 @@ fn a_primary_that_lost_documents_is_replaced_by_a_complete_copy() {
         let shard = cluster.nodes[round as usize % 2].data().join("indices").join(&uuid).join("0");
         let saved = shard.with_extension("saved");
         let durability = if round > 2 { "request" } else { "async" };
-        let settings = json!({"index.translog.durability": durability, "index.translog.sync_interval": "1h"});
+        let settings = json!({"index.translog.durability": durability, "index.translog.sync_interval": "1h", "index.refresh_interval": -1});
         cluster.any().must(200, "PUT", "/l/_settings", Some(&settings));
         stop(&mut cluster);
         copy_folder(&shard, &saved);

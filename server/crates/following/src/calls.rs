@@ -93,6 +93,13 @@ pub(crate) struct SharedHistory<'a> {
     pub(crate) op_term: Option<PrimaryTerm>,
 }
 
+/// How far a leader shard is.
+pub(crate) struct LeaderPosition {
+    /// The last operation that it may have acknowledged. Under `async` durability this is above its global checkpoint.
+    pub(crate) checkpoint: i64,
+    pub(crate) bytes_behind: u64,
+}
+
 /// Fetches the leader shard's current position. Returns `None` on an error or a timeout.
 pub(crate) async fn leader_position(
     services: &CcrServices,
@@ -100,7 +107,7 @@ pub(crate) async fn leader_position(
     entry: &ReplicationEntry,
     number: u32,
     shared: SharedHistory<'_>,
-) -> Option<wire::ReadOperationsResponse> {
+) -> Option<LeaderPosition> {
     let remote = services.remotes.get(state, &entry.leader_alias).ok()?;
     let request = wire::ReadOperationsRequest {
         shard: Some(shard_ref(entry, number)),
@@ -110,7 +117,8 @@ pub(crate) async fn leader_position(
         mapping_version: u64::MAX,
         ..wire::ReadOperationsRequest::default()
     };
-    clock::timeout(POSITION_LIMIT, remote.read_operations(request, POSITION_LIMIT)).await?.ok()
+    let response = clock::timeout(POSITION_LIMIT, remote.read_operations(request, POSITION_LIMIT)).await?.ok()?;
+    Some(LeaderPosition { checkpoint: response.acknowledged.unwrap_or(response.global_checkpoint), bytes_behind: response.bytes_behind })
 }
 
 /// Returns a reference to the leader shard of follower shard `number`.

@@ -199,7 +199,7 @@ impl Source for Native {
         let asked = forks.into_iter().map(async |(number, fork)| {
             let shared = SharedHistory { history: &fork.parent, last: fork.last, op_term: fork.op_term };
             let leader = calls::leader_position(services, before, entry, number, shared).await;
-            (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.global_checkpoint))
+            (format!("[{}][{number}]", promoted.index), fork.last.0, leader.map(|leader| leader.checkpoint))
         });
         let found = tandem_common::join_all(asked).await;
         promoted.leader_answered = found.len() == shards && found.iter().all(|(.., leader)| leader.is_some());

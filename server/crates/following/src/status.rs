@@ -182,7 +182,7 @@ async fn shard_status(services: &CcrServices, name: &str, number: u32) -> Option
         let known = progress.get();
         let follower_checkpoint = stats.confirmed();
         let last_heard = known.leader_checkpoint.map_or(-1, |checkpoint| checkpoint.0);
-        let leader_checkpoint = response.as_ref().map_or(last_heard, |response| response.global_checkpoint).max(follower_checkpoint);
+        let leader_checkpoint = response.as_ref().map_or(last_heard, |response| response.checkpoint).max(follower_checkpoint);
         let operations = leader_checkpoint - follower_checkpoint;
         let bytes = response.as_ref().map_or(known.bytes_behind, |response| response.bytes_behind);
         let lag = match operations {

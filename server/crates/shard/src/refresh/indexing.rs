@@ -357,6 +357,7 @@ impl IndexShard {
         self.inner.wait_promoted(deadline).await?;
         self.inner.note_search();
         self.inner.wake_index();
+        self.inner.wait_global(deadline, "a refresh", |progress| progress.global >= seq_no).await?;
         self.inner.wait(deadline, "a refresh", |progress| progress.refreshed >= seq_no).await
     }
 }

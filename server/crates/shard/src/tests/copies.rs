@@ -143,8 +143,7 @@ async fn an_unrefreshed_document_does_not_keep_the_message_that_brought_it_to_a_
 
 #[tokio::test]
 async fn a_replica_indexes_a_large_async_load_before_the_sync_interval_ends() {
-    let store = || TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
-    let (here, there) = (store(), store());
+    let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced().with("index.refresh_interval", "10ms"));
     let create = |store: &TestStore| {
         IndexShard::create(OpenShard { buffer: IndexBuffer::new(1 << 20), ..store.open_shard() }, HistoryId("h".into()))
     };
@@ -163,7 +162,7 @@ async fn a_replica_indexes_a_large_async_load_before_the_sync_interval_ends() {
 
 #[tokio::test]
 async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them() {
-    let here = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let here = TestStore::seldom_synced();
     let there = TestStore::new();
     let primary = primary_with(&here, &["b"]).await;
     let b = replica(&there, 1).await;
@@ -395,7 +394,7 @@ async fn news(shard: &IndexShard, end: i64, global: i64) -> (i64, i64) {
 
 #[tokio::test]
 async fn replication_wakes_on_a_new_operation_without_waiting_for_its_sync() {
-    let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let store = TestStore::seldom_synced();
     let shard = primary_with(&store, &["b"]).await;
     assert_eq!(
         shard.wait_for_operations_or_checkpoint(SeqNo::NONE, SeqNo::NONE, PATIENCE).await,

@@ -47,6 +47,12 @@ impl TestStore {
         TestStore { folder: tempfile::tempdir().unwrap(), settings: Settings::new() }
     }
 
+    /// With `async` durability, and no timer that syncs within a test.
+    pub(crate) fn seldom_synced() -> TestStore {
+        let store = TestStore::new().with("index.translog.durability", "async");
+        store.with("index.translog.sync_interval", "1h").with("index.refresh_interval", "-1")
+    }
+
     pub(crate) fn with(mut self, key: &str, value: &str) -> TestStore {
         self.settings.set(key, value);
         self

@@ -181,7 +181,7 @@ async fn a_slow_flush_does_not_block_refreshes() {
 
 #[tokio::test]
 async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_before_it() {
-    let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let store = TestStore::seldom_synced();
     let shard = store.primary().await;
     shard.one(index("0", "a")).await.unwrap();
     let synced = shard.inner.log.syncs();
@@ -199,14 +199,45 @@ async fn asynchronous_durability_answers_before_the_sync_and_shows_nothing_befor
 
 #[tokio::test]
 async fn an_idle_shard_syncs_before_its_interval_when_the_node_is_short_of_memory() {
-    let store = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    let store = TestStore::seldom_synced();
     let shard = store.primary().await;
     shard.one(index("0", "a")).await.unwrap();
     let unsynced = shard.one(index("1", "a")).await.unwrap().seq_no;
     assert!(shard.inner.global() < unsynced);
     let mut of_another_shard = refresh::backlog::Backlog::new(shard.inner.buffer.clone());
     of_another_shard.add(SeqNo(0), 150 << 20);
-    shard.inner.wait(soon(), "the sync", |progress| progress.refreshed >= unsynced).await.unwrap();
+    shard.inner.wait(soon(), "the sync", |progress| progress.global >= unsynced).await.unwrap();
+}
+
+/// Returns a primary whose last operation is acknowledged and not synced.
+async fn with_unsynced_write(store: &TestStore) -> (Arc<IndexShard>, SeqNo) {
+    let shard = store.primary().await;
+    shard.one(index("0", "a")).await.unwrap();
+    let unsynced = shard.one(index("1", "a")).await.unwrap().seq_no;
+    (shard, unsynced)
+}
+
+#[tokio::test]
+async fn an_async_write_becomes_searchable_with_the_next_periodic_refresh() {
+    let adaptive = TestStore::new().with("index.translog.durability", "async").with("index.translog.sync_interval", "1h");
+    for store in [adaptive, TestStore::seldom_synced().with("index.refresh_interval", "200ms")] {
+        let (shard, unsynced) = with_unsynced_write(&store).await;
+        shard.inner.note_search();
+        shard.inner.wait(soon(), "a refresh", |progress| progress.refreshed >= unsynced).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_reader_of_the_history_does_not_wait_for_the_sync_interval() {
+    let store = TestStore::seldom_synced();
+    let (shard, unsynced) = with_unsynced_write(&store).await;
+    assert!(shard.inner.global() < unsynced);
+    assert_eq!(shard.acknowledged_unsynced(), Some(unsynced));
+    let limit = Duration::from_secs(30);
+    assert_eq!(shard.wait_global_checkpoint(unsynced, limit).await, unsynced);
+    // This reader waits before the write.
+    let (reached, written) = tokio::join!(shard.wait_global_checkpoint(unsynced.next(), limit), shard.one(index("2", "a")));
+    assert_eq!(reached, written.unwrap().seq_no);
 }
 
 #[tokio::test]
