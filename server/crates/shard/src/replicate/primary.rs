@@ -45,8 +45,8 @@ impl IndexShard {
         self.inner.with_tracker(|tracker| tracker.update_local_checkpoint(copy.as_str(), held));
     }
 
-    /// Marks a tracked copy in sync and waits until it reaches the global checkpoint, which does not advance in the meantime. If `limit`
-    /// elapses first, removes the mark and returns false; the copy stays tracked. A copy that was already in sync stays in sync.
+    /// Marks a tracked copy in sync and waits until it has every acknowledged write; none is acknowledged without it in the meantime. If
+    /// `limit` elapses first, removes the mark and returns false; the copy stays tracked. A copy that was already in sync stays in sync.
     ///
     /// # Cancel safety
     /// Dropping the call removes the mark, unless the copy was already in sync.
@@ -60,6 +60,8 @@ impl IndexShard {
         });
         let Some(counted) = counted else { return false };
         let mut trial = Trial { inner, copy: name, kept: counted };
+        // Read after the mark, because later writes wait for the copy.
+        let unsynced = self.acknowledged_unsynced();
         let until = clock::now() + limit;
         loop {
             // Register before checking, so that no notification is missed.
@@ -68,7 +70,8 @@ impl IndexShard {
             news.as_mut().enable();
             let (caught_up, counts) = {
                 let tracker = inner.tracker.lock();
-                (tracker.has_caught_up(name), tracker.is_active() && tracker.is_in_sync(name))
+                let has_unsynced = unsynced.is_none_or(|seq_no| tracker.has_reached(name, seq_no));
+                (tracker.has_caught_up(name) && has_unsynced, tracker.is_active() && tracker.is_in_sync(name))
             };
             if caught_up {
                 trial.kept = true;

@@ -149,6 +149,11 @@ impl ReplicationTracker {
         self.active && self.copies.get(copy).is_some_and(caught_up)
     }
 
+    /// Whether `copy` has made everything up to `seq_no` durable.
+    pub fn has_reached(&self, copy: &str, seq_no: SeqNo) -> bool {
+        self.copies.get(copy).is_some_and(|state| state.local_checkpoint >= seq_no)
+    }
+
     /// The lowest local checkpoint of the in-sync copies other than `own`. It falls when a lagging copy is marked in sync.
     pub fn others_checkpoint(&self, own: &str) -> SeqNo {
         if !self.active {

@@ -179,6 +179,19 @@ async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them(
 }
 
 #[tokio::test]
+async fn a_copy_is_not_in_sync_without_the_writes_that_an_async_primary_has_not_synced() {
+    let (here, there) = (TestStore::seldom_synced(), TestStore::new());
+    let primary = primary_with(&here, &[]).await;
+    primary.one(index("1", "a")).await.unwrap();
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    assert_eq!(primary.history().global_checkpoint, SeqNo::NONE);
+    assert!(!primary.bring_in_sync(&name("b"), PATIENCE).await);
+    pump(&primary, "b", &b).await;
+    assert!(primary.bring_in_sync(&name("b"), PATIENCE).await);
+}
+
+#[tokio::test]
 async fn a_new_primary_accepts_writes_at_once_but_hides_them_until_its_replicas_report() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let old = primary_with(&here, &["b"]).await;
