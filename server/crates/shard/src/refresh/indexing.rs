@@ -339,10 +339,7 @@ impl IndexShard {
         let inner = &self.inner;
         inner.check()?;
         inner.wait_promoted(clock::now() + PROMOTED_WAIT).await?;
-        if inner.settings.load().asynchronous {
-            // Under `async` durability acknowledged operations may be unsynced, and only durable ones become searchable.
-            inner.sync_log(clock::now() + FLUSH_WAIT).await?;
-        }
+        self.commit_acknowledged(clock::now() + FLUSH_WAIT).await?;
         inner.catch_up(inner.global()).await
     }
 

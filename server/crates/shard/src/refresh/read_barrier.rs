@@ -48,6 +48,21 @@ impl Inner {
 }
 
 impl IndexShard {
+    /// Under `async` durability, syncs the translog. A primary then waits until its global checkpoint covers what it has acknowledged.
+    pub(crate) async fn commit_acknowledged(&self, deadline: Instant) -> Result<()> {
+        if !self.inner.settings.load().asynchronous {
+            return Ok(());
+        }
+        self.inner.sync_log(deadline).await?;
+        if self.acknowledged_unsynced().is_none() {
+            return Ok(());
+        }
+        // The hold of a moment may keep the global checkpoint below what is durable now.
+        let confirmed = self.confirmed_checkpoint();
+        let end = self.ceiling().map_or(confirmed, |ceiling| ceiling.min(confirmed));
+        self.inner.wait(deadline, "the global checkpoint", |progress| progress.global >= end).await
+    }
+
     /// Makes all previously acknowledged writes searchable. A replica has them in its translog, but may first have to wait for the global
     /// checkpoint.
     ///

@@ -110,7 +110,8 @@ impl IndexShard {
         self.confirmed_checkpoint()
     }
 
-    /// Holds the global checkpoint of a primary. Writes continue, but none above the hold is acknowledged, visible or sent to a follower.
+    /// Holds the global checkpoint of a primary. Writes continue, but none above the hold is visible or sent to a follower. Only under
+    /// `async` durability is one acknowledged.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] if the copy is not the active primary, or is a new one that does not know yet what was acknowledged.

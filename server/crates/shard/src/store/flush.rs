@@ -23,6 +23,9 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn flush(&self) -> Result<()> {
         self.inner.check()?;
+        if !self.inner.stopped() {
+            self.commit_acknowledged(clock::now() + FLUSH_WAIT).await?;
+        }
         self.inner.flush_all().await
     }
 }

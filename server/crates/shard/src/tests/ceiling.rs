@@ -256,6 +256,20 @@ async fn no_write_is_acknowledged_during_a_hold_and_the_hold_ends_by_itself() {
 }
 
 #[tokio::test]
+async fn a_hold_hides_no_acknowledged_async_write_from_a_refresh_or_a_commit() {
+    let place = TestStore::seldom_synced();
+    let shard = place.primary().await;
+    shard.one(index("1", "a")).await.unwrap();
+    let _first = shard.hold_checkpoint().unwrap();
+    shard.refresh().await.unwrap();
+    assert!(shard.searchable("1").await.is_some());
+
+    let written = shard.one(index("2", "a")).await.unwrap();
+    let _second = shard.hold_checkpoint().unwrap();
+    assert_eq!(shard.acquire_commit().await.unwrap().checkpoint, written.seq_no);
+}
+
+#[tokio::test]
 async fn a_new_primary_refuses_a_hold_until_its_replicas_have_reported() {
     let place = TestStore::new();
     let shard = place.primary().await;
