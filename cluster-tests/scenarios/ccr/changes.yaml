@@ -1,5 +1,5 @@
 about: The feed of an index's operations, and what a push and a migration refuse.
-indices: [feed, feed-bare]
+indices: [feed, feed-bare, feed-async]
 before:
   - {do: PUT /feed, body: {settings: {number_of_replicas: 0}, aliases: {feed-part: {filter: {term: {n: 1}}}}}, status: 200}
   - {do: PUT /feed/_doc/1, body: {n: 1}, status: 201}
@@ -18,6 +18,15 @@ scenarios:
         match: {changes: [{op: delete, _id: "1", _version: 2, _shard: 0, _seq_no: 1}]}
       - {do: DELETE /feed/_changes/audit, status: 200}
       - {do: DELETE /feed/_changes/audit, status: 404}
+  - name: a read without a wait gets the unsynced writes of async durability
+    steps:
+      - {do: PUT /feed-async, body: {settings: {number_of_replicas: 0, refresh_interval: -1, translog: {durability: async, sync_interval: 1h}}}, status: 200}
+      - {do: GET /feed-async/_changes?since=now, status: 200, capture: {token: next}}
+      - {do: PUT /feed-async/_doc/1, body: {n: 1}, status: 201}
+      - do: GET /feed-async/_changes?since=${token}
+        within_seconds: 30
+        status: 200
+        match: {changes.0._id: "1", pending: 0}
   - name: bad requests for changes are refused
     steps:
       - {do: GET /feed/_changes, status: 400}

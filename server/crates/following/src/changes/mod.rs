@@ -128,7 +128,7 @@ tandem_action::requests! {
         if let Some(lease) = &lease {
             shard::retain(&primary, lease, from).await?;
         }
-        shard::read(&primary, from, limits).await
+        shard::read_acknowledged(&primary, from, limits).await
     }
     /// Waits until a primary has an operation, or the time is up.
     AwaitChange(uuid: IndexUuid, number: u32, seq_no: i64, wait: Duration) -> (), "Changes/Await" => "Changes/Awaited" {

@@ -6,6 +6,7 @@
 use super::{Change, LEASE_PREFIX, Start};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, ErrorKind, Result, SeqNo, planted};
 use tandem_shard::{IndexShard, Lineage, LoggedKind};
@@ -18,6 +19,8 @@ const SNAPSHOT_SOURCE: &str = "changes, snapshot from ";
 const CONSUMERS_MAX: usize = 100;
 /// A lease that has not moved is renewed at this age. Each renewal syncs a file.
 const RENEW_AFTER_MILLIS: i64 = 10_000;
+/// How long a read waits for the sync of acknowledged writes. After that they count as pending.
+const SYNC_WAIT: Duration = Duration::from_secs(1);
 
 /// The bounds of a page. Its first change is returned whatever its size.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -122,6 +125,19 @@ pub fn check(shard: &IndexShard, position: FeedPosition) -> Result<()> {
         return Err(Error::ShardNotReady { reason: format!("the global checkpoint of {} has not reached [{last}] yet", shard.shard_id()) });
     }
     Ok(())
+}
+
+/// As [`read`], for a client that takes `pending: 0` to mean that it has every acknowledged write. Under `async` durability those may be
+/// above the global checkpoint.
+pub(super) async fn read_acknowledged(shard: &IndexShard, from: FeedPosition, limits: Limits) -> Result<Page> {
+    let (next, unsynced) = (SeqNo(from.next), shard.acknowledged_unsynced());
+    if unsynced.is_some_and(|last| last >= next) && shard.history().global_checkpoint < next {
+        shard.request_sync();
+        shard.wait_global_checkpoint(next, SYNC_WAIT).await;
+    }
+    let mut page = read(shard, from, limits).await?;
+    page.pending = page.pending.max(unsynced.map_or(0, |last| pending(page.next, last)));
+    Ok(page)
 }
 
 /// Reads from a position that has been checked.
