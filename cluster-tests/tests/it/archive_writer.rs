@@ -199,6 +199,19 @@ fn a_mark_before_its_packs_is_found() {
 }
 
 #[test]
+fn a_restorable_time_has_the_writes_of_an_index_that_seldom_syncs() {
+    let folder = Folder::new();
+    let node = TestNode::start_with(NODE, "seldom", &[&folder.setting()]);
+    start(&node, "1d");
+    let settings = json!({"number_of_replicas": 0, "refresh_interval": -1, "translog": {"durability": "async", "sync_interval": "1h"}});
+    node.must(200, "PUT", "/orders", Some(&json!({"settings": settings})));
+    for end in [10, 20] {
+        write(&node, "orders", end - 10..end);
+        assert_eq!(folder.replay(&folder.caught_up(&node)).1.len(), end as usize);
+    }
+}
+
+#[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_last_writes() {
     let folder = Folder::new();

@@ -41,7 +41,7 @@ crate::requests! {
         let waiting = context.within(context.remaining().min(DEFAULT_TIMEOUT));
         let copy = services.indices.serving(&waiting, &(uuid, shard)).await?;
         match copy.refresh_acknowledged(waiting.deadline).await {
-            // Under `async` durability, a replica may have writes that came after its primary's sync, and cannot ask for another.
+            // Under `async` durability, a replica may wait for the `sync_interval` of a primary of 0.10.
             Ok(()) | Err(Error::Timeout { .. }) => {}
             Err(error) => return Err(error),
         }

@@ -44,7 +44,7 @@ pub struct KeptHistory {
     pub lease_id: String,
     /// The lowest retained sequence number.
     pub retaining_seq_no: i64,
-    /// The number of operations from `retaining_seq_no` through the global checkpoint.
+    /// The number of operations from `retaining_seq_no` through the last one.
     pub operations: u64,
     /// The approximate size of those operations.
     pub bytes: u64,
@@ -162,8 +162,8 @@ fn followers_of<'a>(index: &IndexMetadata, primaries: impl Iterator<Item = &'a C
                 shard: copy.shard,
                 lease_id: lease.id.clone(),
                 retaining_seq_no: from.0,
-                operations: u64::try_from(stats.global_checkpoint - from.0 + 1).unwrap_or(0),
-                bytes: bytes_behind(from, SeqNo(stats.global_checkpoint), stats.history_operations, stats.history_bytes),
+                operations: u64::try_from(stats.max_seq_no - from.0 + 1).unwrap_or(0),
+                bytes: bytes_behind(from, SeqNo(stats.max_seq_no), stats.history_operations, stats.history_bytes),
                 age,
                 time_left: period.unwrap_or(Duration::MAX).saturating_sub(age),
             });

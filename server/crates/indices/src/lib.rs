@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::env::{clock, fs, rng};
@@ -179,6 +180,18 @@ impl IndicesService {
             Some((shard, role, primary_term)) if role.is_primary() => Ok((shard, primary_term)),
             _ => Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active on this node", key.0, key.1) }),
         }
+    }
+
+    /// Lets the global checkpoints of those of `keys` that are primaries with `async` durability cover every acknowledged write, now and
+    /// for the next minutes.
+    ///
+    /// # Errors
+    /// One has failed, or its translog is not synced within `limit`.
+    pub async fn commit_early_writes(&self, keys: Vec<ShardKey>, limit: Duration) -> Result<()> {
+        let primaries = keys.iter().filter_map(|key| Some(self.active_primary(key).ok()?.0));
+        let early: Vec<_> = primaries.filter(|shard| shard.acknowledged_unsynced().is_some()).collect();
+        let deadline = clock::now() + limit;
+        tandem_common::join_all(early.iter().map(|shard| shard.commit_early_writes(deadline))).await.into_iter().collect()
     }
 
     /// Returns the open local copy with this allocation id, in any role, and its session.

@@ -188,6 +188,7 @@ struct Work {
     /// mapping or role changed, or the shard stopped.
     news: Notify,
     sync_wanted: AtomicBool,
+    suspension: Mutex<Option<write::async_durability::Suspension>>,
     stopped: AtomicBool,
     /// Set from a disk-full error of the translog (or the index) until its next successful write. Operations are rejected meanwhile.
     log_full: AtomicBool,
@@ -225,6 +226,7 @@ impl Work {
             index_wake: Notify::new(),
             index_running: AtomicBool::new(false),
             log_wake: Notify::new(),
+            suspension: Mutex::new(None),
             log_running: AtomicBool::new(false),
             news: Notify::new(),
             sync_wanted: AtomicBool::new(false),

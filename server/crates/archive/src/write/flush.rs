@@ -8,22 +8,17 @@ use crate::format::{Base, Catalogue, ShardPosition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_action::admin::broadcast::{self, BroadcastAction};
 use tandem_action::ask::Request;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::settings::catalogue::TRANSLOG_DURABILITY;
 use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
-use tandem_state::resolve::IndexNames;
-use tandem_state::{IndexMetadata, IndexState};
+use tandem_state::IndexMetadata;
 use tokio::sync::watch;
 
 /// How long an operator waits for a flush.
 const FLUSH_LIMIT: Duration = Duration::from_secs(10);
 /// How long a deletion or a shutdown waits. It does not wait at all for a round that has already taken longer.
 const BRIEF_LIMIT: Duration = Duration::from_secs(3);
-/// How long of that the indices with `async` durability may take to sync.
-const SYNC_LIMIT: Duration = Duration::from_secs(2);
 /// The least time from one round to one that was asked for. It is the shortest interval.
 const SPACING: Duration = Duration::from_millis(100);
 /// The pause before another round, while a base is being stored.
@@ -64,11 +59,11 @@ tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
     /// Archives all that was acknowledged so far.
-    Flush -> (), "Archive/Flush" => "Archive/Flushed" { within(FLUSH_LIMIT, everything(services)).await }
+    Flush -> (), "Archive/Flush" => "Archive/Flushed" { within(FLUSH_LIMIT, services.memory::<Rounds>().catch_up(None)).await }
     /// The same, unless the writer is in trouble.
     FlushBriefly -> (), "Archive/FlushBriefly" => "Archive/Flushed" {
         services.memory::<Rounds>().require_healthy()?;
-        within(BRIEF_LIMIT, everything(services)).await
+        within(BRIEF_LIMIT, services.memory::<Rounds>().catch_up(None)).await
     }
     /// Archives these indices, which are about to be deleted, unless the writer is in trouble.
     Secure(indices: BTreeSet<IndexUuid>) -> (), "Archive/Secure" => "Archive/Secured" {
@@ -138,28 +133,6 @@ async fn within(limit: Duration, work: impl Future<Output = Result<()>>) -> Resu
     outcome.unwrap_or_else(|| Err(Error::Timeout { reason: "the repository or a node is slow".into() }))
 }
 
-#[tandem_common::boxed]
-async fn everything(services: &CcrServices) -> Result<()> {
-    let synced = sync(services, None).await;
-    services.memory::<Rounds>().catch_up(None).await.and(synced)
-}
-
-/// Flushes those of `indices`, by default of all, whose durability is `async`: they acknowledge writes above their global checkpoints.
-#[tandem_common::boxed]
-async fn sync(services: &CcrServices, indices: Option<&BTreeSet<IndexUuid>>) -> Result<()> {
-    let names: Vec<String> = moment::archived(&services.cluster.state())
-        .filter(|index| index.state == IndexState::Open && is_among(indices, &index.uuid))
-        .filter(|index| TRANSLOG_DURABILITY.get(&index.settings).eq_ignore_ascii_case("async"))
-        .map(|index| index.name.clone())
-        .collect();
-    if names.is_empty() {
-        return Ok(());
-    }
-    let (context, names) = (super::context(SYNC_LIMIT), IndexNames { names, ..IndexNames::default() });
-    let mut header = broadcast::execute(services, &context, names, BroadcastAction::Flush).await?;
-    header.failures.pop().map_or(Ok(()), |failure| Err(*failure.reason))
-}
-
 fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
     indices.is_none_or(|indices| indices.contains(uuid))
 }
@@ -168,14 +141,12 @@ fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
 async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result<()> {
     let rounds = services.memory::<Rounds>();
     rounds.forget_secured(indices);
-    let synced = sync(services, Some(indices)).await;
     let last = rounds.last();
-    if synced.is_ok() && note_secured(services, &last, indices).await {
+    if note_secured(services, &last, indices).await {
         return Ok(());
     }
     rounds.require_healthy()?;
     let outcome = rounds.catch_up(Some(indices)).await;
-    synced?;
     // An index that still takes writes is not secured: those since the round go with it.
     let last = rounds.last();
     note_secured(services, &last, indices).await;

@@ -18,6 +18,8 @@ use tandem_state::{ClusterState, IndexState};
 const READ_BYTES: usize = 2 << 20;
 /// How long a new primary may take to learn what was acknowledged, before its base is given up.
 const READY_LIMIT: Duration = Duration::from_secs(30);
+/// How long a shard with `async` durability may take to sync. After that it counts as not active.
+const SYNC_LIMIT: Duration = Duration::from_secs(1);
 /// How late the planted bug writes a pack.
 const PLANTED_DELAY: Duration = Duration::from_secs(10);
 
@@ -25,13 +27,21 @@ const PLANTED_DELAY: Duration = Duration::from_secs(10);
 #[derive(Default)]
 struct Holds(Mutex<(u64, Vec<(ShardKey, CheckpointHold)>)>);
 
-pub(super) fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosition)], hold: Option<u64>) -> Vec<Option<Seen>> {
+#[tandem_common::boxed]
+pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosition)], hold: Option<u64>) -> Vec<Option<Seen>> {
+    let keys = shards.iter().map(|(key, _)| key.clone()).collect();
+    if let Err(error) = services.indices.commit_early_writes(keys, SYNC_LIMIT).await {
+        log::debug!(%error, "a shard has acknowledged writes that the archive cannot read yet");
+    }
     let (state, mut holds) = (services.cluster.state(), Vec::new());
     let see = |(key, archived): &(ShardKey, ShardPosition)| {
         let (shard, primary_term) = services.indices.active_primary(key).ok()?;
         let held = hold.map(|_| shard.hold_checkpoint()).transpose().ok()?;
         let history = shard.history();
         let checkpoint = held.as_ref().map_or(history.global_checkpoint, |held| held.checkpoint);
+        if shard.acknowledged_unsynced().is_some_and(|acknowledged| acknowledged > checkpoint) {
+            return None;
+        }
         holds.extend(held.map(|held| (key.clone(), held)));
         Some(Seen {
             checkpoint: position_of(&history, checkpoint),

@@ -14,7 +14,7 @@ tandem_action::requests! {
     /// How these primaries stand, each against its position in the archive; `None` for one that is not active. `hold` is the id of the
     /// moment for which to hold their global checkpoints.
     Look { shards: Vec<(ShardKey, ShardPosition)>, hold: Option<u64> } -> Vec<Option<Seen>>, "Archive/Look" => "Archive/Seen" {
-        Ok(primaries::look(services, &shards, hold))
+        Ok(primaries::look(services, &shards, hold).await)
     }
     /// Releases the holds of a moment. Returns whether no global checkpoint has passed its hold.
     Release(id: u64) -> bool, "Archive/Release" => "Archive/Released" { Ok(primaries::release(services, id)) }

@@ -13,6 +13,7 @@ tandem_action::requests! {
 
     /// The global checkpoint and the primary term of primaries, in their order. `hold` is the id of the moment for which to hold them.
     GetCheckpoints { shards: Vec<ShardKey>, hold: Option<u64> } -> Vec<(SeqNo, PrimaryTerm)>, "Group/Places" => "Group/Places" {
+        services.indices.commit_early_writes(shards.clone(), context.remaining()).await?;
         take::checkpoints_here(services, &shards, hold)
     }
     /// Releases a hold before it expires.

@@ -2,8 +2,7 @@
 //!
 //! Every primary holds (freezes) its global checkpoint. When all have responded, the cluster state is read linearizably. The moment is
 //! valid if that state names the same primaries, and either the read finished before any hold could expire or no checkpoint has moved. Then
-//! there was an instant at which the state was current, and no operation above these checkpoints was visible, or acknowledged under
-//! `request` durability.
+//! there was an instant at which the state was current, and no operation above these checkpoints was acknowledged or visible.
 
 use super::requests::{GetCheckpoints, ReleaseHold};
 use crate::groups::GroupMemory;

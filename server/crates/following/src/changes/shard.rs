@@ -132,7 +132,6 @@ pub fn check(shard: &IndexShard, position: FeedPosition) -> Result<()> {
 pub(super) async fn read_acknowledged(shard: &IndexShard, from: FeedPosition, limits: Limits) -> Result<Page> {
     let (next, unsynced) = (SeqNo(from.next), shard.acknowledged_unsynced());
     if unsynced.is_some_and(|last| last >= next) && shard.history().global_checkpoint < next {
-        shard.request_sync();
         shard.wait_global_checkpoint(next, SYNC_WAIT).await;
     }
     let mut page = read(shard, from, limits).await?;

@@ -122,7 +122,7 @@ pub(super) async fn batch(
         history_id: request.history_id.clone(),
         bytes_behind: behind,
         incarnation: state.incarnations.current().id,
-        acknowledged: shard.acknowledged_unsynced().filter(|_| request.bytes_max == 0).map(|seq_no| seq_no.0),
+        acknowledged: shard.acknowledged_unsynced().filter(|_| request.bytes_max == 0).map(|seq_no| seq_no.max(checkpoint).0),
         ..wire::ReadOperationsResponse::default()
     })
 }

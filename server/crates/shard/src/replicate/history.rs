@@ -47,22 +47,17 @@ impl IndexShard {
         self.inner.log.max_seq_no()
     }
 
-    /// Returns an upper bound of the operations that this copy has acknowledged to clients, if that may exceed the global checkpoint. It
-    /// does on a primary with `async` durability.
-    pub fn acknowledged_unsynced(&self) -> Option<SeqNo> {
-        let acknowledges_early = self.inner.settings.load().asynchronous && matches!(self.inner.sequencer.lock().role, Role::Primary(_));
-        acknowledges_early.then(|| self.max_seq_no())
-    }
-
     /// Starts a translog sync now. Under `async` durability no writer does.
     pub fn request_sync(&self) {
         self.inner.want_sync();
     }
 
-    /// Waits until the global checkpoint reaches `at_least`, `limit` elapses or the shard fails. Returns the global checkpoint.
+    /// Waits until the global checkpoint reaches `at_least`, `limit` elapses or the shard fails. Returns the global checkpoint. As a
+    /// reader of the history, the caller suspends `async` durability.
     #[tandem_common::boxed]
     pub async fn wait_global_checkpoint(&self, at_least: SeqNo, limit: Duration) -> SeqNo {
-        let waited = self.inner.wait_committed(at_least, clock::now() + limit).await;
+        self.inner.suspend_async_durability();
+        let waited = self.inner.wait(clock::now() + limit, "the global checkpoint", |progress| progress.global >= at_least).await;
         if let Err(error) = waited {
             log::trace!(%error, "the global checkpoint was not reached");
         }

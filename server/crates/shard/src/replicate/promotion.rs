@@ -128,6 +128,9 @@ impl Inner {
         if moved {
             self.wake_index();
         }
+        if self.settings.load().asynchronous && self.is_behind_replicas() {
+            self.wake_log();
+        }
         outcome
     }
 }

@@ -173,9 +173,8 @@ async fn async_writes_are_acknowledged_once_every_in_sync_copy_has_written_them(
     assert!(!write.is_finished());
     pump(&primary, "b", &b).await;
     write.await.unwrap().unwrap();
-    assert_eq!(primary.stats().global_checkpoint, -1, "nothing is on the primary's disk yet");
-    primary.refresh_at(SeqNo(0), soon()).await.unwrap();
-    assert!(primary.searchable("1").await.is_some());
+    // A refresh or a get on the replica waits for this, and cannot ask for it.
+    primary.inner.wait(soon(), "the sync that follows the replica's", |progress| progress.global >= SeqNo(0)).await.unwrap();
 }
 
 #[tokio::test]

@@ -241,6 +241,16 @@ async fn a_reader_of_the_history_does_not_wait_for_the_sync_interval() {
 }
 
 #[tokio::test]
+async fn no_write_is_acknowledged_early_while_the_history_is_read() {
+    let store = TestStore::seldom_synced();
+    let (shard, unsynced) = with_unsynced_write(&store).await;
+    shard.commit_early_writes(soon()).await.unwrap();
+    assert_eq!(shard.inner.global(), unsynced);
+    let written = shard.one(index("2", "a")).await.unwrap().seq_no;
+    assert_eq!((shard.inner.global(), shard.acknowledged_unsynced()), (written, Some(unsynced)));
+}
+
+#[tokio::test]
 async fn an_inactive_copy_rejects_writes() {
     let store = TestStore::new();
     let shard = IndexShard::create(store.open_shard(), HistoryId("h".into())).await.unwrap();

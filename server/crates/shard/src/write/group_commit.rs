@@ -1,23 +1,23 @@
 //! Group commit of the translog: one sync serves every write that arrived during the previous sync.
 //!
-//! The loop runs only while there is something to write. No copy indexes an operation and no follower receives it before it is durable.
-//! So under `async` durability the loop syncs not only at the interval and on request, but also when a refresh is due, when a reader of the
-//! history waits, and when unsynced operations take much memory.
+//! The loop runs only while there is something to write. No copy indexes an operation before it is durable on all. So under `async`
+//! durability the loop syncs not only at the interval and on request, but also when a refresh is due, when the replicas have synced, and
+//! when unsynced operations take much memory.
 
 use crate::retry_pause::RetryPause;
-use crate::settings::{RefreshInterval, ShardSettings};
-use crate::stats::Progress;
-use crate::{Inner, SELF, Times};
+use crate::settings::RefreshInterval;
+use crate::{Inner, SELF};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Error, Result, SeqNo, blocking};
+use tandem_common::{Error, Result, blocking};
 
 /// The translog is idle after this long without a write.
 const QUIET_PAUSE: Duration = Duration::from_millis(20);
-/// Under `async` durability, the longest time between two syncs while a reader of the history waits.
-const AWAITED_SYNC_INTERVAL: Duration = Duration::from_millis(250);
+/// Under `async` durability, the longest time between two syncs of a primary with replicas. They sync every batch, and a refresh or a
+/// get there waits for the global checkpoint.
+const REPLICATED_SYNC_INTERVAL: Duration = Duration::from_millis(250);
 /// The same without a `refresh_interval`, where OpenSearch shows a write after a second.
 const ADAPTIVE_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -26,17 +26,6 @@ const ADAPTIVE_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 enum Syncing {
     Always,
     IfDue,
-}
-
-/// Returns when unsynced operations are synced at the latest. Pure.
-fn sync_due(settings: &ShardSettings, times: &Times) -> Instant {
-    let at_interval = times.synced + settings.sync_interval;
-    match settings.refresh_interval {
-        RefreshInterval::Never => at_interval,
-        RefreshInterval::Adaptive => at_interval.min(times.synced + ADAPTIVE_SYNC_INTERVAL),
-        // Counted from the last refresh, so that the next one follows the sync at once.
-        RefreshInterval::Every(pause) => at_interval.min(times.synced.max(times.refreshed) + pause),
-    }
 }
 
 impl Inner {
@@ -54,25 +43,30 @@ impl Inner {
         self.wake_log();
     }
 
-    /// Waits until the global checkpoint reaches `seq_no`, and brings the sync of that operation forward once it is written.
-    pub(crate) async fn wait_committed(self: &Arc<Self>, seq_no: SeqNo, deadline: Instant) -> Result<()> {
-        let is_committed = |progress: &Progress| progress.global >= seq_no;
-        let is_unsynced = |progress: &Progress| progress.written >= seq_no && progress.local < seq_no;
-        self.wait(deadline, "the global checkpoint", |progress| is_committed(progress) || is_unsynced(progress)).await?;
-        if is_unsynced(&self.progress.borrow()) {
-            let due = self.work.times.lock().synced + AWAITED_SYNC_INTERVAL;
-            if self.wait(due.min(deadline), "the log", |progress| !is_unsynced(progress)).await.is_err() {
-                self.want_sync();
-            }
-        }
-        self.wait(deadline, "the global checkpoint", is_committed).await
+    /// Whether replicas have operations that only this primary's sync keeps above the global checkpoint.
+    pub(crate) fn is_behind_replicas(&self) -> bool {
+        let progress = self.progress.borrow();
+        progress.local < progress.copied && progress.copied <= progress.written
+    }
+
+    /// Returns when unsynced operations are synced at the latest.
+    fn sync_due(&self) -> Instant {
+        let (settings, times) = (self.settings.load(), *self.work.times.lock());
+        let for_refresh = match settings.refresh_interval {
+            RefreshInterval::Never => None,
+            RefreshInterval::Adaptive => Some(times.synced + ADAPTIVE_SYNC_INTERVAL),
+            // Counted from the last refresh, so that the next one follows the sync at once.
+            RefreshInterval::Every(pause) => Some(times.synced.max(times.refreshed) + pause),
+        };
+        let for_replicas = self.is_behind_replicas().then(|| times.synced + REPLICATED_SYNC_INTERVAL);
+        for_refresh.into_iter().chain(for_replicas).fold(times.synced + settings.sync_interval, Ord::min)
     }
 
     /// Runs one group commit. Returns whether written data is still unsynced.
     async fn commit_log(self: &Arc<Self>, syncing: Syncing) -> Result<bool> {
         let settings = self.settings.load_full();
         let now = clock::now();
-        let due = now >= sync_due(&settings, &self.work.times.lock());
+        let due = settings.asynchronous && now >= self.sync_due();
         // Always clear the flag; otherwise it would keep the loop spinning.
         let wanted = self.work.sync_wanted.swap(false, Ordering::AcqRel);
         let sync = !settings.asynchronous || {
@@ -177,8 +171,7 @@ async fn run_log(inner: Arc<Inner>) {
             return;
         }
         if open {
-            let due = sync_due(&inner.settings.load(), &inner.work.times.lock());
-            let left = due.saturating_duration_since(clock::now());
+            let left = inner.sync_due().saturating_duration_since(clock::now());
             let woken = async {
                 tokio::select! {
                     biased;

@@ -1,5 +1,6 @@
 //! The write path of a primary: check conditions, assign sequence numbers, append to the translog, sync.
 
+pub(crate) mod async_durability;
 mod group_commit;
 pub(crate) mod operation_ids;
 pub(crate) mod sequencer;

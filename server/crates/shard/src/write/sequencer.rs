@@ -504,13 +504,13 @@ impl IndexShard {
             }
         };
         inner.work.times.lock().written = started;
+        let is_early = inner.acknowledges_early();
         if inner.log.has_pending() {
             inner.wake_log();
         }
         if let Some((seq_no, op_term)) = batch.rests_on {
-            let asynchronous = inner.settings.load().asynchronous;
             let reached = |progress: &Progress| {
-                let written = asynchronous && progress.written >= seq_no && progress.copied >= seq_no;
+                let written = is_early && progress.written >= seq_no && progress.copied >= seq_no;
                 let mut committed = progress.global;
                 planted!(AcknowledgedBeforeCopies, committed = committed.max(progress.local));
                 written || committed >= seq_no
