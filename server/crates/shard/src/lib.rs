@@ -267,7 +267,11 @@ impl IndexShard {
 
     /// Updates the index settings.
     pub fn set_settings(&self, settings: Arc<Settings>) {
-        self.inner.settings.store(Arc::new(ShardSettings::new(&settings)));
+        let before = self.inner.settings.swap(Arc::new(ShardSettings::new(&settings)));
+        if !before.asynchronous && self.inner.settings.load().asynchronous {
+            // The writes in flight still wait for their sync, and have not asked for it.
+            self.inner.want_sync();
+        }
         self.inner.wake_index();
         self.inner.wake_log();
     }

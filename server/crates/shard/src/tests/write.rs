@@ -251,6 +251,22 @@ async fn no_write_is_acknowledged_early_while_the_history_is_read() {
 }
 
 #[tokio::test]
+async fn a_write_in_flight_is_synced_when_the_durability_becomes_async() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    let mut write = Box::pin(shard.one(index("1", "a")));
+    // The group commit cannot run between the poll that sequences the write and the change.
+    let sequenced = std::future::poll_fn(|context| {
+        assert!(write.as_mut().poll(context).is_pending());
+        if shard.max_seq_no() == SeqNo(0) { std::task::Poll::Ready(()) } else { std::task::Poll::Pending }
+    });
+    sequenced.await;
+    shard.set_settings(Arc::new(TestStore::seldom_synced().settings));
+    write.await.unwrap();
+    assert_eq!(shard.inner.global(), SeqNo(0));
+}
+
+#[tokio::test]
 async fn an_inactive_copy_rejects_writes() {
     let store = TestStore::new();
     let shard = IndexShard::create(store.open_shard(), HistoryId("h".into())).await.unwrap();
