@@ -191,6 +191,21 @@ async fn a_copy_is_not_in_sync_without_the_writes_that_an_async_primary_has_not_
 }
 
 #[tokio::test]
+async fn a_replica_that_was_read_counts_the_early_writes_of_its_former_primary() {
+    let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced());
+    let old = primary_with(&here, &["b"]).await;
+    let b = replica(&there, 1).await;
+    connect(&old, "b", &b).await;
+    assert_eq!(b.wait_global_checkpoint(SeqNo::NONE, PATIENCE).await, SeqNo::NONE);
+    let write = writing(&old, vec![index("1", "a")]);
+    old.inner.wait(soon(), "the file", |progress| progress.written >= SeqNo(0)).await.unwrap();
+    pump(&old, "b", &b).await;
+    write.await.unwrap().unwrap();
+    b.activate_primary(PrimaryTerm(2), &names(&["a"])).await.unwrap();
+    assert_eq!(b.acknowledged_unsynced(), Some(SeqNo(0)));
+}
+
+#[tokio::test]
 async fn a_new_primary_accepts_writes_at_once_but_hides_them_until_its_replicas_report() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let old = primary_with(&here, &["b"]).await;

@@ -65,8 +65,13 @@ impl IndexShard {
             return None;
         }
         let lasting = inner.work.suspension.lock().filter(Suspension::lasts);
-        let end = self.max_seq_no();
-        Some(lasting.map_or(end, |lasting| lasting.last_early.min(end)))
+        Some(lasting.map_or_else(|| self.max_seq_no(), |lasting| self.with_inherited(lasting.last_early)))
+    }
+
+    /// Extends `last_early` to what a former primary may have acknowledged: a suspension can have begun while this copy was its replica.
+    fn with_inherited(&self, last_early: SeqNo) -> SeqNo {
+        let promoted = self.inner.progress.borrow().promoted;
+        last_early.max(promoted).min(self.max_seq_no())
     }
 
     /// Suspends `async` durability, and waits until the global checkpoint covers the writes that were acknowledged early.
@@ -75,7 +80,7 @@ impl IndexShard {
     /// [`tandem_common::Error::Timeout`] at the deadline; the error of a failed shard.
     #[tandem_common::boxed]
     pub async fn commit_early_writes(&self, deadline: Instant) -> Result<()> {
-        let last_early = self.inner.suspend_async_durability().min(self.max_seq_no());
+        let last_early = self.with_inherited(self.inner.suspend_async_durability());
         self.inner.wait(deadline, "the global checkpoint", |progress| progress.global >= last_early).await
     }
 }
