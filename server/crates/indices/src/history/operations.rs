@@ -41,15 +41,24 @@ async fn serve(
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
     check_position(&shard, &request)?;
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WAIT_MAX);
-    let news = wait_for_news(services, context, &request);
-    let checkpoint = tokio::select! {
-        biased;
-        checkpoint = shard.wait_global_checkpoint(SeqNo(request.from_seq_no), wait) => checkpoint,
-        () = news => shard.history().global_checkpoint,
+    let checkpoint = if wait.is_zero() && !is_for_follower(context, &request) {
+        // A recovering replica copies only what is committed, so it must not suspend `async` durability.
+        shard.history().global_checkpoint
+    } else {
+        tokio::select! {
+            biased;
+            checkpoint = shard.wait_global_checkpoint(SeqNo(request.from_seq_no), wait) => checkpoint,
+            () = wait_for_news(services, context, &request) => shard.history().global_checkpoint,
+        }
     };
     // An index that was deleted meanwhile is reported as such. The shard only knows that it was closed.
     let shard = active_shard(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
     batch(services, context, &shard, &request, checkpoint).await
+}
+
+/// Whether the request comes from another cluster, and not from a replica in this one.
+fn is_for_follower(context: &Context, request: &wire::ReadOperationsRequest) -> bool {
+    request.relayed || context.subject != Subject::Node
 }
 
 /// Checks that the shard's translog continues the caller's.
@@ -109,8 +118,7 @@ pub(super) async fn batch(
     let state = services.cluster.state();
     let index = state.index_by_uuid(&key.0);
     // The member of a group does not fetch its mapping itself, so only this tells it why it cannot go on.
-    let is_for_follower = request.relayed || context.subject != Subject::Node;
-    if let Some(index) = index.filter(|index| is_for_follower && index.mapping.version > request.mapping_version) {
+    if let Some(index) = index.filter(|index| is_for_follower(context, request) && index.mapping.version > request.mapping_version) {
         index.check_follower_level(request.feature_level)?;
     }
     Ok(wire::ReadOperationsResponse {
