@@ -95,7 +95,7 @@ pub(crate) struct SharedHistory<'a> {
 
 /// How far a leader shard is.
 pub(crate) struct LeaderPosition {
-    /// The last operation that it may have acknowledged. Under `async` durability this is above its global checkpoint.
+    /// The last operation that it may have acknowledged. Under `async` durability this may be above its global checkpoint.
     pub(crate) checkpoint: i64,
     pub(crate) bytes_behind: u64,
 }

@@ -152,7 +152,7 @@ impl<'a> FollowerWait<'a> {
         Err(Error::UnavailableShards { reason: format!("{shard} follower cluster [{name}] did not confirm in time{UNSAFE}") })
     }
 
-    /// Requests a translog sync. Only committed operations are sent to followers, and under `async` durability nothing else requests one.
+    /// Requests a translog sync. Only committed operations are sent to followers, and under `async` durability this one may be unsynced.
     fn commit(&self, seq_no: SeqNo) {
         if self.shard.confirmed_checkpoint() < seq_no {
             self.shard.request_sync();

@@ -111,7 +111,7 @@ impl IndexShard {
     }
 
     /// Holds the global checkpoint of a primary. Writes continue, but none above the hold is visible or sent to a follower. Only under
-    /// `async` durability is one acknowledged.
+    /// `async` durability is one acknowledged, unless [`Self::commit_early_writes`] came first.
     ///
     /// # Errors
     /// [`Error::ShardNotReady`] if the copy is not the active primary, or is a new one that does not know yet what was acknowledged.

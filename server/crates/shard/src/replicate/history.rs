@@ -47,7 +47,7 @@ impl IndexShard {
         self.inner.log.max_seq_no()
     }
 
-    /// Starts a translog sync now. Under `async` durability no writer does.
+    /// Starts a translog sync now. A write that is acknowledged early starts none.
     pub fn request_sync(&self) {
         self.inner.want_sync();
     }

@@ -37,7 +37,7 @@ impl Inner {
         }
     }
 
-    /// Requests a translog sync; under `async` durability no writer does.
+    /// Requests a translog sync, which under `async` durability does not follow each write by itself.
     pub(crate) fn want_sync(self: &Arc<Self>) {
         self.work.sync_wanted.store(true, Ordering::Release);
         self.wake_log();

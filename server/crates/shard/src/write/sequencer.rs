@@ -474,7 +474,8 @@ impl IndexShard {
     /// Writes a batch whose operations have distinct operation ids. The accepted operations get one contiguous range of the translog, and
     /// each rejected one gets an error. A retried operation id is not written again and gets its original result.
     ///
-    /// Returns once the global checkpoint covers the range or, with `durability: async`, once every in-sync copy has written it.
+    /// Returns once the global checkpoint covers the range or, under `async` durability that is not suspended, once every in-sync copy has
+    /// written it.
     ///
     /// # Errors
     /// Nothing is written if the shard is not the active primary, has failed, or has too large a backlog ([`Error::Rejected`]). After
