@@ -189,6 +189,8 @@ struct Work {
     news: Notify,
     sync_wanted: AtomicBool,
     suspension: Mutex<Option<write::async_durability::Suspension>>,
+    /// The last operation when the durability changed from `async` to `request`.
+    last_async: Mutex<SeqNo>,
     stopped: AtomicBool,
     /// Set from a disk-full error of the translog (or the index) until its next successful write. Operations are rejected meanwhile.
     log_full: AtomicBool,
@@ -227,6 +229,7 @@ impl Work {
             index_running: AtomicBool::new(false),
             log_wake: Notify::new(),
             suspension: Mutex::new(None),
+            last_async: Mutex::new(SeqNo::NONE),
             log_running: AtomicBool::new(false),
             news: Notify::new(),
             sync_wanted: AtomicBool::new(false),
@@ -267,11 +270,7 @@ impl IndexShard {
 
     /// Updates the index settings.
     pub fn set_settings(&self, settings: Arc<Settings>) {
-        let before = self.inner.settings.swap(Arc::new(ShardSettings::new(&settings)));
-        if !before.asynchronous && self.inner.settings.load().asynchronous {
-            // The writes in flight still wait for their sync, and have not asked for it.
-            self.inner.want_sync();
-        }
+        self.inner.replace_settings(ShardSettings::new(&settings));
         self.inner.wake_index();
         self.inner.wake_log();
     }

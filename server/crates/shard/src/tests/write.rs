@@ -251,6 +251,16 @@ async fn no_write_is_acknowledged_early_while_the_history_is_read() {
 }
 
 #[tokio::test]
+async fn early_writes_count_until_their_sync_when_the_durability_becomes_request() {
+    let store = TestStore::seldom_synced();
+    let (shard, unsynced) = with_unsynced_write(&store).await;
+    shard.set_settings(Arc::new(Settings::new()));
+    assert_eq!(shard.acknowledged_unsynced(), Some(unsynced));
+    shard.commit_early_writes(soon()).await.unwrap();
+    assert_eq!((shard.inner.global(), shard.acknowledged_unsynced()), (unsynced, None));
+}
+
+#[tokio::test]
 async fn a_write_in_flight_is_synced_when_the_durability_becomes_async() {
     let store = TestStore::new();
     let shard = store.primary().await;

@@ -3,6 +3,7 @@
 //! Such a write is above the global checkpoint, where followers, the archive and readers of changes do not see it. So they suspend `async`
 //! durability while they read a shard: its writes are then acknowledged as under `request`.
 
+use crate::settings::ShardSettings;
 use crate::{IndexShard, Inner, Role};
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,6 +40,18 @@ impl Inner {
         !is_suspended
     }
 
+    /// Replaces the settings, which may change the durability under writes in flight.
+    pub(crate) fn replace_settings(self: &Arc<Self>, settings: ShardSettings) {
+        let is_async = settings.asynchronous;
+        let mut last_async = self.work.last_async.lock();
+        match (self.settings.swap(Arc::new(settings)).asynchronous, is_async) {
+            (true, false) => *last_async = self.log.max_seq_no(),
+            // The writes in flight still wait for their sync, and have not asked for it.
+            (false, true) => self.want_sync(),
+            _ => {}
+        }
+    }
+
     /// Begins or extends a suspension, whatever the durability is now. Returns the last operation that may have been acknowledged early.
     pub(crate) fn suspend_async_durability(self: &Arc<Self>) -> SeqNo {
         let (last_early, is_new) = {
@@ -57,11 +70,16 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Returns the last operation that may have been acknowledged before its sync, on a primary with `async` durability. Any other
-    /// acknowledged operation is at or below the global checkpoint.
+    /// Returns the last operation that may have been acknowledged before its sync, on a primary that has or has just had `async`
+    /// durability. Any other acknowledged operation is at or below the global checkpoint.
     pub fn acknowledged_unsynced(&self) -> Option<SeqNo> {
         let inner = &self.inner;
-        if !inner.settings.load().asynchronous || !matches!(inner.sequencer.lock().role, Role::Primary(_)) {
+        let is_primary = || matches!(inner.sequencer.lock().role, Role::Primary(_));
+        if !inner.settings.load().asynchronous {
+            let last_async = *inner.work.last_async.lock();
+            return (last_async > inner.global() && is_primary()).then(|| last_async.min(self.max_seq_no()));
+        }
+        if !is_primary() {
             return None;
         }
         let lasting = inner.work.suspension.lock().filter(Suspension::lasts);
