@@ -18,10 +18,11 @@ scenarios:
         match: {changes: [{op: delete, _id: "1", _version: 2, _shard: 0, _seq_no: 1}]}
       - {do: DELETE /feed/_changes/audit, status: 200}
       - {do: DELETE /feed/_changes/audit, status: 404}
-  - name: a read without a wait gets the unsynced writes of async durability
+  - name: under async durability a feed begins after the acknowledged writes, and a read without a wait gets the next
     steps:
       - {do: PUT /feed-async, body: {settings: {number_of_replicas: 0, refresh_interval: -1, translog: {durability: async, sync_interval: 1h}}}, status: 200}
-      - {do: GET /feed-async/_changes?since=now, status: 200, capture: {token: next}}
+      - {do: PUT /feed-async/_doc/earlier, body: {n: 0}, status: 201}
+      - {do: GET /feed-async/_changes?since=now, status: 200, match: {changes: []}, capture: {token: next}}
       - {do: PUT /feed-async/_doc/1, body: {n: 1}, status: 201}
       - do: GET /feed-async/_changes?since=${token}
         within_seconds: 30

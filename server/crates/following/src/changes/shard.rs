@@ -21,6 +21,8 @@ const CONSUMERS_MAX: usize = 100;
 const RENEW_AFTER_MILLIS: i64 = 10_000;
 /// How long a read waits for the sync of acknowledged writes. After that they count as pending.
 const SYNC_WAIT: Duration = Duration::from_secs(1);
+/// How long a new reader waits for that sync, before it is refused.
+const BEGIN_SYNC_LIMIT: Duration = Duration::from_secs(30);
 
 /// The bounds of a page. Its first change is returned whatever its size.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -61,6 +63,9 @@ pub fn pending(position: FeedPosition, global_checkpoint: SeqNo) -> u64 {
 pub(super) async fn begin(shard: &IndexShard, start: Start, lease: Option<&str>) -> Result<FeedPosition> {
     if let Some(position) = lease.and_then(|lease| leased(shard, lease)) {
         return Ok(position);
+    }
+    if shard.acknowledged_unsynced().is_some() {
+        shard.commit_early_writes(clock::now() + BEGIN_SYNC_LIMIT).await?;
     }
     let history = shard.history();
     let now = position_at(&history.lineage, history.global_checkpoint.next());
