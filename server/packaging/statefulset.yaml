@@ -132,7 +132,6 @@ spec:
               memory: 2Gi
             requests:
               cpu: 500m
-              memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
