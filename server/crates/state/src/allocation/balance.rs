@@ -4,9 +4,11 @@
 //! Rebalancing terminates because each move lowers the sum of the squares of the nodes' copy counts.
 
 use super::allocated;
-use super::deciders::{Verdict, cluster_may_rebalance, may_allocate, may_force_moves, may_rebalance, may_remain};
+use super::deciders::{Verdict, cluster_may_rebalance, is_overfull, may_allocate, may_force_moves, may_rebalance, may_remain};
+use super::moves::Moves;
 use super::routing_nodes::{NodeView, RoutingNodes, Subject};
-use super::survey::Names;
+use super::rules::Rules;
+use super::survey::{Movable, Survey};
 use crate::facts::Facts;
 use crate::{ClusterState, IndexMetadata, IndexRouting, ShardRouting};
 use std::collections::BTreeMap;
@@ -30,6 +32,11 @@ pub(super) fn weight_of(copies: usize, of_index: usize) -> i64 {
     WEIGHT_COPY * count(copies) + WEIGHT_INDEX * count(of_index)
 }
 
+/// Whether a move between nodes of these weights evens them out.
+pub(super) fn is_downhill(from: i64, to: i64) -> bool {
+    from - to > THRESHOLD
+}
+
 /// Starts relocating one copy.
 pub(crate) fn relocate(
     routing_nodes: &mut RoutingNodes,
@@ -49,41 +56,63 @@ pub(crate) fn relocate(
     routing_nodes.placed(copies, &target);
 }
 
-/// Moves the copies of the `unsettled` indices off nodes where they may not stay, and removes the indices that have no such copy.
-pub(super) fn move_away(state: &mut ClusterState, routing_nodes: &mut RoutingNodes, unsettled: &mut Names, facts: &mut Facts) {
+/// Moves copies off nodes where they may not stay.
+pub(super) fn move_away(state: &mut ClusterState, routing_nodes: &mut RoutingNodes, survey: &mut Survey, facts: &mut Facts) {
     if routing_nodes.nodes.len() < 2 {
         return;
     }
-    let names = unsettled.clone();
-    for name in names.keys() {
-        let mut is_settled = !routing_nodes.rules.limits_copies();
-        change_routing(state, name, |index, routing| is_settled &= !move_index_away(routing_nodes, index, routing, facts));
-        if is_settled {
-            unsettled.remove(name);
+    // A copy of any index may have to leave such a node, and the survey knows nothing of that.
+    if routing_nodes.nodes.values().any(|view| is_overfull(&routing_nodes.rules, view)) {
+        for name in state.indices.clone().keys() {
+            change_routing(state, name, |index, routing| move_index_away(routing_nodes, index, routing, facts));
+        }
+        return;
+    }
+    let unsettled = survey.unsettled.clone();
+    let mut rest = unsettled.iter();
+    while let Some(name) = next_to_look_at(&mut rest, routing_nodes, Moves::can_begin) {
+        if !change_routing(state, name, |index, routing| move_index_away(routing_nodes, index, routing, facts)) {
+            let forced = allocated(state, name).filter(|(index, _)| may_force_moves(routing_nodes, index));
+            let moves = forced.and_then(|(index, routing)| Moves::of(routing_nodes, index, routing, |copy| must_move(routing_nodes, copy)));
+            remember(&mut survey.unsettled, name, moves);
         }
     }
 }
 
-/// Returns whether any copy may not stay, even if it cannot move yet.
-fn move_index_away(routing_nodes: &mut RoutingNodes, index: &IndexMetadata, routing: &mut Arc<IndexRouting>, facts: &mut Facts) -> bool {
+/// Returns the next index whose moves are not known, or have one that `can_begin`.
+fn next_to_look_at<'a>(
+    rest: &mut impl Iterator<Item = (&'a String, &'a Option<Arc<Moves>>)>,
+    routing_nodes: &RoutingNodes,
+    can_begin: fn(&Moves, &Rules, &[&NodeView]) -> bool,
+) -> Option<&'a String> {
+    let nodes: Vec<&NodeView> = routing_nodes.nodes.values().collect();
+    rest.find(|(_, moves)| moves.as_ref().is_none_or(|moves| can_begin(moves, &routing_nodes.rules, &nodes))).map(|(name, _)| name)
+}
+
+/// Keeps the moves of an index until it changes.
+fn remember(movable: &mut Movable, name: &str, moves: Option<Moves>) {
+    match moves {
+        Some(moves) => movable.insert(name.to_owned(), Some(Arc::new(moves))),
+        None => movable.remove(name),
+    };
+}
+
+fn move_index_away(routing_nodes: &mut RoutingNodes, index: &IndexMetadata, routing: &mut Arc<IndexRouting>, facts: &mut Facts) {
     if !may_force_moves(routing_nodes, index) {
-        return false;
+        return;
     }
-    let (mut of_index, mut found) = (RoutingNodes::of_index(&routing.shards), false);
+    let mut of_index = RoutingNodes::of_index(&routing.shards);
     for shard in 0..routing.shards.len() {
         for position in 0..routing.shards[shard].len() {
             let (copies, number) = (routing.shards[shard].as_slice(), u32::try_from(shard).unwrap_or(u32::MAX));
             let subject = Subject { index, shard: number, copies, copy: &copies[position], of_index: &of_index, by_hand: false };
-            if !must_move(routing_nodes, &subject) {
-                continue;
-            }
-            found = true;
-            if let Some(to) = relocation_target(routing_nodes, &subject) {
+            if must_move(routing_nodes, &subject)
+                && let Some(to) = relocation_target(routing_nodes, &subject)
+            {
                 relocate(routing_nodes, facts, &mut Arc::make_mut(routing).shards[shard], &mut of_index, position, &to);
             }
         }
     }
-    found
 }
 
 /// Whether a started copy may not remain on its node, and is not moving yet.
@@ -102,28 +131,39 @@ fn relocation_target(routing_nodes: &RoutingNodes, subject: &Subject<'_>) -> Opt
 }
 
 /// Moves copies from heavier to lighter nodes, up to the limit of concurrent rebalances.
-pub(super) fn rebalance(state: &mut ClusterState, routing_nodes: &mut RoutingNodes, uneven: &mut Names, facts: &mut Facts) {
+pub(super) fn rebalance(state: &mut ClusterState, routing_nodes: &mut RoutingNodes, survey: &mut Survey, facts: &mut Facts) {
     if routing_nodes.nodes.len() < 2 || !has_room(routing_nodes) || !cluster_may_rebalance(routing_nodes) {
         return;
     }
     // Two nodes that differ by one copy, and by one copy of the index, are within the threshold.
-    if spread(routing_nodes, |view| view.copies) <= 1 && !has_uneven_move(state, routing_nodes, uneven) {
+    if spread(routing_nodes, |view| view.copies) <= 1 && !has_uneven_move(state, routing_nodes, survey) {
         return;
     }
-    let indices = state.indices.clone();
-    for (name, index) in &indices {
-        if !has_room(routing_nodes) {
-            return;
-        }
-        if may_gain(routing_nodes, index) {
-            change_routing(state, name, |index, routing| {
-                let mut of_index = RoutingNodes::of_index(&routing.shards);
-                while let Some((shard, position, to)) = next_move(routing_nodes, index, routing, &of_index) {
-                    relocate(routing_nodes, facts, &mut Arc::make_mut(routing).shards[shard], &mut of_index, position, &to);
-                }
-            });
+    let movable = survey.movable.clone();
+    let mut rest = movable.iter();
+    while has_room(routing_nodes)
+        && let Some(name) = next_to_look_at(&mut rest, routing_nodes, Moves::can_rebalance)
+    {
+        let has_moved = change_routing(state, name, |index, routing| {
+            let mut of_index = RoutingNodes::of_index(&routing.shards);
+            while let Some((shard, position, to)) = next_move(routing_nodes, index, routing, &of_index) {
+                relocate(routing_nodes, facts, &mut Arc::make_mut(routing).shards[shard], &mut of_index, position, &to);
+            }
+        });
+        if !has_moved {
+            remember_rebalances(state, routing_nodes, survey, name);
         }
     }
+}
+
+/// Keeps the moves that a rebalance could make of an index. The cluster must allow rebalancing.
+fn remember_rebalances(state: &ClusterState, routing_nodes: &RoutingNodes, survey: &mut Survey, name: &str) {
+    let Some((index, routing)) = allocated(state, name) else { return };
+    let moves = Moves::of(routing_nodes, index, routing, |copy| may_rebalance(routing_nodes, copy) != Verdict::No);
+    if moves.is_none() || is_even(routing_nodes, &RoutingNodes::of_index(&routing.shards)) {
+        survey.uneven.remove(name);
+    }
+    remember(&mut survey.movable, name, moves);
 }
 
 /// Whether the limit of concurrent rebalances allows another.
@@ -137,25 +177,27 @@ fn spread(routing_nodes: &RoutingNodes, count: impl Fn(&NodeView) -> usize) -> u
     counts().max().unwrap_or(0) - counts().min().unwrap_or(0)
 }
 
-/// Whether a copy of one of the `uneven` indices can be rebalanced. Removes those that turn out to be even.
-fn has_uneven_move(state: &ClusterState, routing_nodes: &RoutingNodes, uneven: &mut Names) -> bool {
-    let names = uneven.clone();
-    for name in names.keys() {
+/// Whether no node has two copies of an index more than another.
+fn is_even(routing_nodes: &RoutingNodes, of_index: &BTreeMap<NodeId, usize>) -> bool {
+    spread(routing_nodes, |view| of_index.get(&view.node.id).copied().unwrap_or(0)) <= 1
+}
+
+/// Whether a copy of one of the uneven indices can be rebalanced.
+fn has_uneven_move(state: &ClusterState, routing_nodes: &RoutingNodes, survey: &mut Survey) -> bool {
+    let (uneven, movable) = (survey.uneven.clone(), survey.movable.clone());
+    let mut rest = uneven.keys().filter_map(|name| Some((name, movable.get(name)?)));
+    while let Some(name) = next_to_look_at(&mut rest, routing_nodes, Moves::can_rebalance) {
         let Some((index, routing)) = allocated(state, name) else { continue };
         let of_index = RoutingNodes::of_index(&routing.shards);
-        if next_move(routing_nodes, index, routing, &of_index).is_some() {
+        if is_even(routing_nodes, &of_index) {
+            survey.uneven.remove(name);
+        } else if next_move(routing_nodes, index, routing, &of_index).is_some() {
             return true;
-        }
-        if spread(routing_nodes, |view| of_index.get(&view.node.id).copied().unwrap_or(0)) <= 1 {
-            uneven.remove(name);
+        } else {
+            remember_rebalances(state, routing_nodes, survey, name);
         }
     }
     false
-}
-
-/// Whether two nodes' weights for `index` can differ by more than the threshold, given that a node holds at most one copy per shard.
-fn may_gain(routing_nodes: &RoutingNodes, index: &IndexMetadata) -> bool {
-    weight_of(spread(routing_nodes, |view| view.copies), index.shards.len()) > THRESHOLD
 }
 
 /// Returns the next move for an index as (shard, position, target), from the heaviest to the lightest node that the deciders allow.
@@ -168,8 +210,7 @@ fn next_move(
     let mut nodes: Vec<(i64, &NodeView)> = routing_nodes.nodes.values().map(|view| (weight(view, of_index), view)).collect();
     nodes.sort_by_key(|(weight, _)| *weight);
     for (heavy, from) in nodes.iter().rev().filter(|(_, view)| of_index.contains_key(&view.node.id)) {
-        for (light, to) in nodes.iter().take_while(|(light, _)| heavy - light > THRESHOLD) {
-            debug_assert!(heavy > light, "a move goes downhill");
+        for (_, to) in nodes.iter().take_while(|(light, _)| is_downhill(*heavy, *light)) {
             let movable = |(shard, copies): (usize, &Vec<ShardRouting>)| {
                 if copies.iter().all(|copy| copy.node.as_ref() != Some(&from.node.id)) {
                     return None;
@@ -196,13 +237,15 @@ fn next_move(
     None
 }
 
-/// Lets `change` work on the routing table of an index that is allocated. The state stays shared unless it is changed.
-fn change_routing(state: &mut ClusterState, name: &str, change: impl FnOnce(&IndexMetadata, &mut Arc<IndexRouting>)) {
-    let Some((index, present)) = allocated(state, name) else { return };
+/// Lets `change` work on the routing table of an index that is allocated, and returns whether it changed. If not, the state stays shared.
+fn change_routing(state: &mut ClusterState, name: &str, change: impl FnOnce(&IndexMetadata, &mut Arc<IndexRouting>)) -> bool {
+    let Some((index, present)) = allocated(state, name) else { return false };
     let mut routing = Arc::clone(present);
     change(index, &mut routing);
-    if !Arc::ptr_eq(&routing, present) {
+    let has_changed = !Arc::ptr_eq(&routing, present);
+    if has_changed {
         let uuid = index.uuid.clone();
         state.routing.insert(uuid, routing);
     }
+    has_changed
 }

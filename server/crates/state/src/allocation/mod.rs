@@ -13,6 +13,7 @@ pub(crate) mod describe;
 pub mod explain;
 pub(crate) mod filters;
 mod gate;
+mod moves;
 pub(crate) mod routing_nodes;
 pub(crate) mod rules;
 mod survey;
@@ -32,7 +33,7 @@ use routing_nodes::{NodeView, RoutingNodes, Subject};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use survey::{Survey, all_waiting};
+use survey::{Survey, all_unknown};
 use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm, planted};
 
 /// After this many failures, a replica's previous node is no longer preferred.
@@ -86,10 +87,10 @@ pub fn allocate(state: &mut ClusterState, facts: &mut Facts, scope: Scope<'_>) {
         survey.update(state);
     }
     let mut routing_nodes = survey.counts.clone().without_branches(state);
-    balance::move_away(state, &mut routing_nodes, &mut survey.unsettled, facts);
+    balance::move_away(state, &mut routing_nodes, &mut survey, facts);
     // Such a move can make an even index uneven.
     survey.update(state);
-    balance::rebalance(state, &mut routing_nodes, &mut survey.uneven, facts);
+    balance::rebalance(state, &mut routing_nodes, &mut survey, facts);
     survey.keep(state);
 }
 
@@ -126,7 +127,7 @@ impl ChangedShard {
 /// it for changed: after a restart thousands wait, and each start of one looks at their gates.
 fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &mut Facts) -> Vec<ChangedShard> {
     match scope {
-        Scope::All => survey.waiting = all_waiting(state),
+        Scope::All => survey.waiting = all_unknown(state),
         Scope::Index(uuid) | Scope::Shard(uuid, _) => {
             if let Some(index) = state.index_by_uuid(uuid) {
                 survey.waiting.insert(index.name.clone(), None);

@@ -39,6 +39,8 @@ impl Tally {
 pub(crate) struct RoutingNodes {
     pub(crate) rules: Rules,
     pub(crate) nodes: BTreeMap<NodeId, NodeView>,
+    /// For each awareness attribute of the rules, the number of values that nodes have or that are forced.
+    pub(crate) awareness_values: Vec<usize>,
     /// Relocating copies.
     pub(crate) relocating: usize,
     /// The unassigned copies of open indices.
@@ -91,10 +93,15 @@ impl RoutingNodes {
             initial_primaries: 0,
             disk: state.disks.get(&node.id).copied(),
         };
-        let data = state.nodes.values().filter(|node| node.is_data());
+        let (rules, data) = (Rules::of(&settings), || state.nodes.values().filter(|node| node.is_data()));
+        let count_values = |attribute: &String| {
+            let forced = rules.forced_values.get(attribute).into_iter().flatten();
+            data().filter_map(|node| node.attributes.get(attribute)).chain(forced).collect::<BTreeSet<_>>().len()
+        };
         Self {
-            rules: Rules::of(&settings),
-            nodes: data.map(|node| (node.id.clone(), view(node))).collect(),
+            awareness_values: rules.awareness.iter().map(count_values).collect(),
+            rules,
+            nodes: data().map(|node| (node.id.clone(), view(node))).collect(),
             relocating: 0,
             unassigned: Tally::default(),
             inactive: Tally::default(),

@@ -4,6 +4,7 @@
 //! it is no part of the stored state. It holds the maps that it describes and finds the changes by itself, so no command has to report any.
 
 use super::gate::Gate;
+use super::moves::Moves;
 use super::routing_nodes::RoutingNodes;
 use crate::shared_map::SharedMap;
 use crate::{ClusterState, IndexMetadata, IndexRouting};
@@ -12,10 +13,13 @@ use std::sync::Arc;
 use tandem_common::IndexUuid;
 
 /// A set of index names.
-pub(super) type Names = SharedMap<String, ()>;
+type Names = SharedMap<String, ()>;
 
 /// Index names, each with all that its throttled copies wait for, if that is known.
-pub(super) type Waiting = SharedMap<String, Option<Arc<[Gate]>>>;
+type Waiting = SharedMap<String, Option<Arc<[Gate]>>>;
+
+/// Index names, each with the moves that its copies could make, if they are known.
+pub(super) type Movable = SharedMap<String, Option<Arc<Moves>>>;
 
 /// The survey of the last allocation. All caches are equal.
 #[derive(Clone, Default)]
@@ -47,8 +51,10 @@ pub(super) struct Survey {
     pub(super) unchecked: SharedMap<IndexUuid, ()>,
     /// Those that may have throttled copies.
     pub(super) waiting: Waiting,
-    /// Those that may have a copy that cannot remain on its node.
-    pub(super) unsettled: Names,
+    /// Those that may have a copy that cannot remain on its node, and has another to go to.
+    pub(super) unsettled: Movable,
+    /// Those that may have a copy that a rebalance could move.
+    pub(super) movable: Movable,
     /// Those that may have two copies more on one node than on another.
     pub(super) uneven: Names,
 }
@@ -68,16 +74,17 @@ impl Survey {
     }
 
     fn of(state: &ClusterState) -> Self {
-        let names: Names = state.indices.keys().map(|name| (name.clone(), ())).collect();
+        let movable: Movable = all_unknown(state);
         Self {
             basis: Arc::new(RoutingNodes::without_copies(state)),
             indices: state.indices.clone(),
             routing: state.routing.clone(),
             counts: RoutingNodes::of(state),
             unchecked: state.routing.keys().map(|uuid| (uuid.clone(), ())).collect(),
-            waiting: all_waiting(state),
-            unsettled: names.clone(),
-            uneven: names,
+            waiting: all_unknown(state),
+            unsettled: movable.clone(),
+            movable,
+            uneven: state.indices.keys().map(|name| (name.clone(), ())).collect(),
         }
     }
 
@@ -112,11 +119,13 @@ impl Survey {
     fn note_change(&mut self, state: &ClusterState, name: &str) {
         if state.indices.contains_key(name) {
             self.waiting.insert(name.to_owned(), None);
-            self.unsettled.insert(name.to_owned(), ());
+            self.unsettled.insert(name.to_owned(), None);
+            self.movable.insert(name.to_owned(), None);
             self.uneven.insert(name.to_owned(), ());
         } else {
             self.waiting.remove(name);
             self.unsettled.remove(name);
+            self.movable.remove(name);
             self.uneven.remove(name);
         }
     }
@@ -132,6 +141,6 @@ pub(crate) fn release_old_indices(state: &mut ClusterState) {
 }
 
 /// Returns every index, with nothing known of it.
-pub(super) fn all_waiting(state: &ClusterState) -> Waiting {
+pub(super) fn all_unknown<T: Clone>(state: &ClusterState) -> SharedMap<String, Option<T>> {
     state.indices.keys().map(|name| (name.clone(), None)).collect()
 }

@@ -1,6 +1,9 @@
 //! Tests of automatic and manual allocation: apply commands, then check the state.
 
+mod cost;
 mod shortcuts;
+
+pub(super) use cost::count_question;
 
 use super::AllocationCache;
 use crate::command::{

@@ -4,7 +4,6 @@
 use super::{LazyDecision, no, yes};
 use crate::IndexMetadata;
 use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
-use std::collections::BTreeSet;
 use tandem_common::NodeId;
 use tandem_common::settings::catalogue::AWARENESS;
 
@@ -25,7 +24,7 @@ fn judge<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'
     if rules.awareness.is_empty() {
         return yes(|| format!("allocation awareness is not enabled, set cluster setting [{AWARENESS}] to enable it"));
     }
-    for attribute in &rules.awareness {
+    for (attribute, &values) in rules.awareness.iter().zip(&routing_nodes.awareness_values) {
         let Some(value) = node.node.attributes.get(attribute) else {
             return no(move || {
                 format!(
@@ -42,13 +41,9 @@ fn judge<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'
             let leaves_here = subject.copy.node.as_ref().is_some_and(here);
             count += usize::from(!leaves_here);
         }
-        let nodes = routing_nodes.nodes.values().filter_map(|view| view.node.attributes.get(attribute));
-        let mut values: BTreeSet<&String> = nodes.collect();
-        values.extend(rules.forced_values.get(attribute).into_iter().flatten());
         let configured = 1 + subject.index.number_of_replicas() as usize;
-        let most = configured.div_ceil(values.len().max(1));
+        let most = configured.div_ceil(values.max(1));
         if count > most {
-            let values = values.len();
             return no(move || {
                 format!(
                     "there are too many copies of the shard allocated to nodes with attribute [{attribute}], there are [{configured}] total \

@@ -3,8 +3,8 @@
 //! - *What it is*: the list [`DECIDERS`], and the functions that evaluate it.
 //! - *Types to know*: [`Decision`], [`Subject`], [`RoutingNodes`].
 //! - **Invariants**: deciders are pure and independent, and the most severe verdict wins. Names and explanations match OpenSearch's.
-//!   Only `throttling` throttles an allocation, and only it and the cluster's `shards_limit` read the counts of a node: `gate` and `survey`
-//!   rely on that.
+//!   Only `throttling` throttles an allocation, and only it and the cluster's `shards_limit` read the counts of a node: `gate`, `moves` and
+//!   `survey` rely on that.
 //! - *How it fails*: it does not.
 //! - *How it is tested*: a table of cases for each decider.
 
@@ -23,6 +23,7 @@ mod tests;
 mod throttling;
 
 pub(crate) use max_retry::attempts_max;
+pub(crate) use shards_limit::{is_full, is_overfull};
 pub(crate) use throttling::RecoveryLimit;
 
 use super::routing_nodes::{NodeView, RoutingNodes, Subject};
@@ -132,6 +133,8 @@ const REBALANCE_DECIDERS: &[(&str, RebalanceRule)] = &[
 
 /// The most severe verdict on putting a copy on a node.
 pub(crate) fn may_allocate(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> Verdict {
+    #[cfg(test)]
+    super::tests::count_question();
     let mut worst = Verdict::Yes;
     for decider in DECIDERS {
         worst = worst.max((decider.allocate)(routing_nodes, subject, node).0);
@@ -142,8 +145,16 @@ pub(crate) fn may_allocate(routing_nodes: &RoutingNodes, subject: &Subject<'_>, 
     worst
 }
 
+/// Whether a node refuses a copy however few copies and recoveries it has.
+pub(crate) fn refuses_at_any_load(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> bool {
+    let emptied = is_full(&routing_nodes.rules, node).then(|| NodeView { copies: 0, ..node.clone() });
+    may_allocate(routing_nodes, subject, emptied.as_ref().unwrap_or(node)) == Verdict::No
+}
+
 /// Whether a copy may stay where it is.
 pub(crate) fn may_remain(routing_nodes: &RoutingNodes, subject: &Subject<'_>, node: &NodeView) -> bool {
+    #[cfg(test)]
+    super::tests::count_question();
     DECIDERS.iter().filter_map(|decider| decider.remain).all(|remain| (remain.judge)(routing_nodes, subject, node).0 != Verdict::No)
 }
 

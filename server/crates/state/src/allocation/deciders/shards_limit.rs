@@ -3,7 +3,22 @@
 use super::{LazyDecision, no, yes};
 use crate::IndexMetadata;
 use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
+use crate::allocation::rules::Rules;
 use tandem_common::settings::catalogue::{INDEX_SHARDS_PER_NODE, TOTAL_SHARDS_PER_NODE};
+
+/// Whether the cluster's limit keeps all further copies from a node.
+pub(crate) fn is_full(rules: &Rules, node: &NodeView) -> bool {
+    rules.limits_copies() && copies_of(node) >= rules.shards_per_node
+}
+
+/// Whether it makes copies leave the node.
+pub(crate) fn is_overfull(rules: &Rules, node: &NodeView) -> bool {
+    rules.limits_copies() && copies_of(node) > rules.shards_per_node
+}
+
+fn copies_of(node: &NodeView) -> i64 {
+    i64::try_from(node.copies).unwrap_or(i64::MAX)
+}
 
 pub(super) fn may_move(routing_nodes: &RoutingNodes, index: &IndexMetadata) -> bool {
     routing_nodes.rules.limits_copies() || index.settings.get(INDEX_SHARDS_PER_NODE.key).is_some()
@@ -32,7 +47,7 @@ fn check_limits<'a>(
             )
         });
     }
-    let all = i64::try_from(node.copies).unwrap_or(i64::MAX);
+    let all = copies_of(node);
     let of_index = subject.of_index.get(&node.node.id).map_or(0, |count| i64::try_from(*count).unwrap_or(i64::MAX));
     if cluster_limit > 0 && too_many(all, cluster_limit) {
         return no(move || {

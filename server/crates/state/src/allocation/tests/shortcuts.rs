@@ -79,7 +79,7 @@ fn step(state: &mut ClusterState, dice: &mut Dice) {
 
 #[test]
 fn what_an_allocation_remembers_changes_no_decision() {
-    let mut steps_with_gates = 0;
+    let (mut steps_with_gates, mut steps_with_forced_moves, mut steps_with_rebalances) = (0, 0, 0);
     for seed in 0..12 {
         let (mut state, mut dice) = (cluster(&NODES), Dice(Facts::new(seed, 0)));
         for limit in ["node_concurrent_recoveries", "node_initial_primaries_recoveries", "node_initial_replicas_recoveries"] {
@@ -91,9 +91,13 @@ fn what_an_allocation_remembers_changes_no_decision() {
             let survey = Survey::take(&mut state.clone());
             assert_eq!(survey.counts, RoutingNodes::of(&state), "seed {seed}");
             steps_with_gates += usize::from(survey.waiting.values().flatten().any(|gates| !gates.is_empty()));
+            steps_with_forced_moves += usize::from(survey.unsettled.values().any(Option::is_some));
+            steps_with_rebalances += usize::from(survey.movable.values().any(Option::is_some));
         }
     }
     assert!(steps_with_gates > 50, "copies were throttled in only {steps_with_gates} steps");
+    assert!(steps_with_forced_moves > 50, "copies waited to leave in only {steps_with_forced_moves} steps");
+    assert!(steps_with_rebalances > 50, "rebalances were remembered in only {steps_with_rebalances} steps");
 }
 
 #[test]
