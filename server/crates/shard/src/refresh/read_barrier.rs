@@ -48,16 +48,18 @@ impl Inner {
 }
 
 impl IndexShard {
-    /// Under `async` durability, syncs the translog. A primary then waits until its global checkpoint covers what it has acknowledged.
+    /// Under `async` durability, or while its early writes are unsynced, syncs the translog. A primary then waits until its global
+    /// checkpoint covers what it has acknowledged.
     pub(crate) async fn commit_acknowledged(&self, deadline: Instant) -> Result<()> {
-        if !self.inner.settings.load().asynchronous {
+        if !self.inner.settings.load().asynchronous && self.acknowledged_unsynced().is_none() {
             return Ok(());
         }
         self.inner.sync_log(deadline).await?;
         if self.acknowledged_unsynced().is_none() {
             return Ok(());
         }
-        // The hold of a moment may keep the global checkpoint below what is durable now.
+        // The hold of a moment may keep the global checkpoint below what is durable now. It hides early writes if the wait for their sync
+        // timed out before it, or if the durability became `async` during it.
         let confirmed = self.confirmed_checkpoint();
         let end = self.ceiling().map_or(confirmed, |ceiling| ceiling.min(confirmed));
         self.inner.wait(deadline, "the global checkpoint", |progress| progress.global >= end).await

@@ -261,6 +261,16 @@ async fn early_writes_count_until_their_sync_when_the_durability_becomes_request
 }
 
 #[tokio::test]
+async fn a_refresh_shows_the_early_writes_when_the_durability_has_just_become_request() {
+    let store = TestStore::seldom_synced();
+    let (shard, unsynced) = with_unsynced_write(&store).await;
+    shard.set_settings(Arc::new(TestStore::new().with("index.refresh_interval", "-1").settings));
+    assert!(shard.inner.global() < unsynced);
+    shard.refresh().await.unwrap();
+    assert!(shard.searchable("1").await.is_some());
+}
+
+#[tokio::test]
 async fn a_write_in_flight_is_synced_when_the_durability_becomes_async() {
     let store = TestStore::new();
     let shard = store.primary().await;
