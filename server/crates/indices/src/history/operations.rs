@@ -41,19 +41,24 @@ async fn serve(
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
     check_position(&shard, &request)?;
     let wait = Duration::from_millis(u64::from(request.wait_millis)).min(WAIT_MAX);
-    let checkpoint = if wait.is_zero() && !is_for_follower(context, &request) {
-        // A recovering replica copies only what is committed, so it must not suspend `async` durability.
-        shard.history().global_checkpoint
-    } else {
+    let checkpoint = if suspends_async_durability(context, &request) {
         tokio::select! {
             biased;
             checkpoint = shard.wait_global_checkpoint(SeqNo(request.from_seq_no), wait) => checkpoint,
             () = wait_for_news(services, context, &request) => shard.history().global_checkpoint,
         }
+    } else {
+        shard.history().global_checkpoint
     };
     // An index that was deleted meanwhile is reported as such. The shard only knows that it was closed.
     let shard = active_shard(&services.indices, &services.cluster.state(), request.shard.as_ref())?;
     batch(services, context, &shard, &request, checkpoint).await
+}
+
+/// Whether the request waits for the global checkpoint, which suspends `async` durability. A recovering replica copies only what is
+/// committed, so it does not. Pure.
+fn suspends_async_durability(context: &Context, request: &wire::ReadOperationsRequest) -> bool {
+    request.wait_millis > 0 || is_for_follower(context, request)
 }
 
 /// Whether the request comes from another cluster, and not from a replica in this one.
@@ -241,7 +246,20 @@ pub fn from_wire(operation: wire::Operation) -> LoggedOperation {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tandem_common::Action;
     use tandem_shard::Lineage;
+
+    #[test]
+    fn a_follower_suspends_async_durability_and_a_recovering_replica_does_not() {
+        let suspends = |subject, relayed, wait_millis| {
+            let request = wire::ReadOperationsRequest { relayed, wait_millis, ..wire::ReadOperationsRequest::default() };
+            suspends_async_durability(&Context::with_timeout(subject, Action("t"), WAIT_MAX), &request)
+        };
+        assert!(!suspends(Subject::Node, false, 0), "a recovering replica");
+        assert!(suspends(Subject::Node, false, 1), "a node that waits for operations");
+        assert!(suspends(Subject::Node, true, 0), "a follower through another node");
+        assert!(suspends(Subject::RemoteCluster { uuid: "u".into(), name: "n".into() }, false, 0), "a follower");
+    }
 
     #[test]
     fn a_follower_above_a_stale_global_checkpoint_waits_if_the_translog_has_its_last_operation() {
