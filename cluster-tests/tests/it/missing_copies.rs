@@ -124,7 +124,8 @@ fn a_primary_that_lost_documents_is_replaced_by_a_complete_copy() {
         copy_folder(&shard, &saved);
         start(&mut cluster);
         write(&cluster, round * 100..(round + 1) * 100);
-        // Under `async`, the answer precedes the global checkpoint, so the kill usually comes before any copy has persisted it.
+        // Under `async` the kill follows the answer at once, so the writes are in no flushed index. They must survive whether or not a
+        // copy has persisted the global checkpoint by then.
         if durability == "request" {
             eventually(Duration::from_secs(10), "both copies know what was acknowledged", || {
                 let stats = cluster.any().must(200, "GET", "/l/_stats?level=shards", None);

@@ -335,6 +335,22 @@ async fn a_copy_reports_whether_it_has_more_than_its_primary_recovered() {
 }
 
 #[tokio::test]
+async fn a_copy_has_more_than_its_primary_recovered_before_it_learns_the_global_checkpoint() {
+    let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced());
+    let primary = primary_with(&here, &["b"]).await;
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let write = writing(&primary, vec![index("1", "a"), index("2", "a")]);
+    primary.inner.wait(soon(), "the file", |progress| progress.written >= SeqNo(1)).await.unwrap();
+    let operations = primary.operations_for_copy(SeqNo(0), usize::MAX).await.unwrap();
+    b.append_as_replica(PrimaryTerm(1), SeqNo::NONE, operations, SeqNo::NONE, soon()).await.unwrap();
+    primary.update_copy_checkpoint(&name("b"), SeqNo(1));
+    write.await.unwrap().unwrap();
+    assert_eq!(b.history().global_checkpoint, SeqNo::NONE);
+    assert!(b.has_more_than(PrimaryTerm(2), &primary.history().lineage, SeqNo(0)));
+}
+
+#[tokio::test]
 async fn a_replica_accepts_only_contiguous_operations() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let primary = here.primary().await;
