@@ -2,8 +2,9 @@
 
 use crate::NODE;
 use serde_json::{Value, json};
+use std::time::Duration;
 use tandem_cluster_tests::cluster::TestCluster;
-use tandem_cluster_tests::process::{TestNode, assert_same, level};
+use tandem_cluster_tests::process::{TestNode, assert_same, eventually, level};
 
 const DOCUMENTS: i64 = 1_000;
 
@@ -28,7 +29,11 @@ pub(crate) fn load(node: &TestNode, index: &str, prefix: &str) -> u64 {
 
 /// Returns the bytes that a cluster has `received` or `sent` on its connections to `alias`.
 pub(crate) fn carried(node: &TestNode, direction: &str, alias: &str) -> u64 {
-    let (metrics, series) = (node.scrape(), format!("tandem_replication_{direction}_bytes_total{{leader_alias=\"{alias}\"}} "));
+    counter(node, &format!("{direction}_bytes"), alias)
+}
+
+fn counter(node: &TestNode, name: &str, alias: &str) -> u64 {
+    let (metrics, series) = (node.scrape(), format!("tandem_replication_{name}_total{{leader_alias=\"{alias}\"}} "));
     metrics.lines().find_map(|line| line.strip_prefix(&series)?.parse().ok()).expect(&metrics)
 }
 
@@ -59,6 +64,18 @@ fn files_and_operations_reach_a_follower_compressed_unless_it_declines() {
     let (packed, plain) = (packed - packed_files, plain - plain_files);
     assert!(packed < sources / 5 && plain > sources, "{packed} and {plain} for {sources}");
     assert_same(&follower.documents("packed"), &follower.documents("plain"));
+
+    // The counters outlast a change of the settings, and include the batch that answers the long poll of the replaced connection.
+    let counters = || ["received_bytes", "sent_bytes", "connects"].map(|name| counter(&follower, name, "plain"));
+    let before = counters();
+    follower.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.plain.transport.compress": true}})));
+    let changed = counters();
+    assert!(before.iter().zip(&changed).all(|(before, changed)| before <= changed), "{before:?} and {changed:?}");
+    load(&leader, "logs", "last");
+    let [_, received] = received_with(3 * DOCUMENTS);
+    // The digits of a document hold nearly 48 bytes that no compression saves.
+    assert!(received > changed[0] + 40 * DOCUMENTS.unsigned_abs(), "{received} after {changed:?}");
+    eventually(Duration::from_secs(30), "the new connection is counted with the old", || counters()[2] > before[2]);
 }
 
 #[test]

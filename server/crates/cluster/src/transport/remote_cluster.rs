@@ -129,9 +129,14 @@ impl RemoteClusters {
             return open;
         }
         let wanted = self.named_by(&state.effective_settings());
-        open.clusters.retain(|alias, cluster| wanted.get(alias) == Some(&cluster.settings) && cluster.is_current(state));
+        let mut before = std::mem::take(&mut open.clusters);
         for (alias, settings) in wanted {
-            open.clusters.entry(alias.clone()).or_insert_with(|| Arc::new(RemoteCluster::new(state, alias, settings, self.tls.as_ref())));
+            let cluster = match before.remove(&alias) {
+                Some(old) if old.settings == settings && old.is_current(state) => old,
+                Some(old) => Arc::new(RemoteCluster::new(state, alias.clone(), settings, self.tls.as_ref()).with_counters_of(&old)),
+                None => Arc::new(RemoteCluster::new(state, alias.clone(), settings, self.tls.as_ref())),
+            };
+            open.clusters.insert(alias, cluster);
         }
         open.version = Some(state.version);
         open
@@ -215,6 +220,12 @@ impl RemoteCluster {
             told_level: AtomicU32::new(0),
             counts: Arc::default(),
         }
+    }
+
+    /// Continues the counters of `replaced`. The bytes are shared and not copied, because a long poll may still be open there.
+    fn with_counters_of(self, replaced: &Self) -> Self {
+        let contact = Contact { connects: replaced.contact.lock().connects, ..Contact::default() };
+        Self { contact: Mutex::new(contact), counts: Arc::clone(&replaced.counts), ..self }
     }
 
     /// Whether this cluster's UUID and its trusted clusters are unchanged since the connection was set up.
