@@ -20,6 +20,7 @@ use tandem_indices::history::digests;
 use tandem_proto::history as wire;
 use tandem_shard::IndexShard;
 use tandem_shard::delta::Digest;
+use tandem_state::{ClusterState, ReplicationState};
 
 /// The timeout for the follower to reach the leader's checkpoint.
 const LEVEL_LIMIT: Duration = Duration::from_secs(30);
@@ -51,7 +52,22 @@ pub async fn verify_in_time(services: &CcrServices, context: &Context, index: &s
     }
     let outcome = clock::timeout(context.remaining(), verify_index(services, context, index, depth)).await;
     // A request to another node fails at the same moment, with an error that says less.
-    outcome.filter(|outcome| outcome.is_ok() || !context.remaining().is_zero()).ok_or_else(late)?
+    let outcome = outcome.filter(|outcome| outcome.is_ok() || !context.remaining().is_zero()).unwrap_or_else(|| Err(late()));
+    outcome.map_err(|error| name_pause(&services.cluster.state(), index, error))
+}
+
+/// Adds the pause of a follower to a timeout. A paused follower is not refused at once, because one that is level can be verified.
+fn name_pause(state: &ClusterState, index: &str, error: Error) -> Error {
+    let paused = state.replications.get(index).filter(|entry| entry.state == ReplicationState::Paused);
+    let (Error::Timeout { reason }, Some(entry)) = (&error, paused) else { return error };
+    let target = state.group_of_follower(index).map_or_else(|| index.to_owned(), |group| format!("_group/{}", group.name));
+    Error::Timeout {
+        reason: format!(
+            "{reason}; its replication is paused ({}), so it cannot catch up with its leader: resume it with \
+             [/_plugins/_replication/{target}/_resume] and verify again",
+            entry.reason
+        ),
+    }
 }
 
 /// As [`verify_in_time`], but the deadline does not stop a shard on this node.
