@@ -191,6 +191,8 @@ struct Work {
     suspension: Mutex<Option<write::async_durability::Suspension>>,
     /// The last operation when the durability changed from `async` to `request`.
     last_async: Mutex<SeqNo>,
+    /// The last operation that was acknowledged without a wait for its sync.
+    last_acknowledged_early: Mutex<SeqNo>,
     stopped: AtomicBool,
     /// Set from a disk-full error of the translog (or the index) until its next successful write. Operations are rejected meanwhile.
     log_full: AtomicBool,
@@ -230,6 +232,7 @@ impl Work {
             log_wake: Notify::new(),
             suspension: Mutex::new(None),
             last_async: Mutex::new(SeqNo::NONE),
+            last_acknowledged_early: Mutex::new(SeqNo::NONE),
             log_running: AtomicBool::new(false),
             news: Notify::new(),
             sync_wanted: AtomicBool::new(false),

@@ -55,13 +55,13 @@ impl IndexShard {
             return Ok(());
         }
         self.inner.sync_log(deadline).await?;
-        if self.acknowledged_unsynced().is_none() {
-            return Ok(());
-        }
+        let Some(at_most) = self.acknowledged_unsynced() else { return Ok(()) };
+        // A copy that is being brought in sync keeps the confirmed checkpoint below these.
+        let early = at_most.min(*self.inner.work.last_acknowledged_early.lock());
         // The hold of a moment may keep the global checkpoint below what is durable now. It hides early writes if the wait for their sync
         // timed out before it, or if the durability became `async` during it.
-        let confirmed = self.confirmed_checkpoint();
-        let end = self.ceiling().map_or(confirmed, |ceiling| ceiling.min(confirmed));
+        let last = self.confirmed_checkpoint().max(early);
+        let end = self.ceiling().map_or(last, |ceiling| ceiling.min(last));
         self.inner.wait(deadline, "the global checkpoint", |progress| progress.global >= end).await
     }
 

@@ -191,6 +191,24 @@ async fn a_copy_is_not_in_sync_without_the_writes_that_an_async_primary_has_not_
 }
 
 #[tokio::test]
+async fn a_refresh_shows_the_early_writes_while_a_copy_joins() {
+    let (here, there) = (TestStore::seldom_synced(), TestStore::new());
+    let primary = primary_with(&here, &[]).await;
+    primary.one(index("1", "a")).await.unwrap();
+    let b = replica(&there, 1).await;
+    connect(&primary, "b", &b).await;
+    let (joining, refreshing) = (primary.clone(), primary.clone());
+    let joining = in_background(async move { joining.bring_in_sync(&name("b"), Duration::from_secs(30)).await });
+    tokio::task::yield_now().await;
+    let mut refresh = in_background(async move { refreshing.refresh().await });
+    durable(&primary, 0).await;
+    assert!(clock::timeout(PATIENCE, &mut refresh).await.is_none(), "the copy lacks the write");
+    pump(&primary, "b", &b).await;
+    refresh.await.unwrap().unwrap();
+    assert!(joining.await.unwrap() && primary.searchable("1").await.is_some());
+}
+
+#[tokio::test]
 async fn a_replica_that_was_read_counts_the_early_writes_of_its_former_primary() {
     let (here, there) = (TestStore::seldom_synced(), TestStore::seldom_synced());
     let old = primary_with(&here, &["b"]).await;

@@ -517,6 +517,10 @@ impl IndexShard {
                 written || committed >= seq_no
             };
             inner.wait_for_operation(deadline, "the write", (seq_no, op_term), reached).await?;
+            if is_early {
+                let mut last = inner.work.last_acknowledged_early.lock();
+                *last = seq_no.max(*last);
+            }
         }
         let took = clock::now().saturating_duration_since(started);
         inner.counters.indexing.add(batch.indexed, if batch.indexed > 0 { took } else { Duration::ZERO });
