@@ -206,7 +206,7 @@ pub struct ReadOperationsResponse {
     /// The incarnation of the leader's cluster; 0 below feature level 11.
     #[prost(uint64, tag = "11")]
     pub incarnation: u64,
-    /// Only if bytes_max is 0 and the durability is async: clients may have been told of the operations up to here. Releases before 0.11
+    /// Only if bytes_max is 0 and it is above the checkpoint: clients may have been told of the operations up to here. Releases before 0.11
     /// omit it.
     #[prost(int64, optional, tag = "12")]
     pub acknowledged: ::core::option::Option<i64>,

@@ -126,6 +126,8 @@ pub(super) async fn batch(
     if let Some(index) = index.filter(|index| is_for_follower(context, request) && index.mapping.version > request.mapping_version) {
         index.check_follower_level(request.feature_level)?;
     }
+    // The sync of early writes may have ended since `checkpoint` was read.
+    let acknowledged = || shard.acknowledged_unsynced().unwrap_or_else(|| shard.history().global_checkpoint);
     Ok(wire::ReadOperationsResponse {
         operations,
         global_checkpoint: checkpoint.0,
@@ -135,7 +137,7 @@ pub(super) async fn batch(
         history_id: request.history_id.clone(),
         bytes_behind: behind,
         incarnation: state.incarnations.current().id,
-        acknowledged: shard.acknowledged_unsynced().filter(|_| request.bytes_max == 0).map(|seq_no| seq_no.max(checkpoint).0),
+        acknowledged: (request.bytes_max == 0).then(acknowledged).filter(|seq_no| *seq_no > checkpoint).map(|seq_no| seq_no.0),
         ..wire::ReadOperationsResponse::default()
     })
 }
