@@ -27,6 +27,8 @@ pub(crate) struct Conditions {
     pub(crate) wall_offset_millis: i64,
     /// The extra delay of each blocking task.
     pub(crate) work_delay: Duration,
+    /// How long it takes to read a whole shard.
+    pub(crate) scan_time: Duration,
 }
 
 thread_local! {
@@ -117,6 +119,10 @@ impl simulation::World for TurmoilWorld {
             _ => 0,
         });
         Duration::from_millis(millis as u64) + conditions().work_delay
+    }
+
+    fn scan_wait(&self) -> Duration {
+        conditions().scan_time
     }
 
     fn disk_space(&self) -> DiskSpace {

@@ -93,7 +93,7 @@ where
 {
     let outcome = Arc::new(Mutex::new(None));
     let slot = Arc::clone(&outcome);
-    let ended = start(lane, budgeted(lane, waiting.as_ref(), Box::new(move || *slot.lock() = Some(work())))).await;
+    let ended = start(lane, waiting.as_ref(), budgeted(lane, waiting.as_ref(), Box::new(move || *slot.lock() = Some(work())))).await;
     let outcome = outcome.lock().take();
     match outcome {
         Some(outcome) => outcome,
@@ -148,9 +148,10 @@ pub fn here<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
 }
 
 #[allow(clippy::disallowed_methods, reason = "this is the one place that may")]
-fn start(lane: Lane, work: Work) -> JoinHandle<()> {
+fn start(lane: Lane, waiting: Option<&Waiting>, work: Work) -> JoinHandle<()> {
     if let Some(world) = simulation::world() {
-        return simulated(world.work_wait(), work);
+        let scan = if lane == Lane::Stores && waiting.is_some() { world.scan_wait() } else { Duration::ZERO };
+        return simulated(world.work_wait() + scan, work);
     }
     let Some(permits) = LANES.get().and_then(|lanes| lanes.get(lane as usize)) else { return tokio::task::spawn_blocking(work) };
     let spawn = move |permit: Option<SemaphorePermit<'static>>| {

@@ -57,6 +57,9 @@ pub trait World: Send + Sync {
     /// The delay before the next blocking task. The task itself takes no simulated time.
     fn work_wait(&self) -> Duration;
 
+    /// The further delay before a scan, which is stoppable work on a store: it reads a whole shard.
+    fn scan_wait(&self) -> Duration;
+
     /// The simulated space of each disk.
     fn disk_space(&self) -> DiskSpace;
 }
