@@ -42,7 +42,7 @@ fn members_vote(client: &Client) -> bool {
 }
 
 /// Polls until a condition holds. Returns `false` on timeout.
-pub(super) fn within(nodes: &Nodes, limit: Duration, mut condition: impl FnMut() -> bool) -> bool {
+pub fn within(nodes: &Nodes, limit: Duration, mut condition: impl FnMut() -> bool) -> bool {
     let Some((_, client)) = nodes.first() else { return false };
     let clock = client.clock();
     loop {

@@ -133,7 +133,7 @@ fn run_now(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let folder = tempfile::tempdir().unwrap();
     let (outcome, said) = (folder.path().join("outcome"), folder.path().join("said"));
     let mut process = Command::new(std::env::current_exe().unwrap())
-        .args(["--ignored", "--exact", test, "--nocapture"])
+        .args(["--include-ignored", "--exact", test, "--nocapture"])
         .env(SEED_VARIABLE, seed.to_string())
         .env(OUTCOME_VARIABLE, &outcome)
         .envs(variables.iter().copied())

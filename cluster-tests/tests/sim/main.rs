@@ -10,6 +10,7 @@ mod calendar;
 mod children;
 mod entropy;
 mod faults;
+mod large_shards;
 mod nodes;
 mod regions;
 mod run;
