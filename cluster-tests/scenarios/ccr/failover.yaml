@@ -55,7 +55,7 @@ scenarios:
     steps:
       - {do: POST /_plugins/_replication/over-b/_pause, on: follower, status: 200}
       - {do: PUT /over-b/_doc/1, body: {n: 1}, status: 201}
-      - {do: 'GET /_plugins/_replication/over-b/_verify?timeout=1s', on: follower, status: 504, error: {type: timeout_exception, reason: 'index [over-b] was not verified: the [timeout] has passed; its replication is paused (User initiated), so it cannot catch up with its leader: resume it with [/_plugins/_replication/over-b/_resume] and verify again'}}
+      - {do: 'GET /_plugins/_replication/over-b/_verify?timeout=1s', on: follower, status: 504, error: {type: timeout_exception, reason: 'index [over-b] was not verified: the [timeout] has passed; its replication is paused (User initiated); if it is behind its leader, resume it with [/_plugins/_replication/over-b/_resume] and verify again'}}
       - {do: POST /_plugins/_replication/over-b/_resume, on: follower, body: {}, status: 200}
       - {do: GET /_plugins/_replication/over-b/_verify, on: follower, within_seconds: 30, status: 200, match: {equal: true, shards.0.follower_documents: 1}}
 

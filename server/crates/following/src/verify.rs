@@ -63,7 +63,7 @@ fn name_pause(state: &ClusterState, index: &str, error: Error) -> Error {
     let target = state.group_of_follower(index).map_or_else(|| index.to_owned(), |group| format!("_group/{}", group.name));
     Error::Timeout {
         reason: format!(
-            "{reason}; its replication is paused ({}), so it cannot catch up with its leader: resume it with \
+            "{reason}; its replication is paused ({}); if it is behind its leader, resume it with \
              [/_plugins/_replication/{target}/_resume] and verify again",
             entry.reason
         ),
