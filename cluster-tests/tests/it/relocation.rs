@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::eventually;
@@ -86,6 +86,35 @@ fn the_copies_of_an_excluded_node_move_away_under_writes() {
     cluster.any().must(200, "POST", "/r/_refresh", None);
     let total = cluster.any().must(200, "GET", "/r/_count", None);
     assert_eq!(total["count"], acknowledged.len(), "each was written once");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_refresh_reaches_a_replica_that_is_being_moved() {
+    const MOVES: usize = 30;
+    let cluster = TestCluster::start(NODE, "refresh-move", 3);
+    let client = cluster.any();
+    client.must(200, "PUT", "/r", Some(&json!({"settings": {"number_of_replicas": 1, "refresh_interval": -1}})));
+    cluster.wait_for_green();
+    let shards = || client.must(200, "GET", "/_cat/shards/r?format=json&s=prirep", None);
+    let mut written = 0;
+    for _ in 0..MOVES {
+        let before = shards();
+        let free = cluster.nodes.iter().map(|node| node.name()).find(|name| before[0]["node"] != *name && before[1]["node"] != *name);
+        let to = free.unwrap();
+        let command = json!({"move": {"index": "r", "shard": 0, "from_node": before[1]["node"], "to_node": to}});
+        client.must(200, "POST", "/_cluster/reroute", Some(&json!({"commands": [command]})));
+        // No pause: only the last write before the target starts can be missed.
+        let (began, mut has_moved) = (Instant::now(), false);
+        while !has_moved {
+            assert!(began.elapsed() < MOVE_LIMIT, "the replica does not move: {}", shards());
+            written += 1;
+            client.must(201, "POST", "/r/_doc", Some(&json!({})));
+            client.must(200, "POST", "/r/_refresh", None);
+            has_moved = shards()[1]["node"] == to;
+            assert_eq!(client.must(200, "GET", "/r/_count?preference=_replica_first", None)["count"], written);
+        }
+    }
 }
 
 /// Whether a node's `indices` folder holds a copy of a shard.

@@ -10,7 +10,7 @@ use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_state::resolve::{self, IndexNames, Purpose};
-use tandem_state::{IndexMetadata, IndexState, ShardRouting};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, ShardRouting};
 
 /// How long the force merge of a copy on another node is awaited. It is the limit of OpenSearch's lifecycle action.
 pub const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
@@ -52,7 +52,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         for (shard, copies) in (0u32..).zip(routing) {
             for copy in copies.iter().filter(|copy| !copy.is_target() && (copy.primary || !only_primaries)) {
                 header.total += 1;
-                // Wait for a primary to start, but skip a replica that has not started: it serves no reads yet.
+                // Wait for a primary to start, but not for a replica.
                 if copy.primary || copy.is_started() {
                     running.push(send_to_copy(services, context, Arc::clone(index), shard, copy.clone(), order));
                 }
@@ -68,7 +68,38 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
             }
         }
     }
+    if order == BroadcastAction::Refresh {
+        for failure in refresh_joining(services, context, &state, &found).await {
+            header.failed += 1;
+            header.failures.push(failure);
+        }
+        header.total = header.total.max(header.successful + header.failed);
+    }
     Ok(header)
+}
+
+/// Refreshes the replicas and relocation targets that had not started in `before`. One that is in sync starts with no further refresh.
+/// Returns the failures of those that serve searches by now.
+async fn refresh_joining(services: &Services, context: &Context, before: &ClusterState, found: &[Arc<IndexMetadata>]) -> Vec<ShardFailure> {
+    let state = services.cluster.state();
+    let mut running = Vec::new();
+    for index in found {
+        for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
+            let has_started = move |state: &ClusterState, copy: &ShardRouting| {
+                state.copies(&index.uuid, shard).iter().any(|other| other.is_started() && other.allocation_id == copy.allocation_id)
+            };
+            for copy in copies.iter().filter(|copy| (!copy.primary || copy.is_started()) && !has_started(before, copy)) {
+                let Some(node) = &copy.node else { continue };
+                running.push(async move {
+                    let error = ask(services, context, node, Refresh(index.uuid.clone(), shard), context.remaining()).await.err()?;
+                    // A copy that is not active yet is refreshed by its primary before it starts.
+                    let counts = !matches!(error, Error::ShardNotReady { .. }) && has_started(&services.cluster.state(), copy);
+                    counts.then(|| ShardFailure { shard, index: index.name.clone(), node: Some(node.to_string()), reason: Box::new(error) })
+                });
+            }
+        }
+    }
+    tandem_common::join_all(running).await.into_iter().flatten().collect()
 }
 
 async fn send_to_copy(
