@@ -524,11 +524,23 @@ pub async fn append_to_copy(
     }
     // Replace the retention leases only now that the append has verified the sender's primary term.
     if let Some(leases) = &request.leases {
-        let leases = serde_json::from_slice(leases)
+        let leases: Vec<RetentionLease> = serde_json::from_slice(leases)
             .map_err(|error| Error::illegal_argument(format!("the leases of a primary cannot be read: {error}")))?;
-        shard.replace_leases(leases).await?;
+        excuse_recoveries(shard.replace_leases(leases.clone()).await, &leases)?;
     }
     Ok(wire::ReplicateResponse { local_checkpoint: progress.local_checkpoint.0, refreshed_checkpoint: progress.refreshed_checkpoint.0 })
+}
+
+/// Drops the error of a replica that has stored `leases` and lacks only history that peer recoveries hold. A recovery leases all that the
+/// primary retains, and each copy trims on its own, so a healthy replica may have less. Only the leases of other holders must be served
+/// after a promotion: a recovery can start again. Pure.
+fn excuse_recoveries(replaced: Result<()>, leases: &[RetentionLease]) -> Result<()> {
+    let Err(Error::HistoryNotAvailable { lowest, .. }) = replaced else { return replaced };
+    let needed = leases.iter().filter(|lease| peer::copy_of(&lease.id).is_none()).map(|lease| lease.retaining_seq_no.0).min();
+    match needed {
+        Some(from) if from < lowest => Err(Error::HistoryNotAvailable { from, lowest }),
+        _ => Ok(()),
+    }
 }
 
 fn read_ref(copy: Option<wire::CopyRef>) -> Result<(ShardKey, AllocationId, PrimaryTerm)> {
@@ -538,4 +550,28 @@ fn read_ref(copy: Option<wire::CopyRef>) -> Result<(ShardKey, AllocationId, Prim
 
 fn not_here(id: &AllocationId) -> Error {
     Error::ShardNotReady { reason: format!("the copy [{id}] is not open here") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_needs_the_history_of_every_lease_but_those_of_peer_recoveries() {
+        let lease =
+            |id: &str, from| RetentionLease { id: id.to_owned(), retaining_seq_no: SeqNo(from), timestamp: 0, source: String::new() };
+        let recovery = lease(&peer::lease_id(&AllocationId("target".into())), 0);
+        let lacks = |from| Error::HistoryNotAvailable { from, lowest: 2 };
+        let table = [
+            (vec![recovery.clone()], Ok(())),
+            (vec![recovery.clone(), lease("follower", 2)], Ok(())),
+            (vec![recovery.clone(), lease("follower", 1)], Err(lacks(1))),
+            (vec![lease("follower", 0)], Err(lacks(0))),
+        ];
+        for (leases, expected) in table {
+            assert_eq!(excuse_recoveries(Err(lacks(0)), &leases), expected, "{leases:?}");
+        }
+        let other = Error::internal("the leases were not stored");
+        assert_eq!(excuse_recoveries(Err(other.clone()), &[recovery]), Err(other));
+    }
 }

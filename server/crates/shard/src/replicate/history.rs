@@ -171,8 +171,8 @@ impl IndexShard {
     /// Durably replaces all leases with the primary's. This copy then retains as much of the leased history as it has.
     ///
     /// # Errors
-    /// [`Error::HistoryNotAvailable`] if this copy lacks part of the leased history. The leases are still stored, but the copy must not be
-    /// eligible for promotion. [`Error::IllegalState`] on a copy that grants leases itself.
+    /// [`Error::HistoryNotAvailable`] if this copy lacks part of the leased history. The leases are still stored, and the caller decides
+    /// whether the copy stays eligible for promotion. [`Error::IllegalState`] on a copy that grants leases itself.
     #[tandem_common::boxed]
     pub async fn replace_leases(&self, leases: Vec<RetentionLease>) -> Result<()> {
         let inner = &self.inner;
