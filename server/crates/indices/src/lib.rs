@@ -16,6 +16,7 @@ pub mod history;
 pub mod reconcile;
 pub mod recovery;
 pub mod scrub;
+mod stale;
 
 use parking_lot::Mutex;
 use recovery::progress::RecoveryProgress;
@@ -50,6 +51,8 @@ pub struct IndicesService {
     changes: watch::Sender<u64>,
     /// The indices whose slots have changed since the last reconcile pass.
     touched: Mutex<BTreeSet<IndexUuid>>,
+    /// The shards that may have a folder here but no slot.
+    unused: Mutex<BTreeSet<ShardKey>>,
     pinned: history::files::PinnedCommits,
     searchers: history::digests::PinnedSearchers,
     deltas: history::deltas::PinnedDeltas,
@@ -144,6 +147,7 @@ impl IndicesService {
             slots: Mutex::default(),
             changes: watch::channel(0).0,
             touched: Mutex::default(),
+            unused: Mutex::default(),
             pinned: history::files::pinned_commits(),
             searchers: history::digests::pinned_searchers(),
             deltas: history::deltas::pinned_deltas(),
