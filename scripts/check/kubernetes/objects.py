@@ -3,6 +3,7 @@
 import json
 import pathlib
 import tomllib
+from collections.abc import Callable
 
 from lib import Failure
 
@@ -10,14 +11,14 @@ from .api_server import CHART, OPENSEARCH_VALUES, PACKAGING, get, install, run
 
 MANIFEST = PACKAGING / "statefulset.yaml"
 VERSION = tomllib.loads(pathlib.Path("Cargo.toml").read_text())["workspace"]["package"]["version"]
-# Each is tried on a running region of five pods, with a word of its refusal.
+# Each is tried on a running region of five pods, with a word of its refusal. Only a server can tell that these are wrong.
+REFUSED_UPGRADES = {"region.replicas=3": "one at a time", "role=witness": "role"}
+# `helm lint` refuses these too.
 REFUSED = {
     "image.tag=latest": "tag",
     "image.repository=tandem:latest": "image.repository",
     "region.replicas=2": "replicas",
-    "region.replicas=3": "one at a time",
     "replicas=3": "replicas",
-    "role=witness": "role",
     "settings.path.data=/tmp": "path.data",
     "ports.https=9300": "must differ",
     "shutdown.delaySeconds=601": "must not exceed",
@@ -25,26 +26,56 @@ REFUSED = {
     "settings.discovery.zen.ping.unicast.hosts=other": "old name",
     "settings.cluster.initial_master_nodes=other": "old name",
     "settings.opendistro_security.disabled=true": "old name",
-    "settings.discovery.type=single-node": "cannot be single-node",
+    "settings.discovery.type=single-node": "one cluster",
     "settings.plugins.security.disabled=true": "probes use HTTPS",
     "region.storage=abc": "must be a size",
     "region.storage=0Gi": "must be a size",
+    "image.tag=0.11.0 x": "tag",
+    "image.repository=tandem x": "image.repository",
+    "tlsSecret=a b": "tlsSecret",
+    "clusterName=a:b": "clusterName",
+    "clusterName= ": "clusterName",
+    "clusterName=[]": "clusterName",
+    "clusterName=a${b}": "clusterName",
+    "podAnnotations.prometheus.io/scrape=true": "podAnnotations",
+    "settings.path.data =/tmp": "not the name of a setting",
+    "settings.plugins.security.disabled='true'": "probes use HTTPS",
+    "env[0].name=plugins.security.disabled,env[0].value=true": "probes use HTTPS",
+    "env[0].name=TANDEM_PLUGINS_SECURITY_DISABLED,env[0].value=true": "probes use HTTPS",
+    "env[0].name=DISABLE_SECURITY_PLUGIN,env[0].value=true": "probes use HTTPS",
+    "env[0].name=opendistro_security.disabled,env[0].value=true": "old name",
+    "env[0].name=discovery.type,env[0].value=single-node": "one cluster",
+    "env[0].name=TANDEM_discovery_type,env[0].value=$(OTHER)": "one cluster",
+    "env[0].name=discovery.type,env[0].valueFrom.fieldRef.fieldPath=metadata.name": "one cluster",
+    "env[0].name=TANDEM_PATH_DATA,env[0].value=/tmp": "path.data",
+    "env[0].name=TANDEM_TRANSPORT_TCP_PORT,env[0].value=9301": "old name",
+    "env[0].name=TANDEM_PATH_REPO,env[0].value=/a,settings.path.repo=/b": "no effect",
+    "env[0].name=POD,env[0].value=a": "variable POD",
 }
+# A null removes the default.
+REQUIRED = ("role", "image.repository", "witness.storage", "ports", "ports.https", "service.type", "minReadySeconds")
 REFUSED_RELEASES = ("a.b", "1east")
+SCALARS = {"a": "b", "flag": False, "number": 1000000, "removed": None}
+STRINGS = {"a": "b", "flag": "false", "number": "1000000"}
 OPTIONAL = {
     "image": {"digest": "sha256:" + "0" * 64, "pullSecrets": [{"name": "registry"}]},
     "storageClass": "fast",
-    "service": {"type": "NodePort", "annotations": {"a": "b"}},
-    "transportService": {"enabled": True},
+    "service": {"type": "NodePort", "annotations": SCALARS},
+    "transportService": {"enabled": True, "annotations": SCALARS},
     "zoneLabel": "topology.kubernetes.io/zone",
     "settings": {"path.repo": ["/backups"]},
-    "env": [{"name": "A", "value": "b"}],
+    "env": [
+        {"name": "A", "value": 0},
+        {"name": "B", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
+        {"name": "DISABLE_SECURITY_PLUGIN", "value": False},
+        {"name": "discovery.type", "value": "multi-node"},
+    ],
     "volumes": [{"name": "backups", "persistentVolumeClaim": {"claimName": "backups"}}],
     "volumeMounts": [{"name": "backups", "mountPath": "/backups"}],
-    "nodeSelector": {"a": "b"},
-    "tolerations": [{"operator": "Exists"}],
+    "nodeSelector": SCALARS,
+    "tolerations": [{"operator": "Exists"}, {"key": "a", "value": True}],
     "serviceAccountName": "default",
-    "podAnnotations": {"a": "b"},
+    "podAnnotations": SCALARS,
 }
 
 
@@ -81,32 +112,52 @@ def check_manifest() -> None:
     expect("the StatefulSet after Helm has taken it over", get("statefulset", "tandem")["metadata"]["uid"], before)
 
 
-def expect_refusal(word: str, release: str, *options: str) -> None:
+def lint(*options: str) -> None:
+    run("helm", "lint", "--strict", CHART, *options)
+
+
+def expect_refusal(word: str, command: Callable[..., None], *arguments: str) -> None:
     try:
-        install(release, *options)
+        command(*arguments)
     except Failure as failure:
         if word not in str(failure).partition("\n")[2]:
             raise
     else:
-        raise Failure(f"{release} with {options} was not refused")
+        raise Failure(f"{command.__name__} with {arguments} was not refused")
 
 
 def check_refusals() -> None:
     template = get("statefulset", "tandem")["spec"]["template"]
     install("tandem", "--set=region.replicas=5")
     expect("the template after pods were added", get("statefulset", "tandem")["spec"]["template"], template)
-    for value, word in REFUSED.items():
-        expect_refusal(word, "tandem", "--set=region.replicas=5", f"--set={value}")
+    refused = REFUSED | {f"{key}=null": key.rpartition(".")[2] for key in REQUIRED}
+    for value, word in (REFUSED_UPGRADES | refused).items():
+        expect_refusal(word, install, "tandem", "--set=region.replicas=5", f"--set={value}")
+    for value, word in refused.items():
+        expect_refusal(word, lint, f"--set={value}")
     for release in REFUSED_RELEASES:
-        expect_refusal("cannot name a Service", release)
+        expect_refusal("cannot name a Service", install, release)
+
+
+def check_strings(release: str) -> None:
+    template = get("statefulset", release)["spec"]["template"]
+    expect("the annotations of a pod", template["metadata"]["annotations"], STRINGS)
+    expect("the node selector", template["spec"]["nodeSelector"], STRINGS)
+    expect("the value of a toleration", template["spec"]["tolerations"][-1]["value"], "true")
+    values = [variable["value"] for variable in template["spec"]["containers"][0]["env"] if "value" in variable]
+    expect("the values of the variables", values, ["0", "false", "multi-node"])
+    for service in (release, f"{release}-transport"):
+        annotations = get("service", service)["metadata"]["annotations"]
+        expect(f"the annotations of {service}", {key: annotations[key] for key in SCALARS if key in annotations}, STRINGS)
 
 
 def check_objects(folder: pathlib.Path) -> None:
     check_versions()
-    run("helm", "lint", "--strict", CHART)
+    lint()
     check_manifest()
     check_refusals()
     (folder / "optional.json").write_text(json.dumps(OPTIONAL))
     for role in ("region", "witness"):
         install(f"full-{role}", f"--set=role={role}", f"--values={folder}/optional.json")
         admit_pod(f"full-{role}")
+        check_strings(f"full-{role}")

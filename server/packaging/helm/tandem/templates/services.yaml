@@ -21,7 +21,7 @@ kind: Service
 metadata:
   name: {{ quote .name }}
   {{- with .values.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
+  annotations: {{- include "tandem.strings" . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ .values.type }}

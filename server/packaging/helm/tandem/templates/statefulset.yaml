@@ -21,7 +21,7 @@ spec:
     metadata:
       labels: {app: {{ quote $name }}}
       {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
+      annotations: {{- include "tandem.strings" . | nindent 8 }}
       {{- end }}
     spec:
       automountServiceAccountToken: false
@@ -44,7 +44,9 @@ spec:
           labelSelector:
             matchLabels: {app: {{ quote $name }}}
         {{- end }}
-      {{- $given := pick .Values "nodeSelector" "tolerations" "affinity" "priorityClassName" "serviceAccountName" }}
+      {{- $given := pick .Values "affinity" "priorityClassName" "serviceAccountName" }}
+      {{- $_ := set $given "nodeSelector" (include "tandem.strings" .Values.nodeSelector | fromYaml) }}
+      {{- $_ := set $given "tolerations" (include "tandem.stringValues" .Values.tolerations | fromYamlArray) }}
       {{- range $key, $value := set $given "imagePullSecrets" .Values.image.pullSecrets }}
       {{- if $value }}
       {{- dict $key $value | toYaml | nindent 6 }}
@@ -71,7 +73,7 @@ spec:
               valueFrom:
                 secretKeyRef: {name: {{ .Values.adminSecret | default (print $name "-admin") | quote }}, key: password}
             {{- with .Values.env }}
-            {{- toYaml . | nindent 12 }}
+            {{- include "tandem.stringValues" . | nindent 12 }}
             {{- end }}
           ports:
             - {name: https, containerPort: {{ .Values.ports.https }}}
