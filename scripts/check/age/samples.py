@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
@@ -19,6 +20,9 @@ from .timers import Times
 FILES, OBJECTS = "files on disk", "objects"
 # The paused follower, which is the oldest of what comes and goes, lives for about three.
 LASTING = "most files older than five periods"
+# These last without a leak: the markers that a copy has once it was resynced, and lost writes, which wait for an operator. A store that is
+# left behind still shows by its other files.
+MEANT_TO_LAST = re.compile(r"/indices/[^/]+/\d+/(generation|generation-\d+/(prepared|tombstones)\.json)$|/dropped/")
 
 
 def files_of(cluster: Cluster) -> list[str]:
@@ -79,7 +83,7 @@ class Lasting:
 
     def count(self, names: Iterable[str], second: float) -> int:
         """Returns the highest count so far, because a shard that moves lowers it for a while."""
-        self.since = {name: self.since.get(name, second) for name in names}
+        self.since = {name: self.since.get(name, second) for name in names if not MEANT_TO_LAST.search(name)}
         self.most = max(self.most, sum(second - since > self.age for since in self.since.values()))
         return self.most
 
