@@ -11,12 +11,15 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
-use tandem_common::{Action, AllocationId, Context, HistoryId, IndexUuid, Result, Tasks, log};
+use tandem_common::{Action, AllocationId, Context, HistoryId, IndexUuid, Result, SeqNo, Tasks, log};
+use tandem_proto::shard as wire;
 use tandem_shard::CommitStats;
 use tandem_state::ClusterState;
 
 /// How often the unused folders are compared with the cluster state.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// How long another copy may take to answer.
+const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 const ACTION: Action = Action("internal:index/shard/exists");
 
 /// Starts the loop.
@@ -59,9 +62,25 @@ async fn sweep(indices: &IndicesService) -> BTreeSet<ShardKey> {
         return unused;
     }
     for key in due {
-        let Some(history) = reserve(indices, &key) else { continue };
         let folder = indices.shard_folder(&key);
-        if let Err(error) = blocking::run_in(Lane::Stores, move || remove(&folder, &history)).await {
+        let read = folder.clone();
+        // A folder whose commit cannot be read is not known to be stale.
+        let Ok(Some(commit)) = blocking::run(move || CommitStats::read(&read)).await else {
+            unused.remove(&key);
+            continue;
+        };
+        // After a forced primary, it may hold the last copy of acknowledged writes.
+        if history_elsewhere(indices, &indices.cluster.state(), &key).is_some_and(|history| history != commit.history) {
+            log::info!(folder = %folder.display(), "keeping a stale shard copy of another history");
+            unused.remove(&key);
+            continue;
+        }
+        if !is_served_elsewhere(indices, &key, SeqNo(commit.checkpoint)).await || !reserve(indices, &key, &commit.history) {
+            continue;
+        }
+        log::info!(folder = %folder.display(), "removing a stale shard copy");
+        // The folder of the index stays, because another of its shards may be arriving.
+        if let Err(error) = blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&folder)?)).await {
             log::warn!(index_uuid = %key.0, shard = key.1, %error, "a stale shard copy was not removed");
         }
         indices.slots.lock().remove(&key);
@@ -82,25 +101,26 @@ fn history_elsewhere(indices: &IndicesService, state: &ClusterState, key: &Shard
     (started && !shard.in_sync.is_empty() && in_sync()).then(|| shard.history.clone())
 }
 
-/// Takes the slot of a copy that is still stale, so that a new allocation to this node waits for the removal. Returns the shard's history.
-fn reserve(indices: &IndicesService, key: &ShardKey) -> Option<HistoryId> {
-    let mut slots = indices.slots.lock();
-    if slots.contains_key(key) || indices.closing.load(Ordering::SeqCst) {
-        return None;
+/// Whether every copy of a shard answers that it has the operations up to `checkpoint`. The cluster state lists a dead node for a while.
+async fn is_served_elsewhere(indices: &IndicesService, key: &ShardKey, checkpoint: SeqNo) -> bool {
+    let state = indices.cluster.state();
+    for copy in state.copies(&key.0, key.1) {
+        let Some(node) = copy.node.as_ref().and_then(|node| state.nodes.get(node)) else { return false };
+        let request = wire::RefreshRequest { index_uuid: key.0.to_string(), shard: key.1, at_least: checkpoint.0, wait: false };
+        if indices.cluster.peers().shards(&node.transport_address).refresh(request, ANSWER_LIMIT).await.is_err() {
+            return false;
+        }
     }
-    let history = history_elsewhere(indices, &indices.cluster.state(), key)?;
-    slots.insert(key.clone(), Slot { busy: true, leaving: true, ..empty_slot(AllocationId(String::new())) });
-    Some(history)
+    true
 }
 
-/// Removes a folder, unless it is of another history. After a forced primary, it may hold the last copy of acknowledged writes.
-///
-/// The folder of the index stays, because another of its shards may be arriving.
-fn remove(folder: &Path, history: &HistoryId) -> Result<()> {
-    if CommitStats::read(folder)?.is_some_and(|commit| commit.history != *history) {
-        log::info!(folder = %folder.display(), "keeping a stale shard copy of another history");
-        return Ok(());
+/// Takes the slot of a copy if it is still stale, so that a new allocation to this node waits for the removal.
+fn reserve(indices: &IndicesService, key: &ShardKey, history: &HistoryId) -> bool {
+    let mut slots = indices.slots.lock();
+    let is_free = !slots.contains_key(key) && !indices.closing.load(Ordering::SeqCst);
+    let is_stale = is_free && history_elsewhere(indices, &indices.cluster.state(), key).as_ref() == Some(history);
+    if is_stale {
+        slots.insert(key.clone(), Slot { busy: true, leaving: true, ..empty_slot(AllocationId(String::new())) });
     }
-    log::info!(folder = %folder.display(), "removing a stale shard copy");
-    Ok(fs::remove_folder(folder)?)
+    is_stale
 }
