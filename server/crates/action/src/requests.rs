@@ -7,6 +7,7 @@ use super::monitor::hot_threads::{self, BusyThreads};
 use super::monitor::node_stats::{NodeStats, local_stats, local_stats_without_shards};
 use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
+use super::write::refresh;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -24,6 +25,11 @@ use tandem_query::SearchSource;
 use tandem_shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 use tandem_state::ClusterState;
 
+impl RefreshInSync {
+    /// The feature level from which nodes know this request.
+    pub(crate) const FEATURE_LEVEL: u32 = 11;
+}
+
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
 
@@ -31,6 +37,8 @@ crate::requests! {
     Refresh(uuid: IndexUuid, shard: u32) -> (), "Refresh" => "Done" {
         services.indices.serving(context, &(uuid, shard)).await?.refresh_acknowledged(context.deadline).await.map(drop)
     }
+    /// Makes what a primary has committed searchable on every copy that it counts as in sync.
+    RefreshInSync(uuid: IndexUuid, shard: u32) -> (), "RefreshInSync" => "Done" { refresh::in_sync(services, context, (uuid, shard)).await }
     /// Flushes one copy.
     Flush(uuid: IndexUuid, shard: u32) -> (), "Flush" => "Done" {
         services.indices.serving(context, &(uuid, shard)).await?.flush().await
@@ -222,6 +230,6 @@ fn local_copy_stats(services: &Services, uuids: &[IndexUuid]) -> Vec<CopyStats> 
 #[tandem_common::boxed]
 pub async fn answer_refresh(services: &Services, context: &Context, request: wire::RefreshRequest) -> Result<wire::RefreshResponse> {
     let shard = services.indices.serving(context, &(IndexUuid(request.index_uuid), request.shard)).await?;
-    super::write::refresh::one(&shard, context, SeqNo(request.at_least), request.wait).await?;
+    refresh::one(&shard, context, SeqNo(request.at_least), request.wait).await?;
     Ok(wire::RefreshResponse {})
 }

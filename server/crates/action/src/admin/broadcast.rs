@@ -1,7 +1,7 @@
 //! `indices:admin/{refresh,flush,forcemerge}`: broadcasts one request to every shard copy of the given indices.
 
 use crate::ask::ask;
-use crate::requests::{Flush, ForceMerge, Refresh};
+use crate::requests::{Flush, ForceMerge, Refresh, RefreshInSync};
 use crate::{Services, ShardsHeader};
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,35 +68,34 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
             }
         }
     }
-    if order == BroadcastAction::Refresh {
+    if order == BroadcastAction::Refresh && state.feature_level >= RefreshInSync::FEATURE_LEVEL {
         for failure in refresh_joining(services, context, &state, &found).await {
-            header.failed += 1;
-            header.failures.push(failure);
+            if header.failures.iter().all(|other| other.shard != failure.shard || other.index != failure.index) {
+                header.successful = header.successful.saturating_sub(1);
+                header.failed += 1;
+                header.failures.push(failure);
+            }
         }
-        header.total = header.total.max(header.successful + header.failed);
     }
     Ok(header)
 }
 
-/// Refreshes the replicas and relocation targets that had not started in `before`. One that is in sync starts with no further refresh.
-/// Returns the failures of those that serve searches by now.
+/// Refreshes the shards with a replica or relocation target that had not started in `before`. One that is in sync starts with no further
+/// refresh, and only its primary knows whether it is. Returns the failures.
 async fn refresh_joining(services: &Services, context: &Context, before: &ClusterState, found: &[Arc<IndexMetadata>]) -> Vec<ShardFailure> {
     let state = services.cluster.state();
     let mut running = Vec::new();
     for index in found {
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
-            let has_started = move |state: &ClusterState, copy: &ShardRouting| {
-                state.copies(&index.uuid, shard).iter().any(|other| other.is_started() && other.allocation_id == copy.allocation_id)
-            };
-            for copy in copies.iter().filter(|copy| (!copy.primary || copy.is_started()) && !has_started(before, copy)) {
-                let Some(node) = &copy.node else { continue };
-                running.push(async move {
-                    let error = ask(services, context, node, Refresh(index.uuid.clone(), shard), context.remaining()).await.err()?;
-                    // A copy that is not active yet is refreshed by its primary before it starts.
-                    let counts = !matches!(error, Error::ShardNotReady { .. }) && has_started(&services.cluster.state(), copy);
-                    counts.then(|| ShardFailure { shard, index: index.name.clone(), node: Some(node.to_string()), reason: Box::new(error) })
-                });
-            }
+            let known = before.copies(&index.uuid, shard);
+            let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
+            let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
+            let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());
+            let Some(node) = primary.filter(|_| copies.iter().any(is_joining)) else { continue };
+            running.push(async move {
+                let error = ask(services, context, node, RefreshInSync(index.uuid.clone(), shard), context.remaining()).await.err()?;
+                Some(ShardFailure { shard, index: index.name.clone(), node: Some(node.to_string()), reason: Box::new(error) })
+            });
         }
     }
     tandem_common::join_all(running).await.into_iter().flatten().collect()

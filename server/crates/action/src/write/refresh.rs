@@ -4,6 +4,7 @@ use crate::{RefreshPolicy, Services};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_common::{Context, Error, Result, SeqNo};
+use tandem_indices::ShardKey;
 use tandem_proto::shard as wire;
 use tandem_shard::IndexShard;
 use tandem_state::{IndexMetadata, ShardRouting};
@@ -46,6 +47,17 @@ pub(super) async fn everywhere(
         outcome?;
     }
     Ok(())
+}
+
+/// Makes the committed operations of the primary on this node searchable on every started or in-sync replica.
+pub(crate) async fn in_sync(services: &Services, context: &Context, key: ShardKey) -> Result<()> {
+    let shard = services.indices.serving(context, &key).await?;
+    let state = services.cluster.state();
+    let Some(index) = state.index_by_uuid(&key.0) else { return Ok(()) };
+    // The replicas of a delayed follower cannot go above its ceiling.
+    let committed = shard.history().global_checkpoint;
+    let committed = shard.ceiling().map_or(committed, |ceiling| ceiling.min(committed));
+    everywhere(&services.cluster, context, index, (key.1, &shard), committed, RefreshPolicy::Immediate).await
 }
 
 /// Makes operations up to `at_least` searchable on every started copy of a follower shard, once they have arrived from its leader.
