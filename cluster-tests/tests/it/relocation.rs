@@ -117,40 +117,6 @@ fn a_refresh_reaches_a_replica_that_is_being_moved() {
     }
 }
 
-#[test]
-fn a_node_that_returns_removes_a_stale_copy_only_once_all_copies_have_started_elsewhere() {
-    let mut cluster = TestCluster::start(NODE, "returns", 3);
-    let away = (cluster.manager() + 1) % 3;
-    let other = (away + 1) % 3;
-    let (data, name) = (cluster.nodes[away].data(), cluster.nodes[away].name().to_owned());
-    let [rebuilt, waiting] = ["rebuilt", "waiting"].map(|index| {
-        let settings = json!({"settings": {"number_of_replicas": 2, "index.unassigned.node_left.delayed_timeout": "0"}});
-        cluster.any().must(200, "PUT", &format!("/{index}"), Some(&settings));
-        let found = cluster.any().must(200, "GET", &format!("/{index}/_settings"), None);
-        data.join("indices").join(found[index]["settings"]["index"]["uuid"].as_str().unwrap()).join("0")
-    });
-    cluster.wait_for_green();
-    cluster.nodes[away].kill();
-    cluster.wait_for_nodes(2);
-    let exclude = json!({"persistent": {"cluster.routing.allocation.exclude._name": name}});
-    cluster.nodes[other].must(200, "PUT", "/_cluster/settings", Some(&exclude));
-    // The writes take the missing copies out of the in-sync sets.
-    for index in ["rebuilt", "waiting"] {
-        cluster.nodes[other].must(201, "PUT", &format!("/{index}/_doc/1"), Some(&json!({"v": 1})));
-    }
-    let one_replica = json!({"index.number_of_replicas": 1});
-    cluster.nodes[other].must(200, "PUT", "/rebuilt/_settings", Some(&one_replica));
-    assert!(rebuilt.exists() && waiting.exists());
-
-    cluster.nodes[away].restart();
-    cluster.wait_for_nodes(3);
-    eventually(MOVE_LIMIT, "the stale copy is removed", || !rebuilt.exists());
-    assert_eq!(cluster.nodes[away].must(200, "GET", "/_cluster/health/waiting", None)["unassigned_shards"], 1);
-    assert!(waiting.exists(), "a stale copy stays while a copy is unassigned");
-    cluster.nodes[other].must(200, "PUT", "/waiting/_settings", Some(&one_replica));
-    eventually(MOVE_LIMIT, "the other stale copy is removed", || !waiting.exists());
-}
-
 /// Whether a node's `indices` folder holds a copy of a shard.
 fn has_shard_data(indices: &std::path::Path) -> bool {
     let Ok(folders) = fs::read_dir(indices) else { return false };

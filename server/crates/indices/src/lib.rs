@@ -16,7 +16,6 @@ pub mod history;
 pub mod reconcile;
 pub mod recovery;
 pub mod scrub;
-mod stale;
 
 use parking_lot::Mutex;
 use recovery::progress::RecoveryProgress;
@@ -51,8 +50,6 @@ pub struct IndicesService {
     changes: watch::Sender<u64>,
     /// The indices whose slots have changed since the last reconcile pass.
     touched: Mutex<BTreeSet<IndexUuid>>,
-    /// The shards that may have a folder here but no slot.
-    unused: Mutex<BTreeSet<ShardKey>>,
     pinned: history::files::PinnedCommits,
     searchers: history::digests::PinnedSearchers,
     deltas: history::deltas::PinnedDeltas,
@@ -147,7 +144,6 @@ impl IndicesService {
             slots: Mutex::default(),
             changes: watch::channel(0).0,
             touched: Mutex::default(),
-            unused: Mutex::default(),
             pinned: history::files::pinned_commits(),
             searchers: history::digests::pinned_searchers(),
             deltas: history::deltas::pinned_deltas(),

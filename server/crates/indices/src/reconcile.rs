@@ -10,7 +10,7 @@
 
 use super::delay::{self, Limits};
 use super::history::leases;
-use super::{IndicesService, Role, ShardKey, Slot, copies, recovery, slots_of, stale};
+use super::{IndicesService, Role, ShardKey, Slot, copies, recovery, slots_of};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -145,9 +145,8 @@ fn next_step(desired: Option<&Desired>, slot: Option<&SlotView<'_>>) -> Step {
     }
 }
 
-/// Starts the loop, and the removal of stale copies.
+/// Starts the loop.
 pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks) {
-    stale::start(indices, tasks);
     let indices = Arc::clone(indices);
     tasks.spawn("reconcile-shards", async move {
         let mut states = indices.cluster.watch();
@@ -300,13 +299,8 @@ fn has_moved(cluster: &ClusterState, key: &ShardKey, id: &AllocationId) -> bool 
 }
 
 fn new_slot(desired: &Desired) -> Slot {
-    Slot { index_was_closed: desired.index.state == IndexState::Close, ..empty_slot(desired.allocation_id.clone()) }
-}
-
-/// Returns a slot without a store.
-pub(crate) fn empty_slot(allocation_id: AllocationId) -> Slot {
     Slot {
-        allocation_id,
+        allocation_id: desired.allocation_id.clone(),
         session: SessionId::random(),
         shard: None,
         active: None,
@@ -315,7 +309,7 @@ pub(crate) fn empty_slot(allocation_id: AllocationId) -> Slot {
         cancelled: CancellationToken::new(),
         recovery: Arc::default(),
         given: None,
-        index_was_closed: false,
+        index_was_closed: desired.index.state == IndexState::Close,
         is_outdated: false,
         is_cut_back: false,
         created: clock::now(),
@@ -542,9 +536,6 @@ impl Job {
         let mut slots = self.indices.slots.lock();
         if self.own_slot(&mut slots).is_some() {
             slots.remove(&self.key);
-            if !self.gone {
-                self.indices.unused.lock().insert(self.key.clone());
-            }
         }
         Ok(())
     }
@@ -592,7 +583,6 @@ pub(crate) async fn fail_copy(indices: &IndicesService, key: &ShardKey, reported
         let mut slots = indices.slots.lock();
         if slots.get(key).is_some_and(|slot| slot.session == session) {
             slots.remove(key);
-            indices.unused.lock().insert(key.clone());
         }
         drop(slots);
         indices.changed(key);
