@@ -18,7 +18,7 @@ pub(in crate::allocation) fn count_question() {
 fn settle_counting(state: &mut ClusterState) -> usize {
     let (before, mut started) = (QUESTIONS.get(), 0);
     while let Some(start) = starts(state).pop() {
-        Command::ShardStarted(start).apply(state, &mut Facts::new(tandem_common::env::rng::next_u64(), 1_000)).unwrap();
+        Command::ShardStarted(start).apply(state, &mut Facts::new(((before as u64) << 32) + started as u64, 1_000)).unwrap();
         started += 1;
     }
     (QUESTIONS.get() - before) / started
