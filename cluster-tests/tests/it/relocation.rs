@@ -110,7 +110,8 @@ fn a_refresh_reaches_a_replica_that_is_being_moved() {
             assert!(began.elapsed() < MOVE_LIMIT, "the replica does not move: {}", shards());
             written += 1;
             client.must(201, "POST", "/r/_doc", Some(&json!({})));
-            client.must(200, "POST", "/r/_refresh", None);
+            let refreshed = client.must(200, "POST", "/r/_refresh", None);
+            assert_eq!(refreshed["_shards"], json!({"total": 2, "successful": 2, "failed": 0}));
             has_moved = shards()[1]["node"] == to;
             assert_eq!(client.must(200, "GET", "/r/_count?preference=_replica_first", None)["count"], written);
         }

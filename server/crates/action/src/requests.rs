@@ -25,11 +25,6 @@ use tandem_query::SearchSource;
 use tandem_shard::{Fork, Lineage, RetentionLease, SegmentStats, ShardStats};
 use tandem_state::ClusterState;
 
-impl RefreshInSync {
-    /// The feature level from which nodes know this request.
-    pub(crate) const FEATURE_LEVEL: u32 = 11;
-}
-
 crate::requests! {
     HANDLERS by ask, |services: &Services, context|
 

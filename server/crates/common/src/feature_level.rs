@@ -92,3 +92,5 @@ pub const FILTERED_EXPANSION: u32 = 11;
 pub const REMOTE_RESOLVE: u32 = 11;
 /// The archive: its record in the cluster state, and its requests between nodes.
 pub const ARCHIVE: u32 = 11;
+/// A primary can be asked to refresh every copy that it counts as in sync.
+pub const REFRESH_IN_SYNC: u32 = 11;

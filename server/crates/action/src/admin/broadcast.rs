@@ -8,12 +8,16 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Context, Error, NodeId, Result};
+use tandem_common::{Context, Error, NodeId, Result, feature_level};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ShardRouting};
 
 /// How long the force merge of a copy on another node is awaited. It is the limit of OpenSearch's lifecycle action.
 pub const FORCE_MERGE_LIMIT: Duration = Duration::from_secs(12 * 3600);
+/// How long this node waits for the cluster state in which a copy has left the node that denied having it.
+const MOVE_WAIT: Duration = Duration::from_secs(2);
+/// How many such changes of one shard a request follows.
+const MOVES_MAX: usize = 3;
 
 /// The action to run on every copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,66 +43,106 @@ pub enum BroadcastAction {
 pub async fn execute(services: &Services, context: &Context, indices: IndexNames, order: BroadcastAction) -> Result<ShardsHeader> {
     let state = services.cluster.state();
     let found = resolve::indices(&state, &indices, Purpose::Open)?;
-    let mut header = ShardsHeader::default();
-    let mut running = Vec::new();
-    let only_primaries = matches!(order, BroadcastAction::ForceMerge { only_primaries: true, .. });
     // OpenSearch treats a force merge as a change to the index, so blocks apply.
     if matches!(order, BroadcastAction::ForceMerge { .. }) {
         resolve::refuse_read_only(&state)?;
         found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
     }
-    for index in &found {
-        let routing = state.shards(&index.uuid);
-        for (shard, copies) in (0u32..).zip(routing) {
-            for copy in copies.iter().filter(|copy| !copy.is_target() && (copy.primary || !only_primaries)) {
-                header.total += 1;
-                // Wait for a primary to start, but not for a replica.
-                if copy.primary || copy.is_started() {
-                    running.push(send_to_copy(services, context, Arc::clone(index), shard, copy.clone(), order));
-                }
-            }
+    let shards = found.iter().flat_map(|index| (0u32..).zip(state.shards(&index.uuid)).map(move |(number, _)| (index, number)));
+    let running: Vec<_> = shards.map(|(index, number)| follow_moves(services, context, Arc::clone(&state), index, number, order)).collect();
+    let mut header = ShardsHeader::default();
+    for shard in tandem_common::join_all(running).await {
+        header.total += shard.total;
+        header.successful += shard.successful;
+        header.failed += shard.failed;
+        header.failures.extend(shard.failures);
+    }
+    Ok(header)
+}
+
+/// Runs `order` on the copies of one shard. If one of them has just moved or been removed, it is run again on the new set of copies.
+async fn follow_moves(
+    services: &Services,
+    context: &Context,
+    mut state: Arc<ClusterState>,
+    index: &Arc<IndexMetadata>,
+    number: u32,
+    order: BroadcastAction,
+) -> ShardsHeader {
+    let mut header = send_to_shard(services, context, &state, index, number, order).await;
+    for _ in 0..MOVES_MAX {
+        let has_left = |failure: &ShardFailure| matches!(*failure.reason, Error::ShardNotReady { .. });
+        if header.failures.is_empty() || !header.failures.iter().all(has_left) {
+            break;
+        }
+        let has_changed = |now: &ClusterState| (now.copies(&index.uuid, number) != state.copies(&index.uuid, number)).then_some(());
+        if services.cluster.wait_for(&context.within(context.remaining().min(MOVE_WAIT)), has_changed).await.is_none() {
+            break;
+        }
+        state = services.cluster.state();
+        header = send_to_shard(services, context, &state, index, number, order).await;
+    }
+    header
+}
+
+async fn send_to_shard(
+    services: &Services,
+    context: &Context,
+    state: &ClusterState,
+    index: &Arc<IndexMetadata>,
+    number: u32,
+    order: BroadcastAction,
+) -> ShardsHeader {
+    let only_primaries = matches!(order, BroadcastAction::ForceMerge { only_primaries: true, .. });
+    let mut header = ShardsHeader::default();
+    let mut running = Vec::new();
+    for copy in state.copies(&index.uuid, number).iter().filter(|copy| !copy.is_target() && (copy.primary || !only_primaries)) {
+        header.total += 1;
+        // Wait for a primary to start, but not for a replica.
+        if copy.primary || copy.is_started() {
+            running.push(send_to_copy(services, context, Arc::clone(index), number, copy.clone(), order));
         }
     }
     for outcome in tandem_common::join_all(running).await {
         match outcome {
             Ok(()) => header.successful += 1,
-            Err(failure) => {
-                header.failed += 1;
-                header.failures.push(failure);
-            }
+            Err(failure) => header.failures.push(failure),
         }
     }
-    if order == BroadcastAction::Refresh && state.feature_level >= RefreshInSync::FEATURE_LEVEL {
-        for failure in refresh_joining(services, context, &state, &found).await {
-            if header.failures.iter().all(|other| other.shard != failure.shard || other.index != failure.index) {
-                header.successful = header.successful.saturating_sub(1);
-                header.failed += 1;
-                header.failures.push(failure);
-            }
-        }
+    if order == BroadcastAction::Refresh
+        && state.feature_level >= feature_level::REFRESH_IN_SYNC
+        && let Err(failure) = refresh_joining(services, context, state, index, number).await
+        && header.failures.is_empty()
+    {
+        header.successful = header.successful.saturating_sub(1);
+        header.failures.push(failure);
     }
-    Ok(header)
+    header.failed = u32::try_from(header.failures.len()).unwrap_or(u32::MAX);
+    header
 }
 
-/// Refreshes the shards with a replica or relocation target that had not started in `before`. One that is in sync starts with no further
-/// refresh, and only its primary knows whether it is. Returns the failures.
-async fn refresh_joining(services: &Services, context: &Context, before: &ClusterState, found: &[Arc<IndexMetadata>]) -> Vec<ShardFailure> {
+/// Refreshes a shard with a replica or relocation target that had not started in `before`. One that is in sync starts with no further
+/// refresh, and only its primary knows whether it is.
+async fn refresh_joining(
+    services: &Services,
+    context: &Context,
+    before: &ClusterState,
+    index: &IndexMetadata,
+    number: u32,
+) -> Result<(), ShardFailure> {
     let state = services.cluster.state();
-    let mut running = Vec::new();
-    for index in found {
-        for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
-            let known = before.copies(&index.uuid, shard);
-            let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
-            let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
-            let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());
-            let Some(node) = primary.filter(|_| copies.iter().any(is_joining)) else { continue };
-            running.push(async move {
-                let error = ask(services, context, node, RefreshInSync(index.uuid.clone(), shard), context.remaining()).await.err()?;
-                Some(ShardFailure { shard, index: index.name.clone(), node: Some(node.to_string()), reason: Box::new(error) })
-            });
-        }
-    }
-    tandem_common::join_all(running).await.into_iter().flatten().collect()
+    let (known, copies) = (before.copies(&index.uuid, number), state.copies(&index.uuid, number));
+    let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
+    let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
+    let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());
+    let Some(node) = primary.filter(|_| copies.iter().any(is_joining)) else { return Ok(()) };
+    let refreshed = ask(services, context, node, RefreshInSync(index.uuid.clone(), number), context.remaining()).await;
+    refreshed.map_err(|error| ShardFailure {
+        shard: number,
+        index: index.name.clone(),
+        node: Some(node.to_string()),
+        reason: Box::new(error),
+    })
 }
 
 async fn send_to_copy(
