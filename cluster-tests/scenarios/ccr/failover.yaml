@@ -59,6 +59,12 @@ scenarios:
       - {do: POST /_plugins/_replication/over-b/_resume, on: follower, body: {}, status: 200}
       - {do: GET /_plugins/_replication/over-b/_verify, on: follower, within_seconds: 30, status: 200, match: {equal: true, shards.0.follower_documents: 1}}
 
+  - name: a comparison says that the missing index is the leader's
+    steps:
+      - {do: POST /_plugins/_replication/over-b/_pause, on: follower, status: 200}
+      - {do: DELETE /over-b, status: 200}
+      - {do: GET /_plugins/_replication/over-b/_verify, on: follower, status: 404, error: {type: index_not_found_exception, reason: 'no such index [over-b] and it is the leader of [over-b] in the cluster [upstream]'}}
+
   - name: what does not follow is not compared
     steps:
       - {do: GET /_plugins/_replication/over-plain/_verify, on: follower, status: 400, error: {type: illegal_argument_exception, reason: 'No replication in progress for index:over-plain'}}

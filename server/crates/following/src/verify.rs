@@ -107,7 +107,14 @@ async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Resul
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     let leader = shard_ref(entry, number);
     let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;
-    let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone()).await?;
+    let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone()).await.map_err(|error| match error {
+        // The follower often has the same name, and exists.
+        Error::IndexNotFound { index: missing } => {
+            let detail = format!("it is the leader of [{index}] in the cluster [{}]", entry.leader_alias);
+            Error::IndexNotFoundBecause { index: missing, detail }
+        }
+        other => other,
+    })?;
     compare_at(&remote, (&shard, number), &pinned.response, leader, held).await
 }
 
