@@ -40,4 +40,10 @@ else
   cargo_test --test sim
 fi
 mapfile -t names <<< "$chosen"
-cargo_test --no-fail-fast -- --ignored --exact "${names[@]}"
+output=$(mktemp)
+trap 'rm -f "$output"' EXIT
+if ! cargo_test --no-fail-fast -- --ignored --exact "${names[@]}" 2>&1 | tee "$output"; then
+  # The logs of nodes and the results of later tests bury the causes, and a viewer may show only the end.
+  grep -a -A3 "^thread '.*panicked at" "$output" | cut -c1-3000 >&2 || true
+  die "ignored tests have failed"
+fi
