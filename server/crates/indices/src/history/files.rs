@@ -13,7 +13,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_proto::history as wire;
-use tandem_shard::CommitLease;
+use tandem_shard::{CommitLease, IndexShard};
 use tandem_state::ClusterState;
 
 /// The maximum number of file bytes in one response.
@@ -62,8 +62,7 @@ pub(crate) fn pinned_commits() -> PinnedCommits {
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
 }
 
-/// Takes a retention lease on all retained history, pins a commit and lists its files. Unless `whole_log` is set, the lease then advances
-/// to the first operation after the commit.
+/// Pins a commit and lists its files. A retention lease keeps the operations after the commit, or all retained history with `whole_log`.
 #[tandem_common::boxed]
 pub async fn begin(services: &HistoryServices, context: &Context, request: wire::BeginRequest) -> Result<wire::BeginResponse> {
     guard::check_lease(&services.access, context, &request.lease_id)?;
@@ -96,15 +95,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
         return calls.begin(request, context.remaining()).await;
     }
     let shard = shard_of(services, context, request.shard.as_ref()).await?;
-    let id = &request.lease_id;
-    if shard.leases().iter().any(|lease| lease.id == *id) {
-        shard.remove_lease(id).await?;
-    }
-    shard.add_lease(id, shard.history().lowest_retained, &request.lease_source).await?;
-    let commit = shard.acquire_commit().await?;
-    if !request.whole_log {
-        shard.renew_lease(id, commit.checkpoint.next(), &request.lease_source).await?;
-    }
+    let commit = lease_and_acquire(&shard, &request).await?;
     let files =
         commit.files.iter().map(|file| wire::FileInfo { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect();
     let (lineage, leases) = (to_bytes(&commit.lineage)?, to_bytes(&shard.leases())?);
@@ -119,6 +110,24 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     let holder = Holder { id: (pinned.shard.clone(), pinned.lease_id.clone()), keeps_alive: false };
     let commit_id = services.indices.pinned().add(Arc::new(pinned), Some(holder))?;
     Ok(wire::BeginResponse { commit_id, files, checkpoint, op_term, lineage, lowest_retained, leases })
+}
+
+/// Takes the retention lease of `request`, and then a commit that the lease covers.
+async fn lease_and_acquire(shard: &IndexShard, request: &wire::BeginRequest) -> Result<CommitLease> {
+    let id = &request.lease_id;
+    if shard.leases().iter().any(|lease| lease.id == *id) {
+        shard.remove_lease(id).await?;
+    }
+    // The commit will reach the global checkpoint. A follower must lease no more than it needs, even briefly: each copy trims on its own,
+    // and a replica that lacks the history of a follower's lease is failed.
+    let history = shard.history();
+    let from = if request.whole_log { history.lowest_retained } else { history.global_checkpoint.next().max(history.lowest_retained) };
+    shard.add_lease(id, from, &request.lease_source).await?;
+    let commit = shard.acquire_commit().await?;
+    if !request.whole_log {
+        shard.renew_lease(id, commit.checkpoint.next(), &request.lease_source).await?;
+    }
+    Ok(commit)
 }
 
 /// Returns a chunk of a file in a pinned commit.
@@ -143,4 +152,54 @@ pub async fn finish(services: &HistoryServices, context: &Context, request: wire
     }
     services.indices.pinned().remove(request.commit_id);
     Ok(wire::FinishResponse {})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+    use std::future::poll_fn;
+    use tandem_analysis::AnalyzerRegistry;
+    use tandem_common::{HistoryId, IndexUuid, PrimaryTerm, Settings, ShardId, Tasks};
+    use tandem_mapping::Mapping;
+    use tandem_shard::{Condition, IndexBuffer, OpenShard, WriteKind, WriteOperation};
+
+    const LIMIT: Duration = Duration::from_secs(60);
+
+    #[tokio::test]
+    async fn a_bootstrap_never_leases_acknowledged_operations_unless_it_copies_the_translog() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = OpenShard {
+            shard: ShardId { index: "books".into(), index_uuid: IndexUuid("uuid".into()), shard: 0 },
+            path: folder.path().join("shard"),
+            mapping: Arc::new(Mapping::default()),
+            analysis: Arc::new(AnalyzerRegistry::default()),
+            settings: Arc::new(Settings::new()),
+            tasks: Tasks::new(),
+            buffer: IndexBuffer::default(),
+            ceiling: None,
+        };
+        let shard = IndexShard::create(open, HistoryId("history".into())).await.unwrap();
+        shard.activate_primary(PrimaryTerm(1), &BTreeSet::new()).await.unwrap();
+        for id in ["a", "b", "c"] {
+            let kind = WriteKind::Index { source: Bytes::from_static(b"{}") };
+            let operation = WriteOperation { id: id.to_owned(), routing: None, kind, condition: Condition::None, operation_id: 0 };
+            let results = shard.write(vec![shard.parse(operation).unwrap()], clock::now() + LIMIT).await.unwrap();
+            assert!(results.iter().all(Result::is_ok));
+        }
+        for (id, whole_log, expected) in [("follower", false, 3), ("replica", true, 0)] {
+            let request = wire::BeginRequest { lease_id: id.to_owned(), whole_log, ..Default::default() };
+            let mut acquiring = Box::pin(lease_and_acquire(&shard, &request));
+            // A replication stream may send the leases to a replica whenever the call waits.
+            let mut seen = BTreeSet::new();
+            let watched = poll_fn(|context| {
+                let polled = acquiring.as_mut().poll(context);
+                seen.extend(shard.leases().iter().filter(|lease| lease.id == id).map(|lease| lease.retaining_seq_no.0));
+                polled
+            });
+            let commit = clock::timeout(LIMIT, watched).await.unwrap().unwrap();
+            assert_eq!((commit.checkpoint.0, seen), (2, BTreeSet::from([expected])), "{id}");
+        }
+        shard.close().await.unwrap();
+    }
 }
