@@ -438,7 +438,13 @@ impl Stream {
 
     /// Reports the replica as failed. Returns true if that was committed, or if this copy is no longer the primary.
     async fn fail(&self, error: &Error) -> bool {
-        log::warn!(shard = %self.shard.shard_id(), copy = %self.id, %error, "failing a shard copy");
+        // A copy that has lost its node keeps its routing entry. One without an entry was removed or replaced, yet may still be in sync.
+        let is_it = |copy: &ShardRouting| copy.allocation_id.as_ref() == Some(&self.id);
+        if self.indices.cluster.state().copies(&self.key.0, self.key.1).iter().any(is_it) {
+            log::warn!(shard = %self.shard.shard_id(), copy = %self.id, %error, "failing a shard copy");
+        } else {
+            log::info!(shard = %self.shard.shard_id(), copy = %self.id, "continuing without a shard copy that was removed");
+        }
         let failed = ShardFailed {
             uuid: self.key.0.clone(),
             shard: self.key.1,
