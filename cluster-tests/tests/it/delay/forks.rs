@@ -8,6 +8,8 @@ use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually, eventually_seen};
 
 const INDEX: &str = "shop-orders";
+/// After a minute, a follower keeps only the first moment of each 10 s. This many moments span more than that.
+const MOMENTS_PER_KEPT: u64 = 12;
 
 /// East leads a synchronous group with failover, west follows, and each of the two has a delayed follower.
 struct Chains {
@@ -52,6 +54,18 @@ impl Chains {
 
     fn moments_with(&self, held: u64) -> [Value; 2] {
         self.souths.each_ref().map(|south| moment_with(south.any(), held))
+    }
+
+    /// As [`Self::moments_with`], but the times of these moments open the same state after the moments are thinned out.
+    fn lasting_moments_with(&self, held: u64) -> [Value; 2] {
+        for (south, first) in self.souths.iter().map(TestCluster::any).zip(self.moments_with(held)) {
+            let wanted = first["moment"].as_u64().unwrap() + MOMENTS_PER_KEPT;
+            let look = || answer(south, "GET", &format!("{GROUP}/_status"), None);
+            eventually_seen(LIMIT, &format!("{} has the moment {wanted}", south.name()), look, |status| {
+                status["tandem"]["group"]["common"]["moment"].as_u64() >= Some(wanted)
+            });
+        }
+        self.moments_with(held)
     }
 
     /// Checks that both followers have applied nothing, and can still be opened at their `earlier` moments.
@@ -114,7 +128,7 @@ fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch
     let chains = Chains::start(1, None);
     let Chains { east, west, .. } = &chains;
     write(east, INDEX, 0..20, "first");
-    let first = chains.moments_with(20);
+    let first = chains.lasting_moments_with(20);
     for (old, new, ids, field) in [(east, west, 20..30, "second"), (west, east, 30..40, "third")] {
         new.must(200, "POST", &format!("{GROUP}/_promote"), None);
         write(new, INDEX, ids.clone(), field);
@@ -132,7 +146,7 @@ fn after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_a
     // A strict leader sequences no write once its follower has been silent for 3 s. This one does, and waits longer than the test runs.
     let mut chains = Chains::start(if runs_all_rounds() { 3 } else { 1 }, Some("5m"));
     write(&chains.east, INDEX, 0..20, "first");
-    let first = chains.moments_with(20);
+    let first = chains.lasting_moments_with(20);
 
     chains.west.pause();
     let lines: String = (100..110).map(|id| format!("{{\"index\":{{\"_id\":\"{id}\"}}}}\n{{\"id\":\"{id}\"}}\n")).collect();
