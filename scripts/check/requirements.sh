@@ -46,6 +46,9 @@ package shellcheck shellcheck
 python3 -c 'import ensurepip' 2> /dev/null || packages+=(python3-venv)
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   [[ -n ${CHROMIUM:-} ]] || has chromium-browser || has google-chrome || package chromium chromium
+  package debootstrap debootstrap
+  package systemd systemd-analyze
+  package zstd zstd
   choose_target aarch64-unknown-linux-gnu
   [[ -z $cross_target ]] || package qemu-user "${runner[0]}"
   mapfile -t -O "${#packages[@]}" packages < <(missing_target_packages)
@@ -92,6 +95,10 @@ if has git && ! git rev-parse --git-dir > /dev/null 2>&1; then
 fi
 if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has cargo-deny; then
   missing+=("cargo-deny: cargo install --locked cargo-deny")
+fi
+# Not installed here, because Debian 12's package starts a server.
+if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has promtool; then
+  missing+=("promtool on the PATH: the package prometheus of Debian or conda-forge")
 fi
 if [[ ${TANDEM_ROUNDS:-} == full ]] && ! { has helm && has kubectl && has kube-apiserver && has etcd; }; then
   missing+=("Helm 4, kubectl, kube-apiserver and etcd on the PATH: conda-forge has kubernetes-helm, kubernetes-client, kubernetes-server and etcd")
