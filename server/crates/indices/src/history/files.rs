@@ -125,6 +125,9 @@ async fn lease_and_acquire(shard: &IndexShard, request: &wire::BeginRequest) -> 
     shard.add_lease(id, from, &request.lease_source).await?;
     let commit = shard.acquire_commit().await?;
     if !request.whole_log {
+        if commit.checkpoint < history.global_checkpoint {
+            return Err(Error::ShardNotReady { reason: format!("{} is closing, and did not flush", shard.shard_id()) });
+        }
         shard.renew_lease(id, commit.checkpoint.next(), &request.lease_source).await?;
     }
     Ok(commit)
