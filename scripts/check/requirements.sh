@@ -98,7 +98,7 @@ if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has cargo-deny; then
 fi
 # Not installed here, because Debian 12's package starts a server.
 if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has promtool; then
-  missing+=("promtool on the PATH: the package prometheus of Debian or conda-forge")
+  missing+=("promtool on the PATH: the package prometheus, or promtool from Debian 13 on")
 fi
 if [[ ${TANDEM_ROUNDS:-} == full ]] && ! { has helm && has kubectl && has kube-apiserver && has etcd; }; then
   missing+=("Helm 4, kubectl, kube-apiserver and etcd on the PATH: conda-forge has kubernetes-helm, kubernetes-client, kubernetes-server and etcd")
