@@ -542,8 +542,9 @@ pub async fn append_to_copy(
 /// after a promotion: a recovery can start again. Pure.
 fn excuse_recoveries(replaced: Result<()>, leases: &[RetentionLease]) -> Result<()> {
     let Err(Error::HistoryNotAvailable { lowest, .. }) = replaced else { return replaced };
-    match peer::lowest_needed(leases) {
-        Some(SeqNo(from)) if from < lowest => Err(Error::HistoryNotAvailable { from, lowest }),
+    let needed = leases.iter().filter(|lease| peer::copy_of(&lease.id).is_none()).map(|lease| lease.retaining_seq_no.0).min();
+    match needed {
+        Some(from) if from < lowest => Err(Error::HistoryNotAvailable { from, lowest }),
         _ => Ok(()),
     }
 }

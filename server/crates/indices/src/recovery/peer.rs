@@ -18,10 +18,10 @@ use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, fs};
 use tandem_common::json::to_bytes;
-use tandem_common::{AllocationId, Backoff, Error, Result, SeqNo, blocking, log};
+use tandem_common::{AllocationId, Backoff, Error, Result, blocking, log};
 use tandem_proto::history::ShardRef;
 use tandem_proto::shard as wire;
-use tandem_shard::{IndexShard, OpenShard, RetentionLease};
+use tandem_shard::{IndexShard, OpenShard};
 use tandem_state::{IndexMetadata, IndexOrigin};
 
 /// The timeout for the primary to return a recovery plan.
@@ -48,12 +48,6 @@ pub fn lease_id(copy: &AllocationId) -> String {
 /// Returns the allocation id in a peer recovery lease id; `None` for other leases.
 pub fn copy_of(lease_id: &str) -> Option<AllocationId> {
     lease_id.strip_prefix("peer_recovery/").map(|copy| AllocationId(copy.to_owned()))
-}
-
-/// Returns the lowest operation that a replica must retain to serve `leases` after a promotion. A peer recovery can start again, so its
-/// lease does not count.
-pub(crate) fn lowest_needed(leases: &[RetentionLease]) -> Option<SeqNo> {
-    leases.iter().filter(|lease| copy_of(&lease.id).is_none()).map(|lease| lease.retaining_seq_no).min()
 }
 
 /// A replica to recover.

@@ -1,10 +1,10 @@
 //! The primary's side of peer recovery: chooses the method, and adds a retention lease for the operations that the replica needs.
 
-use super::peer::{LEASE_SOURCE, lease_id, lowest_needed};
+use super::peer::{LEASE_SOURCE, lease_id};
 use crate::IndicesService;
 use tandem_common::{AllocationId, Context, Error, IndexUuid, Result, SeqNo};
 use tandem_proto::shard as wire;
-use tandem_shard::{HistoryState, Lineage, RetentionLease};
+use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, PrimaryClaim, ShardFailed};
 
 /// Decides whether a replica recovers by operations, by delta resync or by files.
@@ -19,7 +19,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
         .map_err(|error| Error::illegal_argument(format!("the lineage of a copy cannot be read: {error}")))?;
     let copy = AllocationId(request.allocation_id);
     let here = shard.history();
-    let leases = shard.leases();
+    let lowest_needed = shard.leases().iter().map(|lease| lease.retaining_seq_no).min();
     let mut theirs = ReplicaLog {
         lineage: &lineage,
         end: SeqNo(request.end),
@@ -30,7 +30,7 @@ pub async fn plan(indices: &IndicesService, context: &Context, request: wire::Pl
     if all_committed {
         theirs.global_checkpoint = theirs.end;
     }
-    if let Some(from) = replay_start(&here, &theirs, &leases) {
+    if let Some(from) = replay_start(&here, &theirs, lowest_needed) {
         let id = lease_id(&copy);
         if shard.leases().iter().any(|lease| lease.id == id) {
             shard.remove_lease(&id).await?;
@@ -73,12 +73,11 @@ fn was_cut_off(here: &HistoryState, theirs: &ReplicaLog<'_>) -> bool {
 }
 
 /// Returns the first sequence number to send, if the replica can recover by operations alone. The primary must have all of the replica's
-/// committed operations and retain the missing ones, and the replica's translog must cover all retention leases but those of peer
-/// recoveries. Pure.
-fn replay_start(here: &HistoryState, theirs: &ReplicaLog<'_>, leases: &[RetentionLease]) -> Option<SeqNo> {
+/// committed operations and retain the missing ones, and the replica's translog must cover all retention leases. Pure.
+fn replay_start(here: &HistoryState, theirs: &ReplicaLog<'_>, lowest_needed: Option<SeqNo>) -> Option<SeqNo> {
     let shared = here.lineage.last_shared(here.max_seq_no, theirs.lineage, theirs.end)?;
     let from = shared.next();
-    let holds_leases = lowest_needed(leases).is_none_or(|lowest| theirs.lowest_retained <= lowest || lowest >= from);
+    let holds_leases = lowest_needed.is_none_or(|lowest| theirs.lowest_retained <= lowest || lowest >= from);
     (shared >= theirs.global_checkpoint && from >= here.lowest_retained && holds_leases).then_some(from)
 }
 
@@ -122,13 +121,9 @@ mod tests {
             (0, &same, 15, 12, 4, Some(4), Some(16)),
             (0, &same, 15, 12, 16, Some(17), Some(16)),
         ];
-        let held = |id: String, from| RetentionLease { id, retaining_seq_no: SeqNo(from), timestamp: 0, source: String::new() };
         for (number, (lowest, lineage, end, global, retained, lease, expected)) in table.into_iter().enumerate() {
             let theirs = ReplicaLog { lineage, end: SeqNo(end), global_checkpoint: SeqNo(global), lowest_retained: SeqNo(retained) };
-            let mut leases: Vec<_> = lease.into_iter().map(|from| held("follower".to_owned(), from)).collect();
-            assert_eq!(replay_start(&here(lowest), &theirs, &leases), expected.map(SeqNo), "case {number}");
-            leases.push(held(lease_id(&AllocationId("other".into())), lowest));
-            assert_eq!(replay_start(&here(lowest), &theirs, &leases), expected.map(SeqNo), "case {number} while another copy recovers");
+            assert_eq!(replay_start(&here(lowest), &theirs, lease.map(SeqNo)), expected.map(SeqNo), "case {number}");
         }
         // (primary's lineage, replica's lineage, replica's end, expected)
         let mut forked = same.clone();
