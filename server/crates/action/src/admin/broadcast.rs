@@ -60,7 +60,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     Ok(header)
 }
 
-/// Runs `order` on the copies of one shard. If one of them has just moved or been removed, it is run again on the new set of copies.
+/// Runs `order` on the copies of one shard. If one of them has just moved or been removed, a refresh or flush is run again.
 async fn follow_moves(
     services: &Services,
     context: &Context,
@@ -70,7 +70,9 @@ async fn follow_moves(
     order: BroadcastAction,
 ) -> ShardsHeader {
     let mut header = send_to_shard(services, context, &state, index, number, order).await;
-    for _ in 0..MOVES_MAX {
+    // The new copy of a merged shard may be unmerged, which the caller should learn.
+    let moves = if matches!(order, BroadcastAction::ForceMerge { .. }) { 0 } else { MOVES_MAX };
+    for _ in 0..moves {
         let has_left = |failure: &ShardFailure| matches!(*failure.reason, Error::ShardNotReady { .. });
         if header.failures.is_empty() || !header.failures.iter().all(has_left) {
             break;
@@ -80,6 +82,10 @@ async fn follow_moves(
             break;
         }
         state = services.cluster.state();
+        // Another round would hide these failures.
+        if state.index_by_uuid(&index.uuid).is_none() || context.remaining().is_zero() {
+            break;
+        }
         header = send_to_shard(services, context, &state, index, number, order).await;
     }
     header
