@@ -169,7 +169,7 @@ fn acknowledges_without_a_lease(bug: &str) -> bool {
 
 #[test]
 fn without_its_lease_a_node_acknowledges_nothing() {
-    assert!(!acknowledges_without_a_lease("none"));
+    assert!(!acknowledges_without_a_lease(""));
 }
 
 #[test]
