@@ -118,6 +118,24 @@ fn a_refresh_reaches_a_replica_that_is_being_moved() {
     }
 }
 
+#[test]
+fn a_started_copy_that_is_cancelled_starts_again() {
+    let cluster = TestCluster::start(NODE, "cancel", 2);
+    let client = cluster.any();
+    client.must(200, "PUT", "/c", Some(&json!({"settings": {"number_of_replicas": 1}})));
+    // Sorted by `prirep`, the primary comes first.
+    for (written, (row, replicas)) in (1..).zip([(1, 1), (0, 1), (0, 0)]) {
+        client.must(200, "PUT", "/c/_settings", Some(&json!({"number_of_replicas": replicas})));
+        cluster.wait_for_green();
+        client.must(201, "POST", "/c/_doc?refresh=true", Some(&json!({})));
+        let shards = client.must(200, "GET", "/_cat/shards/c?format=json&s=prirep", None);
+        let command = json!({"cancel": {"index": "c", "shard": 0, "node": shards[row]["node"], "allow_primary": true}});
+        client.must(200, "POST", "/_cluster/reroute", Some(&json!({"commands": [command]})));
+        cluster.wait_for_green();
+        assert_eq!(client.must(200, "GET", "/c/_count?preference=_replica_first", None)["count"], written);
+    }
+}
+
 /// Whether a node's `indices` folder holds a copy of a shard.
 fn has_shard_data(indices: &std::path::Path) -> bool {
     let Ok(folders) = fs::read_dir(indices) else { return false };

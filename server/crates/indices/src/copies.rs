@@ -327,6 +327,8 @@ impl Stream {
                 return Ok(());
             }
             first = false;
+            // A replica that was cancelled, or whose node has returned, initializes again under the same allocation id.
+            reported = reported && !self.routing().is_some_and(|copy| copy.is_assigned() && !copy.is_started());
             let leases_version = self.shard.leases_version();
             let nothing_new = end <= sent && global <= known_global && known_leases == Some(leases_version);
             let asked_lately = complete.is_some_and(|at| clock::now().saturating_duration_since(at) < SIGN_OF_LIFE_INTERVAL);
