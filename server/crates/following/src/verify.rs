@@ -161,6 +161,9 @@ impl Drop for Held<'_> {
 /// Waits for a searcher that sees exactly the operations up to `checkpoint`.
 async fn searcher_at(shard: &IndexShard, checkpoint: SeqNo, deadline: Instant) -> Result<ShardSearcher> {
     let observe = || async {
+        if shard.is_closed() {
+            return Err(Error::ShardNotReady { reason: format!("{} was moved or closed during the comparison", shard.shard_id()) });
+        }
         if shard.history().global_checkpoint >= checkpoint {
             shard.refresh().await?;
         }
