@@ -77,13 +77,15 @@ async fn follow_moves(
         if header.failures.is_empty() || !header.failures.iter().all(has_left) {
             break;
         }
-        let has_changed = |now: &ClusterState| (now.copies(&index.uuid, number) != state.copies(&index.uuid, number)).then_some(());
+        let is_open = |now: &ClusterState| now.index_by_uuid(&index.uuid).is_some_and(|index| index.state != IndexState::Close);
+        let before = state.copies(&index.uuid, number);
+        let has_changed = |now: &ClusterState| (!is_open(now) || now.copies(&index.uuid, number) != before).then_some(());
         if services.cluster.wait_for(&context.within(context.remaining().min(MOVE_WAIT)), has_changed).await.is_none() {
             break;
         }
         state = services.cluster.state();
         // Another round would hide these failures.
-        if state.index_by_uuid(&index.uuid).is_none() || context.remaining().is_zero() {
+        if !is_open(&state) || context.remaining().is_zero() {
             break;
         }
         header = send_to_shard(services, context, &state, index, number, order).await;
@@ -116,7 +118,6 @@ async fn send_to_shard(
         }
     }
     if order == BroadcastAction::Refresh
-        && state.feature_level >= feature_level::REFRESH_IN_SYNC
         && let Err(failure) = refresh_joining(services, context, state, index, number).await
         && header.failures.is_empty()
     {
@@ -141,7 +142,8 @@ async fn refresh_joining(
     let had_started = |copy: &ShardRouting| known.iter().any(|old| old.is_started() && old.allocation_id == copy.allocation_id);
     let is_joining = |copy: &ShardRouting| copy.is_assigned() && !had_started(copy);
     let primary = copies.iter().find(|copy| copy.primary && copy.is_started()).and_then(|copy| copy.node.as_ref());
-    let Some(node) = primary.filter(|_| copies.iter().any(is_joining)) else { return Ok(()) };
+    let knows_request = |node: &&NodeId| state.nodes.get(*node).is_some_and(|node| node.feature_level >= feature_level::REFRESH_IN_SYNC);
+    let Some(node) = primary.filter(|_| copies.iter().any(is_joining)).filter(knows_request) else { return Ok(()) };
     let refreshed = ask(services, context, node, RefreshInSync(index.uuid.clone(), number), context.remaining()).await;
     refreshed.map_err(|error| ShardFailure {
         shard: number,
