@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, Result, SeqNo, poll_until};
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, poll_until};
 use tandem_index::searcher::ShardSearcher;
 use tandem_indices::history::digests;
 use tandem_proto::history as wire;
@@ -106,6 +106,7 @@ async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Resul
     let progress = services.follow_progress(&key).unwrap_or_default();
     let remote = services.remotes.get(&state, &entry.leader_alias)?;
     let leader = shard_ref(entry, number);
+    let primary_term = shard.primary_term();
     let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;
     let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone()).await.map_err(|error| match error {
         // The follower often has the same name, and exists.
@@ -115,13 +116,13 @@ async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Resul
         }
         other => other,
     })?;
-    compare_at(&remote, (&shard, number), &pinned.response, leader, held).await
+    compare_at(&remote, (&shard, number, primary_term), &pinned.response, leader, held).await
 }
 
 /// Compares a shard with a searcher pinned on the leader.
 async fn compare_at(
     remote: &RemoteCluster,
-    (shard, number): (&IndexShard, u32),
+    (shard, number, primary_term): (&IndexShard, u32, Option<PrimaryTerm>),
     pinned: &wire::PinSearcherResponse,
     leader: wire::ShardRef,
     held: Held<'_>,
@@ -132,7 +133,7 @@ async fn compare_at(
         return Err(Error::HistoryMismatch { seq_no: checkpoint.0, detail });
     }
     held.go_on_to(checkpoint);
-    let searcher = searcher_at(shard, checkpoint, clock::now() + LEVEL_LIMIT).await?;
+    let searcher = searcher_at((shard, primary_term), checkpoint, clock::now() + LEVEL_LIMIT).await?;
     // Both searchers are pinned, so replication can resume during the comparison.
     drop(held);
     let sides = Sides { remote, leader, pin_id: pinned.pin_id, follower: searcher };
@@ -158,16 +159,22 @@ impl Drop for Held<'_> {
     }
 }
 
-/// Waits for a searcher that sees exactly the operations up to `checkpoint`.
-async fn searcher_at(shard: &IndexShard, checkpoint: SeqNo, deadline: Instant) -> Result<ShardSearcher> {
+/// Waits for a searcher that sees exactly the operations up to `checkpoint`. The copy must stay the primary of `primary_term`, because the
+/// hold does not stop another primary.
+async fn searcher_at(
+    (shard, primary_term): (&IndexShard, Option<PrimaryTerm>),
+    checkpoint: SeqNo,
+    deadline: Instant,
+) -> Result<ShardSearcher> {
     let observe = || async {
-        if shard.is_closed() {
-            return Err(Error::ShardNotReady { reason: format!("{} was moved or closed during the comparison", shard.shard_id()) });
-        }
         if shard.history().global_checkpoint >= checkpoint {
             shard.refresh().await?;
         }
-        Ok(shard.searcher())
+        let searcher = shard.searcher();
+        if primary_term.is_none() || shard.primary_term() != primary_term {
+            return Err(Error::ShardNotReady { reason: format!("the primary of {} has changed during the comparison", shard.shard_id()) });
+        }
+        Ok(searcher)
     };
     let is_done = |seen: &Result<ShardSearcher>| !seen.as_ref().is_ok_and(|searcher| searcher.checkpoint < checkpoint);
     let searcher = poll_until(LOOK_INTERVAL, deadline.saturating_duration_since(clock::now()), observe, is_done).await?;
