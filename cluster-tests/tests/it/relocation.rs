@@ -134,6 +134,15 @@ fn a_started_copy_that_is_cancelled_starts_again() {
         cluster.wait_for_green();
         assert_eq!(client.must(200, "GET", "/c/_count?preference=_replica_first", None)["count"], written);
     }
+    // The old primary could go on acknowledging writes beside one that is forced in the same step.
+    let from = cluster.primary_of("c", 0);
+    let cancel = json!({"cancel": {"index": "c", "shard": 0, "node": cluster.nodes[from].name(), "allow_primary": true}});
+    for kind in ["allocate_empty_primary", "allocate_stale_primary"] {
+        let force = json!({kind: {"index": "c", "shard": 0, "node": cluster.nodes[1 - from].name(), "accept_data_loss": true}});
+        let refused = client.must(400, "POST", "/_cluster/reroute", Some(&json!({"commands": [cancel, force]})));
+        assert!(refused["error"]["reason"].as_str().unwrap().ends_with("stop that node first"), "{refused}");
+    }
+    assert_eq!(client.must(200, "GET", "/c/_count", None)["count"], 3);
 }
 
 /// Whether a node's `indices` folder holds a copy of a shard.
@@ -173,8 +182,10 @@ fn a_stale_copy_becomes_the_primary_only_by_hand() {
     let by_hand = |accept: bool, name: &str| json!({"commands": [{"allocate_stale_primary": {"index": "s", "shard": 0, "node": name, "accept_data_loss": accept}}]});
     let name = cluster.nodes[stale].name().to_owned();
     cluster.nodes[2].must(400, "POST", "/_cluster/reroute", Some(&by_hand(false, &name)));
-    let nothing = cluster.nodes[2].must(400, "POST", "/_cluster/reroute", Some(&by_hand(true, &third)));
-    assert_eq!(nothing["error"]["reason"], format!("No data for shard [0] of index [s] found on node [{third}]"));
+    for empty in [third, cluster.nodes[2].seed()] {
+        let nothing = cluster.nodes[2].must(400, "POST", "/_cluster/reroute", Some(&by_hand(true, &empty)));
+        assert_eq!(nothing["error"]["reason"], format!("No data for shard [0] of index [s] found on node [{empty}]"));
+    }
     cluster.nodes[2].must(200, "POST", "/_cluster/reroute", Some(&by_hand(true, &name)));
     eventually(Duration::from_secs(20), "the stale copy serves", || health(&cluster, "yellow"));
     cluster.nodes[2].must(200, "GET", "/s/_doc/old", None);

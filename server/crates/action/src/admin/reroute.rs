@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, rng};
 use tandem_common::{Backoff, Context, Error, NodeId, Result, log, retry};
-use tandem_state::ClusterState;
 use tandem_state::command::{Command, Facts, Reroute, RerouteCommand, RerouteExplanation};
+use tandem_state::{ClusterState, DiscoveryNode, ShardRouting};
 
 /// The initial backoff for requests to a joining node. It doubles with each retry.
 const JOINING_FIRST: Duration = Duration::from_millis(20);
@@ -42,10 +42,12 @@ pub struct RerouteResponse {
 /// Applies the commands, or simulates them for a dry run.
 ///
 /// # Errors
-/// A command is rejected and `explain` is not set; the node chosen for a stale primary has no data for the shard.
+/// A command is rejected and `explain` is not set; the node chosen for a stale primary has no data for the shard; the old primary
+/// may still be serving.
 #[tandem_common::boxed]
 pub async fn execute(services: &Services, context: &Context, request: RerouteRequest) -> Result<RerouteResponse> {
     let state = services.cluster.state();
+    refuse_unfenced(&state, &request.commands)?;
     if !request.dry_run {
         for command in &request.commands {
             check_data(services, context, &state, command).await?;
@@ -65,24 +67,79 @@ pub async fn execute(services: &Services, context: &Context, request: RerouteReq
             log::warn!(?subject, command, index, shard, node, "an operator accepted data loss");
         }
     }
-    let now = clock::wall_millis();
-    let fenced_in = reroute.commands.iter().map(|command| command.fenced_in(&state, now)).max().unwrap_or_default();
-    if fenced_in >= context.remaining() {
-        return Err(Error::Timeout {
-            reason: format!("the node that had the primary may serve it for another {} ms", fenced_in.as_millis()),
-        });
-    }
-    clock::sleep(fenced_in).await;
+    wait_until_fenced(services, context, state, &reroute.commands).await?;
     let state = services.cluster.submit(context, Command::Reroute(reroute)).await?;
     Ok(RerouteResponse { state, explanations })
+}
+
+/// Returns the shard whose primary `command` forces.
+fn forced_shard(command: &RerouteCommand) -> Option<(&str, u32)> {
+    match command {
+        RerouteCommand::AllocateStalePrimary { index, shard, .. } | RerouteCommand::AllocateEmptyPrimary { index, shard, .. } => {
+            Some((index, *shard))
+        }
+        _ => None,
+    }
+}
+
+fn primary_of<'a>(state: &'a ClusterState, (index, shard): (&str, u32)) -> Option<&'a ShardRouting> {
+    state.primary(&state.indices.get(index)?.uuid, shard)
+}
+
+/// Refuses to cancel a primary that may be serving and to force another in one step. No wait could separate the two, so the old one could
+/// acknowledge writes that the new one never gets.
+fn refuse_unfenced(state: &ClusterState, commands: &[RerouteCommand]) -> Result<()> {
+    for command in commands {
+        let Some(forced @ (name, number)) = forced_shard(command) else { continue };
+        let cancels = |other: &RerouteCommand| match other {
+            RerouteCommand::Cancel { index, shard, allow_primary: true, .. } => (index.as_str(), *shard) == forced,
+            _ => false,
+        };
+        let is_initializing = primary_of(state, forced).is_some_and(|copy| copy.is_assigned() && !copy.is_started());
+        if !is_initializing && commands.iter().any(cancels) {
+            return Err(Error::illegal_argument(format!(
+                "[{}] cannot replace the primary [{name}][{number}] in the request that cancels it, because its node could go on \
+                 acknowledging writes; stop that node first",
+                command.name()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Waits until no earlier primary of the forced shards can serve. One that returns and is lost again meanwhile starts the wait anew.
+async fn wait_until_fenced(
+    services: &Services,
+    context: &Context,
+    mut state: Arc<ClusterState>,
+    commands: &[RerouteCommand],
+) -> Result<()> {
+    let lost_at = |state: &ClusterState| -> Vec<Option<i64>> {
+        commands.iter().filter_map(forced_shard).map(|forced| Some(primary_of(state, forced)?.unassigned.as_ref()?.at_millis)).collect()
+    };
+    loop {
+        let now = clock::wall_millis();
+        let fenced_in = commands.iter().map(|command| command.fenced_in(&state, now)).max().unwrap_or_default();
+        if fenced_in >= context.remaining() {
+            return Err(Error::Timeout {
+                reason: format!("the node that had the primary may serve it for another {} ms", fenced_in.as_millis()),
+            });
+        }
+        clock::sleep(fenced_in).await;
+        let before = std::mem::replace(&mut state, services.cluster.state());
+        refuse_unfenced(&state, commands)?;
+        if lost_at(&before) == lost_at(&state) {
+            return Ok(());
+        }
+    }
 }
 
 /// Checks that the target node of `allocate_stale_primary` has data for the shard.
 async fn check_data(services: &Services, context: &Context, state: &ClusterState, command: &RerouteCommand) -> Result<()> {
     let RerouteCommand::AllocateStalePrimary { index, shard, node, accept_data_loss: true } = command else { return Ok(()) };
     let Some(metadata) = state.indices.get(index).filter(|metadata| *shard < metadata.number_of_shards()) else { return Ok(()) };
-    let assigned = state.primary(&metadata.uuid, *shard).is_some_and(|copy| copy.is_assigned());
-    let Some(found) = state.nodes.values().find(|known| known.id.as_str() == node || known.name == *node).filter(|_| !assigned) else {
+    let is_meant = |known: &&DiscoveryNode| known.id.as_str() == node || known.name == *node || known.transport_address == *node;
+    let Some(found) = state.nodes.values().find(is_meant).filter(|_| !state.is_primary_started(&metadata.uuid, *shard)) else {
         return Ok(());
     };
     if ask_joining(services, context, &found.id, HasStore(metadata.uuid.clone(), *shard)).await? {
