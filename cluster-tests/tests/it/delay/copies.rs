@@ -1,8 +1,8 @@
 //! Delayed replication and promotion to an earlier moment, on a follower with replicas and failing nodes.
 
-use super::{GROUP, LIMIT, Regions, ask, count, dropped, saved, settled_count, write};
+use super::{GROUP, LIMIT, Regions, answer, ask, count, dropped, saved, settled_count, write};
 use serde_json::json;
-use tandem_cluster_tests::process::{assert_same, eventually};
+use tandem_cluster_tests::process::{assert_same, eventually, eventually_seen};
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
@@ -69,4 +69,33 @@ fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
     regions.west.nodes[lost].kill();
     regions.west().must(200, "POST", &format!("{GROUP}/_promote"), Some(&target));
     assert_eq!(settled_count(regions.west(), "shop-orders"), 20);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_status_does_not_offer_the_moments_that_an_empty_primary_has_lost() {
+    let mut regions = Regions::start("1h", 1, "");
+    write(&regions.east, "shop-users", 0..5, "good");
+    regions.moment_with(5);
+    let status = format!("{GROUP}/_status");
+    let before = regions.west().must(200, "GET", &status, None)["tandem"]["delay"].clone();
+    assert_eq!(before["resynced"], json!([]), "{before}");
+
+    let settings = regions.west().must(200, "GET", "/shop-users/_settings", None);
+    let uuid = settings["shop-users"]["settings"]["index"]["uuid"].as_str().unwrap();
+    let node = &mut regions.west.nodes[0];
+    node.stop_in_order();
+    std::fs::remove_dir_all(node.data().join("indices").join(uuid).join("0")).unwrap();
+    node.restart();
+    let west = regions.west();
+    let command = json!({"allocate_empty_primary": {"index": "shop-users", "shard": 0, "node": west.name(), "accept_data_loss": true}});
+    west.must(200, "POST", "/_cluster/reroute", Some(&json!({"commands": [command]})));
+    eventually(LIMIT, "the shard is copied again", || count(west, "shop-users") == Some(5));
+    regions.wait_until_active(&["shop-orders", "shop-users"]);
+
+    let look = || answer(west, "GET", &status, None)["tandem"]["delay"].clone();
+    let after = eventually_seen(LIMIT, "the status names the copied index", look, |delay| delay["resynced"] == json!(["shop-users"]));
+    let dry_run = format!("{GROUP}/_promote?dry_run=true");
+    west.must(400, "POST", &dry_run, Some(&json!({"moment": before["earliest"]["moment"]})));
+    west.must(200, "POST", &dry_run, Some(&json!({"moment": after["earliest"]["moment"]})));
 }

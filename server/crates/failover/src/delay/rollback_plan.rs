@@ -4,7 +4,7 @@
 //! plan is then a pure function. The promotion checks again that no release has gone past the planned point.
 
 use super::coverage::{self, Contact, label};
-use super::status::{Primaries, primaries};
+use super::status::{Primaries, is_resynced_since, last_applied, primaries};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -287,7 +287,7 @@ impl<'a> Planner<'a> {
     fn cut_points_at(&self, member: Member<'a>, moment: &Moment) -> Result<CutPoints> {
         let Member { index, entry } = member;
         let refuse = |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at moment [{}]: {why}", index.name, moment.id));
-        if self.state.delays.journals.get(&index.uuid).is_some_and(|journal| journal.first_moment > moment.id) {
+        if is_resynced_since(self.state, index, moment) {
             return Err(refuse("it has had a delta resync since"));
         }
         let now = self.group.moments.newest().and_then(|newest| newest.indices.get(&entry.leader_uuid));
@@ -349,8 +349,7 @@ impl<'a> Planner<'a> {
     /// Returns `cut_at` if the shard can be truncated there, or else the reason why not.
     fn checked(&self, index: &IndexMetadata, shard: u32, cut_at: SeqNo) -> Result<SeqNo, String> {
         let stats = self.stats(index, shard).map_err(|error| error.to_string())?;
-        let ceiling = self.state.ceiling(index, shard).ok_or_else(|| format!("shard [{shard}] waits for a delta resync"))?;
-        let applied = ceiling.0.max(stats.global_checkpoint);
+        let applied = last_applied(self.state, index, shard, stats).ok_or_else(|| format!("shard [{shard}] waits for a delta resync"))?;
         if cut_at.0 < applied {
             return Err(format!("shard [{shard}] has applied or was copied with the operations up to [{applied}]"));
         }
