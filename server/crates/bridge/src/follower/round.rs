@@ -181,6 +181,10 @@ impl Rounds {
     }
 
     fn note_poll(&mut self, poll: &Poll, primary: &Primary) -> Result<()> {
+        // A copy that is closing reports no commit, which says nothing about its history.
+        if poll.history.is_empty() && !self.history.is_empty() {
+            return Err(self.lose_primary());
+        }
         let mut has_other_history = poll.history != self.history;
         planted!(HistoryNotChecked, has_other_history = false);
         if has_other_history {

@@ -110,6 +110,16 @@ fn an_idle_shard_needs_nothing_but_the_shared_poll() {
     assert_eq!(run.model.0.borrow().requests - before, 10);
 }
 
+#[test]
+fn a_poll_without_a_commit_is_no_evidence_of_a_restore() {
+    let mut run = Run::new(1);
+    run.while_busy().and_then(|()| run.catch_up()).unwrap();
+    run.model.0.borrow_mut().hides_commit = true;
+    assert_eq!(run.round(Occasion::Tick, Sweeping::Allowed).err().map(|error| error.to_string()), None, "the follower is paused");
+    run.model.0.borrow_mut().hides_commit = false;
+    run.catch_up().unwrap();
+}
+
 /// `SourceRewritten` is found by the test of the parser, `VersionCompared` by the process tests.
 #[test]
 #[cfg_attr(not(debug_assertions), ignore = "a release has no planted bugs")]

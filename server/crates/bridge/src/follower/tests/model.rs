@@ -33,6 +33,8 @@ pub(super) struct World {
     node: u64,
     term: u64,
     pub(super) history: u64,
+    /// Whether the statistics lack the commit, as those of a copy that is being deleted do.
+    pub(super) hides_commit: bool,
     pub(super) store: Documents,
     /// The first promise that the follower has broken.
     pub(super) broken: Option<String>,
@@ -194,7 +196,7 @@ fn buckets(numbers: impl Iterator<Item = i64>, interval: i64) -> Buckets {
 impl Leader for Model {
     async fn poll(&self) -> Result<Poll> {
         let world = self.request()?;
-        let (node, history) = (world.node.to_string(), world.history.to_string());
+        let (node, history) = (world.node.to_string(), if world.hides_commit { String::new() } else { world.history.to_string() });
         Ok(Poll { node, history, checkpoint: world.checkpoint, max_seq_no: world.max_seq_no(), documents: 0 })
     }
 
