@@ -130,7 +130,8 @@ scenarios:
       - {do: 'GET /_cat/nodes?format=json&h=ip,port', on: follower, status: 200, capture: {ip: 0.ip, port: 0.port}}
       - {do: PUT /_cluster/settings, body: {persistent: {cluster.remote.back.seeds: ['${ip}:${port}']}}, status: 200}
       - {do: 'PUT /_plugins/_replication/begin-follower/_start?wait_for_restore=true', on: follower, body: {leader_alias: upstream, leader_index: begin-leader}, status: 200}
-      - {do: PUT /_plugins/_replication/begin-leader/_start, body: {leader_alias: back, leader_index: begin-follower}, status: 400, error: {type: illegal_argument_exception, reason: Cannot Replicate a Replicated Index begin-follower}}
+      # The seed may be another node of the follower, which learns a little later that the shard has started.
+      - {do: PUT /_plugins/_replication/begin-leader/_start, body: {leader_alias: back, leader_index: begin-follower}, within_seconds: 10, status: 400, error: {type: illegal_argument_exception, reason: Cannot Replicate a Replicated Index begin-follower}}
       - {do: 'PUT /_plugins/_replication/begin-second/_start?wait_for_restore=true', body: {leader_alias: back, leader_index: begin-follower}, status: 200}
       - {do: PUT /begin-leader/_doc/1, body: {a: 1}, status: 201}
       - {do: GET /begin-second/_doc/1, within_seconds: 30, status: 200}
