@@ -114,6 +114,9 @@ async fn wait_until_fenced(
     mut state: Arc<ClusterState>,
     commands: &[RerouteCommand],
 ) -> Result<()> {
+    if commands.iter().all(|command| forced_shard(command).is_none()) {
+        return Ok(());
+    }
     let lost_at = |state: &ClusterState| -> Vec<Option<i64>> {
         commands.iter().filter_map(forced_shard).map(|forced| Some(primary_of(state, forced)?.unassigned.as_ref()?.at_millis)).collect()
     };
@@ -126,7 +129,8 @@ async fn wait_until_fenced(
             });
         }
         clock::sleep(fenced_in).await;
-        let before = std::mem::replace(&mut state, services.cluster.state());
+        // This node's own state may be too old to show that a primary has started.
+        let before = std::mem::replace(&mut state, services.cluster.read_index(context).await?);
         refuse_unfenced(&state, commands)?;
         if lost_at(&before) == lost_at(&state) {
             return Ok(());
