@@ -18,6 +18,8 @@ use tandem_state::{IndexMetadata, ReplicationEntry, RestLeader, resolve, setting
 
 /// How long a start waits for the first copy, if it is asked to.
 const COPY_LIMIT: Duration = Duration::from_secs(30);
+/// The wait before a leader that has named no history is asked again.
+const HISTORY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Creates a follower, and returns `false` if the wait for its first copy times out. An existing index is refused: it shares no history
 /// with a REST leader.
@@ -73,7 +75,13 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     Ok(StartReplication { own_history: state.feature_level >= feature_level::OWN_HISTORY, rest: Some(rest), ..start })
 }
 
+/// A copy that is closing names no history. Only a leader that names none for a while is taken to have none.
 async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {
+    let is_settled = |polled: &Result<Vec<String>>| !polled.as_ref().is_ok_and(|histories| histories.iter().any(String::is_empty));
+    poll_until(HISTORY_PAUSE, HISTORY_PAUSE, || poll_histories(connection, index), is_settled).await
+}
+
+async fn poll_histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {
     let stats = poller::poll_index(connection, &index.name).await?;
     let polls = (0..index.number_of_shards()).map(|number| stats.shard(&index.name, &index.uuid, number).map(|poll| poll.history));
     let inactive = format!("Primary shards in the Index[{}:{}] are not active", connection.alias(), index.name);
