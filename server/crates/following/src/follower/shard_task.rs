@@ -20,7 +20,7 @@ use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, PrimaryTerm, Result, SeqNo, Subject, log, planted};
+use tandem_common::{Action, Backoff, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SeqNo, Subject, log, planted};
 use tandem_indices::ShardKey;
 use tandem_shard::{IndexShard, LoggedOperation};
 use tandem_state::command::{Command, ReplaceMapping};
@@ -56,6 +56,8 @@ pub(crate) struct ShardTask {
     batch_bytes: AtomicU32,
     /// When the last attempt began.
     began: Instant,
+    /// The history of the local copy when the last attempt began.
+    history: Option<HistoryId>,
     /// When the present backoff ends. Urgent retries within it are not logged.
     quiet_until: Instant,
 }
@@ -67,7 +69,7 @@ impl ShardWork for ShardTask {
     }
 
     async fn attempt(&mut self, backoff: &mut Backoff) -> Result<ControlFlow<()>> {
-        self.began = clock::now();
+        (self.began, self.history) = (clock::now(), self.local_history());
         self.follow(backoff).await.map(ControlFlow::Break)
     }
 
@@ -111,7 +113,14 @@ impl ShardWork for ShardTask {
 
 impl ShardTask {
     pub(crate) fn new(services: CcrServices, index: String, number: u32, epoch: u64) -> Self {
-        Self { services, index, number, epoch, batch_bytes: AtomicU32::new(BATCH_BYTES), began: clock::now(), quiet_until: clock::now() }
+        let now = clock::now();
+        Self { services, index, number, epoch, batch_bytes: AtomicU32::new(BATCH_BYTES), began: now, history: None, quiet_until: now }
+    }
+
+    /// Returns the history of the local copy, if that is active.
+    fn local_history(&self) -> Option<HistoryId> {
+        let (shard, ..) = self.services.indices.active(&(self.entry()?.follower_uuid.clone(), self.number))?;
+        Some(shard.history().history)
     }
 
     /// Whether writes on the leader wait for this index, as far as this cluster knows.
@@ -132,7 +141,8 @@ impl ShardTask {
         let parted =
             matches!(error, Error::HistoryMismatch { .. } | Error::HistoryNotAvailable { .. } | Error::RetentionLeaseNotFound { .. });
         match self.entry().filter(|_| parted) {
-            Some(entry) if fork::follow(self, &entry).await? => Ok(()),
+            // The error is outdated if the copy has crossed a fork meanwhile, by a command whose answer an earlier attempt did not get.
+            Some(entry) if fork::follow(self, &entry).await? || self.local_history() != self.history => Ok(()),
             _ => Err(error),
         }
     }
