@@ -40,8 +40,7 @@ impl BranchPoint {
     /// The error of a failed shard.
     #[tandem_common::boxed]
     pub async fn pin(source: Arc<IndexShard>) -> Result<BranchPoint> {
-        let kept_from = Arc::new(SeqNo(source.inner.durable.load(Ordering::Acquire)).next());
-        source.inner.work.branch_points.lock().push(Arc::downgrade(&kept_from));
+        let kept_from = source.inner.keep_history_from(SeqNo(source.inner.durable.load(Ordering::Acquire)).next());
         source.flush().await?;
         let files = source.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
         let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;

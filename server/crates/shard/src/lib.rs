@@ -210,8 +210,8 @@ struct Work {
     times: Mutex<Times>,
     /// Shared by the write requests in flight; see [`IndexShard::write_permit`].
     permits: Arc<tokio::sync::RwLock<()>>,
-    /// The first operation that each [`BranchPoint`] needs.
-    branch_points: Mutex<Vec<Weak<SeqNo>>>,
+    /// The first operation that each [`BranchPoint`] or source of a delta resync needs.
+    kept_history: Mutex<Vec<Weak<SeqNo>>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -246,7 +246,7 @@ impl Work {
             flush_pause: retry_pause::RetryPause::new(),
             times: Mutex::new(Times { written: now, searched: None, refreshed: now, refresh_cost: Duration::ZERO, synced: now }),
             permits: Arc::default(),
-            branch_points: Mutex::default(),
+            kept_history: Mutex::default(),
         }
     }
 }

@@ -4,6 +4,7 @@ use super::guard::{self, FILE_CHUNK, Need, VALIDATE};
 use super::pins::{Holder, PinLimits, Pins};
 use super::{HistoryServices, elsewhere, pinned_for, shard_key, shard_of};
 use crate::ShardKey;
+use crate::recovery::peer;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
@@ -92,9 +93,15 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
     let holder = Holder { id: (shard_key(request.shard.as_ref()), request.lease_id.clone()), keeps_alive: request.keeps_alive };
     pinned.make_room(&holder)?;
     let lineage = read_lineage(&request.lineage)?;
-    // Discard the lease of an earlier attempt: the target has not reached that state, and may recover differently this time.
-    if shard.leases().iter().any(|lease| lease.id == request.lease_id) {
-        shard.remove_lease(&request.lease_id).await?;
+    let is_replica = peer::copy_of(&request.lease_id).is_some();
+    match shard.leases().into_iter().find(|lease| lease.id == request.lease_id) {
+        // The replicas have this history too, so a follower that copies the translog finds it after a failed attempt or a failover.
+        Some(lease) if request.whole_log && !is_replica && lease.retaining_seq_no <= shard.history().global_checkpoint => {
+            shard.renew_lease(&lease.id, lease.retaining_seq_no, &request.lease_source).await?;
+        }
+        // The lease of an earlier attempt: the target has not reached that state, and may recover differently this time.
+        Some(lease) => shard.remove_lease(&lease.id).await?,
+        None => {}
     }
     let source = shard
         .begin_delta(DeltaRequest {
@@ -103,6 +110,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
             lease: request.lease_id,
             lease_source: request.lease_source,
             whole_log: request.whole_log,
+            is_replica,
         })
         .await?;
     let (begin, stats) = (source.begin(), shard.stats());

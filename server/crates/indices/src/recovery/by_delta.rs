@@ -40,7 +40,7 @@ pub(super) async fn resync(
         false => own.truncate_above(own.history().global_checkpoint).await?,
     }
     let request = own.request_delta(&lease_id(replica.allocation_id), LEASE_SOURCE).await?;
-    let request = DeltaRequest { whole_log: true, ..request };
+    let request = DeltaRequest { whole_log: true, is_replica: true, ..request };
     let pinned = RemoteDelta::begin(calls, shard.clone(), request, replica.progress).await?;
     let prepared = pinned.kept_alive(Box::pin(prepare(cluster, replica, (calls, shard), own, &pinned))).await;
     pinned.end().await;

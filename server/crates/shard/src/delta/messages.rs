@@ -20,8 +20,11 @@ pub struct DeltaRequest {
     pub lease: String,
     /// The `source` label of that lease.
     pub lease_source: String,
-    /// Whether the lease covers all retained history, because the target will copy the translog too.
+    /// Whether the source keeps all its retained history, because the target will copy the translog too.
     pub whole_log: bool,
+    /// Whether the target is a copy of the source's shard. Only its lease may reach further back than the replicas' history: each copy
+    /// trims on its own, and a replica that lacks the history of a follower's lease is failed.
+    pub is_replica: bool,
 }
 
 /// The source's response to a [`DeltaRequest`]. It describes the state that the source has pinned.

@@ -17,6 +17,8 @@ pub struct DeltaSource {
     live: SeqNoSet,
     above: Vec<(SeqNo, DocAddress)>,
     tombstones: Vec<Tombstone>,
+    /// Keeps the history that the target will copy, and that its lease does not cover.
+    _kept_from: Option<Arc<SeqNo>>,
 }
 
 fn failed(error: impl std::fmt::Display) -> Error {
@@ -99,7 +101,7 @@ impl DeltaSource {
 
 impl Inner {
     /// Pins the current state of this copy for a target. Blocking.
-    fn pin(&self, request: &DeltaRequest) -> Result<DeltaSource> {
+    fn pin(&self, request: &DeltaRequest, kept_from: Option<Arc<SeqNo>>) -> Result<DeltaSource> {
         // Load the searcher before reading the version map, so that any write in between is above the searcher's checkpoint.
         let searcher = ShardSearcher::clone(&self.searcher.load());
         let checkpoint = searcher.checkpoint;
@@ -138,7 +140,7 @@ impl Inner {
             live_shared: live.len(),
             live_above: above.len() as u64,
         };
-        Ok(DeltaSource { begin, searcher, live, above, tombstones })
+        Ok(DeltaSource { begin, searcher, live, above, tombstones, _kept_from: kept_from })
     }
 }
 
@@ -151,16 +153,18 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn begin_delta(&self, request: DeltaRequest) -> Result<Arc<DeltaSource>> {
         let inner = self.inner.clone();
-        self.refresh().await?;
-        // Take the lease first, so that it covers the state that is pinned next. An existing lease with this name advances to the pin.
         let (lease, whole_log) = (request.lease.clone(), request.whole_log);
-        let from = if whole_log { self.history().lowest_retained } else { inner.searcher.load().checkpoint.next() };
+        let kept_from = (whole_log && !request.is_replica).then(|| inner.keep_history_from(self.history().lowest_retained));
+        self.refresh().await?;
+        // Take the lease first, so that it covers the state that is pinned next. An existing lease with this name advances to the pin,
+        // unless the target copies the translog.
+        let from = if whole_log && request.is_replica { self.history().lowest_retained } else { inner.searcher.load().checkpoint.next() };
         match self.add_lease(&lease, from, &request.lease_source).await {
             Err(Error::RetentionLeaseAlreadyExists { .. }) => {}
             other => drop(other?),
         }
         let source = request.lease_source.clone();
-        let pinned = blocking::run_stoppable(Lane::Stores, move || inner.pin(&request)).await?;
+        let pinned = blocking::run_stoppable(Lane::Stores, move || inner.pin(&request, kept_from)).await?;
         if !whole_log {
             self.renew_lease(&lease, pinned.begin.checkpoint.next(), &source).await?;
         }

@@ -378,7 +378,7 @@ impl IndexShard {
         let max_seq_no = self.inner.settle().await?;
         let lineage = self.inner.log.lineage();
         let (lease, lease_source) = (lease.to_owned(), lease_source.to_owned());
-        Ok(super::DeltaRequest { lineage, max_seq_no, lease, lease_source, whole_log: false })
+        Ok(super::DeltaRequest { lineage, max_seq_no, lease, lease_source, whole_log: false, is_replica: false })
     }
 
     /// Builds the next generation of the store from this copy's documents and the source's. Searches continue on the current generation.

@@ -232,7 +232,7 @@ async fn a_resync_with_the_whole_translog_keeps_the_history_and_leases_of_follow
     let history = primary.history();
     assert!(history.lowest_retained > away_since.next(), "operations are not enough");
 
-    let request = DeltaRequest { whole_log: true, ..copy.request_delta("copy", "peer recovery").await.unwrap() };
+    let request = DeltaRequest { whole_log: true, is_replica: true, ..copy.request_delta("copy", "peer recovery").await.unwrap() };
     let pinned = primary.begin_delta(request).await.unwrap();
     let retaining: Vec<SeqNo> = primary.leases().iter().map(|lease| lease.retaining_seq_no).collect();
     assert_eq!(retaining, [history.lowest_retained, history.lowest_retained]);
@@ -256,6 +256,26 @@ async fn a_resync_with_the_whole_translog_keeps_the_history_and_leases_of_follow
     copy.close().await.unwrap();
     drop(copy);
     check(&*there.try_reopen().await.unwrap()).await;
+}
+
+#[tokio::test]
+async fn the_translog_that_a_follower_copies_is_kept_without_a_lease_that_replicas_would_have_to_serve() {
+    let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
+    let (leader, follower) = pair(&here, &there, 400).await;
+    leader.all((0..10).map(|id| write(id, 3)).collect()).await;
+    let lowest = leader.history().lowest_retained;
+    assert!(lowest <= leader.history().max_seq_no);
+
+    let request = DeltaRequest { whole_log: true, ..follower.request_delta("follower", "ccr").await.unwrap() };
+    let pinned = leader.begin_delta(request).await.unwrap();
+    let retaining: Vec<SeqNo> = leader.leases().iter().map(|lease| lease.retaining_seq_no).collect();
+    assert_eq!(retaining, [pinned.begin().checkpoint.next()]);
+    leader.flush().await.unwrap();
+    assert_eq!(leader.history().lowest_retained, lowest);
+    drop(pinned);
+    leader.one(write(0, 4)).await.unwrap();
+    leader.flush().await.unwrap();
+    assert!(leader.history().lowest_retained > lowest);
 }
 
 #[tokio::test]

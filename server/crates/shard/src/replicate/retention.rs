@@ -2,6 +2,7 @@
 //! by leases has a size limit, so that a lost follower cannot fill its leader's disk.
 
 use crate::Inner;
+use std::sync::Arc;
 use tandem_common::env::clock;
 use tandem_common::env::fs::{self, DiskSpace};
 use tandem_common::settings::catalogue::RETENTION_MAX_BYTES;
@@ -27,6 +28,13 @@ fn bytes_max(kept: u64, setting: u64, disk: Option<DiskSpace>) -> (u64, &'static
 }
 
 impl Inner {
+    /// Keeps the operations from `first` on until the result is dropped. Unlike a retention lease, this binds no other copy.
+    pub(crate) fn keep_history_from(&self, first: SeqNo) -> Arc<SeqNo> {
+        let first = Arc::new(first);
+        self.work.kept_history.lock().push(Arc::downgrade(&first));
+        first
+    }
+
     /// Deletes translog files that are not needed by the durable index, a lease, a retry, the tombstone window or a recovering copy. The
     /// code that tracks a recovering copy removes it if it stops responding. On a primary, also revokes the lowest leases while they retain
     /// too much.
@@ -39,8 +47,8 @@ impl Inner {
             sequencer.operation_ids.expire(self.global(), now);
             sequencer.operation_ids.lowest()
         };
-        let branched = {
-            let mut points = self.work.branch_points.lock();
+        let pinned = {
+            let mut points = self.work.kept_history.lock();
             points.retain(|point| point.strong_count() > 0);
             points.iter().filter_map(|point| point.upgrade()).map(|first| *first).min()
         };
@@ -55,7 +63,7 @@ impl Inner {
                 }
             }
             let joining = self.tracker.lock().lowest_needed();
-            let unleased = retried.into_iter().chain(joining).chain(branched).fold(durable.next(), SeqNo::min);
+            let unleased = retried.into_iter().chain(joining).chain(pinned).fold(durable.next(), SeqNo::min);
             let kept_by = |lowest: Option<SeqNo>| match lowest.filter(|lowest| *lowest < unleased) {
                 Some(lowest) => {
                     let without = self.log.bytes_kept(unleased, durable, settings.gc_deletes, now);
