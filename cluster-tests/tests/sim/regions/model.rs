@@ -65,6 +65,17 @@ fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
     assert!(sum.promotions >= sum.runs && sum.acknowledged >= sum.runs * 3, "the runs prove nothing: {sum}");
 }
 
+/// The clone makes followers of its own for the indices that it lacks. In about half of the seeds the leader comes to wait for those.
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_follower_that_is_kept_becomes_an_heir_after_its_clone_has_copied_an_index() {
+    let plan = json!({"nodes": 1, "south": false, "faults": ["FollowerCloned"], "changes": ["Create"]}).to_string();
+    for seed in 1..=6 {
+        let child = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan)]);
+        assert!(child.wrong.is_empty(), "{}", told(&child));
+    }
+}
+
 /// Plants the bug in every node, until a seed shows a difference that it does not show without the bug.
 fn is_found(bug: &str, changes: &Value) {
     is_found_under(bug, "LeaderKilled", changes);

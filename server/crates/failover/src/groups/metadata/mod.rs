@@ -5,6 +5,7 @@
 //! metadata that the leader had, in the leader's order, except that an index stays until what replaces it is copied (`replacements`).
 //! The next poll confirms the version.
 
+mod awaited;
 mod compare;
 mod plan;
 mod prefixes;

@@ -145,9 +145,7 @@ impl Plan {
         };
         let is_new = !matches!(step, TakeStep::Update(_));
         if let Some(awaited) = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str()) {
-            let role = roles::leader_role(group.rule.roles.as_ref());
-            let index = wire::ShardRef { index: listed.name.clone(), index_uuid: listed.uuid.to_string(), shard: 0, role };
-            self.given_up.push((index, awaited.clone()));
+            self.given_up.push((listed.shard_ref(group), awaited.clone()));
         }
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
         self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });

@@ -1,6 +1,7 @@
 //! The task that takes the metadata of a followed group. It runs on the cluster manager, and belongs to one epoch of its group.
 
 use super::super::{moment_task, submit};
+use super::awaited::give_up_absent;
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
 use crate::{standby, synchronous};
@@ -114,6 +115,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     if (group.epoch, group.metadata_serial) != (before.epoch, before.metadata_serial) || known(&state, group) != known(asked, before) {
         return Ok(Cursor::default());
     }
+    let is_wait_left = give_up_absent(services, &context, group, there).await?;
     let mut plan = plan(services, &context, (&state, group), there, false).await?;
     planted!(AliasesOneByOne, {
         if !plan.command.is_empty_for(&state, group) {
@@ -137,7 +139,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     let is_unfollowed =
         |leader: &&String| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
     let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
-    Ok(Cursor { seen: there.fingerprint, taken_version: there.version, unfollowed, is_deferred: plan.standby.is_deferred })
+    Ok(Cursor { seen: there.fingerprint, taken_version: there.version, unfollowed, is_deferred: is_wait_left || plan.standby.is_deferred })
 }
 
 /// The planted bug `AliasesOneByOne`.

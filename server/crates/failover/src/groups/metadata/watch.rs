@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{IndexUuid, Result};
 use tandem_following::{CcrServices, leader, lineage, roles};
+use tandem_proto::history::ShardRef;
 use tandem_proto::region as wire;
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
@@ -26,7 +27,7 @@ pub(super) struct Cursor {
     pub(super) taken_version: u64,
     /// Its indices that were not taken, or whose aliases wait until they have caught up, by their names on the leader.
     pub(super) unfollowed: Vec<String>,
-    /// Whether a definition of it is left for later.
+    /// Whether a definition of it, or the end of a wait for an absent index, is left for later.
     pub(super) is_deferred: bool,
 }
 
@@ -54,6 +55,14 @@ pub(super) struct LeaderIndex {
     pub(super) policy: String,
     pub(super) leader_cluster: String,
     pub(super) awaited: Option<String>,
+}
+
+impl LeaderIndex {
+    /// Names this index in a call to the leader of `group`.
+    pub(super) fn shard_ref(&self, group: &Group) -> ShardRef {
+        let role = roles::leader_role(group.rule.roles.as_ref());
+        ShardRef { index: self.name.clone(), index_uuid: self.uuid.to_string(), shard: 0, role }
+    }
 }
 
 /// Returns the digest of the metadata that each follower has, by leader index; zero if it needs the metadata whatever that is. Pure.
