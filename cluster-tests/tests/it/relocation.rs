@@ -145,6 +145,46 @@ fn a_started_copy_that_is_cancelled_starts_again() {
     assert_eq!(client.must(200, "GET", "/c/_count", None)["count"], 3);
 }
 
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_member_that_wakes_up_acknowledges_no_write_on_a_primary_that_was_replaced() {
+    let cluster = TestCluster::start(NODE, "replaced", 3);
+    let manager = cluster.manager();
+    let [client, old, new] = [0, 1, 2].map(|offset| &cluster.nodes[(manager + offset) % 3]);
+    let patient = json!({"cluster.fault_detection.follower_check.timeout": "60s", "cluster.routing.rebalance.enable": "none"});
+    client.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": patient})));
+    let settings = json!({"number_of_shards": 4, "number_of_replicas": 0, "index.routing.allocation.require._name": old.name()});
+    client.must(200, "PUT", "/w", Some(&json!({"settings": settings})));
+    cluster.wait_for_green();
+    client.must(200, "PUT", "/w/_settings", Some(&json!({"index.routing.allocation.require._name": null})));
+
+    old.pause();
+    let cancel = |shard: u32| json!({"cancel": {"index": "w", "shard": shard, "node": old.name(), "allow_primary": true}});
+    let force =
+        |shard: u32| json!({"allocate_empty_primary": {"index": "w", "shard": shard, "node": new.name(), "accept_data_loss": true}});
+    for commands in [(0..4).map(cancel).collect::<Vec<_>>(), (0..4).flat_map(|shard| [cancel(shard), force(shard)]).collect()] {
+        client.must(200, "POST", "/_cluster/reroute", Some(&json!({"commands": commands})));
+    }
+    let health = client.must(200, "GET", "/_cluster/health/w?wait_for_status=green", None);
+    assert_eq!(health["number_of_nodes"], 3, "the new timeout holds for a node that was being watched");
+
+    let acknowledged: Vec<String> = std::thread::scope(|scope| {
+        let write = |id: u32| {
+            let (path, writer) = (format!("/w/_doc/{id}"), old.client());
+            scope.spawn(move || writer.json("PUT", &path, Some(&json!({}))).is_ok_and(|(status, _)| status == 201).then_some(path))
+        };
+        let writers: Vec<_> = (0..32).map(write).collect();
+        // Nothing shows that a request is in the queue of a stopped process. One that comes later only tests less.
+        std::thread::sleep(Duration::from_millis(500));
+        old.resume();
+        writers.into_iter().filter_map(|writer| writer.join().unwrap()).collect()
+    });
+    assert!(!acknowledged.is_empty());
+    for path in acknowledged {
+        client.must(200, "GET", &path, None);
+    }
+}
+
 /// Whether a node's `indices` folder holds a copy of a shard.
 fn has_shard_data(indices: &std::path::Path) -> bool {
     let Ok(folders) = fs::read_dir(indices) else { return false };

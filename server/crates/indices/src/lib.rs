@@ -177,9 +177,24 @@ impl IndicesService {
     /// [`Error::ShardNotReady`] if the primary is on another node or not yet active.
     pub fn active_primary(&self, key: &ShardKey) -> Result<(Arc<IndexShard>, PrimaryTerm)> {
         match self.active(key) {
-            Some((shard, role, primary_term)) if role.is_primary() => Ok((shard, primary_term)),
+            Some((shard, role, primary_term)) if role.is_primary() && !self.is_replaced(key, &shard, primary_term) => {
+                Ok((shard, primary_term))
+            }
             _ => Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard is not active on this node", key.0, key.1) }),
         }
+    }
+
+    /// Whether the cluster state has another copy than `shard` as the primary, in a later term than `primary_term`.
+    ///
+    /// A node lease only promises that the local cluster state has such a change. The copy learns of it later, when it is reconciled.
+    pub fn is_replaced(&self, key: &ShardKey, shard: &Arc<IndexShard>, primary_term: PrimaryTerm) -> bool {
+        let state = self.cluster.state();
+        let metadata = state.index_by_uuid(&key.0).and_then(|index| index.shards.get(key.1 as usize));
+        if metadata.is_none_or(|metadata| metadata.primary_term <= primary_term) {
+            return false;
+        }
+        let named = state.primary(&key.0, key.1).and_then(|copy| self.copy(key, copy.allocation_id.as_ref()?));
+        named.is_none_or(|(named, _)| !Arc::ptr_eq(&named, shard))
     }
 
     /// Lets the global checkpoints of those of `keys` that are primaries with `async` durability cover every acknowledged write, now and

@@ -21,7 +21,7 @@ use tandem_cluster::ClusterService;
 use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
-use tandem_common::{Context, Error, Result, SeqNo, blocking, log, planted, units};
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, blocking, log, planted, units};
 use tandem_index::stored_document::GetResult;
 use tandem_mapping::FieldType;
 use tandem_query::SourceFilter;
@@ -110,6 +110,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     let mut writer = Writer {
         services,
         context,
+        primary_term: shard.primary_term().unwrap_or(PrimaryTerm(0)),
         shard,
         index: bulk.index,
         number: bulk.shard,
@@ -199,6 +200,8 @@ struct Writer<'a> {
     services: &'a Services,
     context: &'a Context,
     shard: Arc<IndexShard>,
+    /// The term of `shard` when the write was admitted; zero if it had ceased to be the primary.
+    primary_term: PrimaryTerm,
     index: Arc<IndexMetadata>,
     number: u32,
     copies: u32,
@@ -444,6 +447,9 @@ impl Writer<'_> {
 
     fn may_acknowledge(&self) -> Result<()> {
         self.services.cluster.check_lease()?;
+        if self.services.indices.is_replaced(&(self.index.uuid.clone(), self.number), &self.shard, self.primary_term) {
+            return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard was replaced", self.index.name, self.number) });
+        }
         enough_in_sync(&self.shard, &self.index, self.number)
     }
 

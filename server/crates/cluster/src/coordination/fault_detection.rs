@@ -59,7 +59,7 @@ impl Check {
 /// Waits until the process at `address` has failed, and returns the reason.
 async fn await_failure(service: &ClusterService, address: &str, check: Check, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
     loop {
-        let CheckSettings { interval: silence, timeout: limit, retries: times } = check.settings(service);
+        let CheckSettings { interval: silence, timeout: limit, .. } = check.settings(service);
         // A suspended process keeps its connections open but does not respond.
         let watching = clock::timeout(silence, service.peers.watch(address)).await;
         let reason = match watching {
@@ -79,7 +79,8 @@ async fn await_failure(service: &ClusterService, address: &str, check: Check, is
             }
             Some(Err(_)) => "disconnected",
         };
-        // Only the connection may have failed, so the node is probed.
+        // Only the connection may have failed, so the node is probed. The settings may have changed while it was watched.
+        let CheckSettings { timeout: limit, retries: times, .. } = check.settings(service);
         let mut answered = false;
         for attempt in 0..times {
             if attempt > 0 {
