@@ -222,6 +222,9 @@ fn a_stale_copy_becomes_the_primary_only_by_hand() {
     let by_hand = |accept: bool, name: &str| json!({"commands": [{"allocate_stale_primary": {"index": "s", "shard": 0, "node": name, "accept_data_loss": accept}}]});
     let name = cluster.nodes[stale].name().to_owned();
     cluster.nodes[2].must(400, "POST", "/_cluster/reroute", Some(&by_hand(false, &name)));
+    // What an unfinished recovery leaves.
+    let uuid = &cluster.nodes[2].must(200, "GET", "/s/_settings", None)["s"]["settings"]["index"]["uuid"];
+    fs::create_dir_all(cluster.nodes[2].data().join("indices").join(uuid.as_str().unwrap()).join("0/index")).unwrap();
     for empty in [third, cluster.nodes[2].seed()] {
         let nothing = cluster.nodes[2].must(400, "POST", "/_cluster/reroute", Some(&by_hand(true, &empty)));
         assert_eq!(nothing["error"]["reason"], format!("No data for shard [0] of index [s] found on node [{empty}]"));

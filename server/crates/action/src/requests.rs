@@ -16,7 +16,6 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_cluster::service::PendingChange;
 use tandem_common::context::DEFAULT_TIMEOUT;
-use tandem_common::env::fs;
 use tandem_common::{Context, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};
 use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_indices::{Role, ShardKey};
@@ -73,10 +72,10 @@ crate::requests! {
     GetRecoveries(uuids: Vec<IndexUuid>) -> Vec<(ShardKey, RecoveryCounters)>, "Recoveries" => "Recoveries" {
         Ok(services.indices.recoveries(&uuids))
     }
-    /// Whether the node has a directory for this shard.
+    /// Whether the node has a store of this shard.
     HasStore(uuid: IndexUuid, shard: u32) -> bool, "HasStore" => "Flag" {
         let folder = services.indices.shard_folder(&(uuid, shard));
-        blocking::run(move || Ok(fs::exists(&folder))).await
+        blocking::run(move || tandem_shard::has_store(&folder)).await
     }
     /// The cluster state changes queued on the node, in their order.
     GetPendingChanges -> Vec<PendingChange>, "PendingChanges" => "PendingChanges" { Ok(services.cluster.pending_changes()) }

@@ -63,6 +63,14 @@ pub fn stored_segments(path: &Path) -> Result<u64> {
     Ok(segments_of(&checked_file::unseal(&file, &sealed)?)?.len() as u64)
 }
 
+/// Whether the folder at `path` has a store that could be opened, and not just the files of an unfinished recovery. Blocking.
+///
+/// # Errors
+/// The file that names the generation is corrupt or unreadable.
+pub fn has_store(path: &Path) -> Result<bool> {
+    Ok(Translog::exists(&log_folder(&generation::store(path, generation::present(path)?))))
+}
+
 /// The parts of an opened store, from which a shard is assembled.
 pub(crate) struct OpenedStore {
     store: PathBuf,
