@@ -29,6 +29,29 @@ fn await_next_change(east: &TestNode, west: &TestNode) {
 }
 
 #[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn force_resume_retires_a_follower_whose_leader_has_lost_a_shard() {
+    let [mut east, west] = following();
+    let uuid = get(&east, "/shop-old/_settings")["shop-old"]["settings"]["index"]["uuid"].as_str().unwrap().to_owned();
+    east.terminate();
+    std::fs::remove_dir_all(east.data().join("indices").join(uuid).join("0")).unwrap();
+    east.restart();
+    let force = json!({"allocate_empty_primary": {"index": "shop-old", "shard": 0, "node": east.name(), "accept_data_loss": true}});
+    let reroute = json!({"commands": [force]});
+    becomes(true, || east.client().json("POST", "/_cluster/reroute", Some(&reroute)).is_ok_and(|(status, _)| status == 200));
+    write(&east, "shop-old", "2");
+    becomes(true, || get(&west, &format!("{CCR}/shop-old/_status"))["status"] == "PAUSED");
+
+    west.must(200, "POST", &format!("{GROUP}/_resume"), Some(&json!({"force_resume": true})));
+    becomes(true, || has(&west, "old", "2"));
+    assert!(!has(&west, "old", "1"));
+    assert_eq!(retired_names(&west), ["shop-old"]);
+    let id = get(&west, &format!("{CCR}/_retired"))["retired"][0]["id"].as_str().unwrap().to_owned();
+    west.must(200, "POST", &format!("{CCR}/_retired/{id}/_restore"), Some(&json!({"index": "saved"})));
+    becomes(true, || has(&west, "saved", "1"));
+}
+
+#[test]
 fn a_retired_index_is_in_no_name_or_pattern_and_is_listed_with_its_size() {
     let [east, mut west] = following();
     put_stream_template(&east);

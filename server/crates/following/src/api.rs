@@ -84,6 +84,7 @@ pub fn new_follower(
         overrides: request.settings.clone(),
         index,
         replaces: None,
+        replaced_op_term: None,
         rule: request.rule.clone(),
     }
 }
@@ -287,7 +288,7 @@ pub async fn pause(cluster: &ClusterService, context: &Context, index: &str, rea
 
 /// Resumes replication by replaying operations. An expired retention lease is reacquired if the leader still has the operations. Otherwise
 /// `force` starts a delta resync, during which the shards serve searches. If no history is shared with the leader, `force` bootstraps a new
-/// index that replaces the old one under the same name.
+/// index that replaces the old one under the same name. From feature level 11 on, the old one can be restored.
 ///
 /// # Errors
 /// As [`plan_resume`].
@@ -353,7 +354,8 @@ pub async fn rebootstrap_command(
     };
     let command = services.source_of(entry).bootstrap_command(services, &Context::background(context.action), &request).await?;
     services.failover.give_up_copy(services, context, index).await?;
-    Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), ..command })
+    let replaced_op_term = retired::op_terms(services, context, vec![entry.follower_uuid.clone()]).await.into_values().next();
+    Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), replaced_op_term, ..command })
 }
 
 /// Replaces the settings that override the leader's. Dynamic ones take effect at once, and the others while replication runs.

@@ -1,10 +1,12 @@
 //! The durable steps of cross-cluster replication, each fenced by the entry's epoch.
 
 use super::delete_index::DeleteIndex;
+use super::retired::{delete_with_leader, retire};
 use super::shards::random_term_in_next_block;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::groups::Group;
 use crate::lineage::Contact;
+use crate::retired::RetiredReason;
 use crate::{AliasMetadata, ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -36,6 +38,9 @@ pub struct StartReplication {
     /// A paused follower to delete and recreate in the same step, because the operations that it lacks are no longer available.
     #[serde(default)]
     pub replaces: Option<IndexUuid>,
+    /// The highest op term of the replaced follower, which is then kept, retired or as deleted. Set only from level 11 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_op_term: Option<PrimaryTerm>,
     /// The key of the auto-follow rule behind this command. The command fails if the rule has been deleted.
     #[serde(default)]
     pub rule: Option<String>,
@@ -166,9 +171,15 @@ impl StartReplication {
         if entry.follower_uuid != *old || entry.state == ReplicationState::Running {
             return Err(stale(&self.follower_index));
         }
-        let epoch = entry.epoch + 1;
+        let (epoch, has_same_leader) = (entry.epoch + 1, entry.leader_uuid == self.leader_uuid && self.rest.is_none());
+        let group = state.group_of_follower(&self.follower_index).map_or("", |group| group.name.as_str());
         let mut changed = state.clone();
-        DeleteIndex { uuids: vec![old.clone()] }.apply(&mut changed)?;
+        match self.replaced_op_term {
+            // Nobody has deleted anything: the leader has lost a shard, and this may be its last copy.
+            Some(op_term) if has_same_leader => retire(&mut changed, facts, (old, op_term), group, RetiredReason::OtherHistory)?,
+            Some(op_term) => delete_with_leader(&mut changed, facts, (old, op_term), group)?,
+            None => DeleteIndex { uuids: vec![old.clone()] }.apply(&mut changed)?,
+        }
         self.create_index(&mut changed, facts)?;
         let contact = Contact::at(state, self.leader_position.as_ref());
         changed.replications.insert(self.follower_index.clone(), Arc::new(self.entry(epoch, contact)));

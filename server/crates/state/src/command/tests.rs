@@ -122,6 +122,7 @@ pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: Ind
         overrides: Settings::new(),
         index,
         replaces: None,
+        replaced_op_term: None,
         rule: None,
         roles: None,
         leader_policy: None,
