@@ -1,5 +1,6 @@
-//! Retired indices: those that a group covers and its leader does not have. They are closed, renamed, and matched by no name or pattern,
-//! and they stay until somebody restores or purges them. [Deleted](crate::deleted) indices are stored in the same way.
+//! Retired indices: those that a group covers and its leader does not have, and followers whose leader has lost a shard. They are closed,
+//! renamed, and matched by no name or pattern, and they stay until somebody restores or purges them. [Deleted](crate::deleted) indices are
+//! stored in the same way.
 
 use super::{AliasMetadata, ClusterState, IndexMetadata};
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ pub(crate) const RETIRED_PREFIX: &str = ".retired-";
 pub struct Retired {
     /// The name that it had.
     pub index: String,
-    /// The group that retired it; empty for a deleted index that was in none.
+    /// The group that retired it; empty if it was in none.
     pub group: String,
     /// Why.
     pub reason: RetiredReason,

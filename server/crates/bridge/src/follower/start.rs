@@ -6,6 +6,7 @@ use super::progress::{ShardProgress, progress};
 use crate::{Connection, backing};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
 use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
 use tandem_following::api::{self, StartRequest};
@@ -75,10 +76,14 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     Ok(StartReplication { own_history: state.feature_level >= feature_level::OWN_HISTORY, rest: Some(rest), ..start })
 }
 
-/// A copy that is closing names no history. Only a leader that names none for a while is taken to have none.
+/// A copy that is closing names no history. Only a leader that names none twice is taken to have none.
 async fn histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {
-    let is_settled = |polled: &Result<Vec<String>>| !polled.as_ref().is_ok_and(|histories| histories.iter().any(String::is_empty));
-    poll_until(HISTORY_PAUSE, HISTORY_PAUSE, || poll_histories(connection, index), is_settled).await
+    let histories = poll_histories(connection, index).await?;
+    if !histories.iter().any(String::is_empty) {
+        return Ok(histories);
+    }
+    clock::sleep(HISTORY_PAUSE).await;
+    poll_histories(connection, index).await
 }
 
 async fn poll_histories(connection: &Connection, index: &IndexMetadata) -> Result<Vec<String>> {

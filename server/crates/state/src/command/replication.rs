@@ -3,6 +3,7 @@
 use super::delete_index::DeleteIndex;
 use super::retired::{delete_with_leader, retire};
 use super::shards::random_term_in_next_block;
+use super::streams::refuse_sources_in_use;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::groups::Group;
 use crate::lineage::Contact;
@@ -173,7 +174,10 @@ impl StartReplication {
         }
         let (epoch, has_same_leader) = (entry.epoch + 1, entry.leader_uuid == self.leader_uuid && self.rest.is_none());
         let group = state.group_of_follower(&self.follower_index).map_or("", |group| group.name.as_str());
+        state.check_delete_during_snapshots(std::slice::from_ref(old))?;
+        refuse_sources_in_use(state, std::slice::from_ref(old), "deleted")?;
         let mut changed = state.clone();
+        changed.pushes.remove(old);
         match self.replaced_op_term {
             // Nobody has deleted anything: the leader has lost a shard, and this may be its last copy.
             Some(op_term) if has_same_leader => retire(&mut changed, facts, (old, op_term), group, RetiredReason::OtherHistory)?,
