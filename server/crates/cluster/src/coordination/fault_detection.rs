@@ -20,6 +20,8 @@ use tokio_stream::StreamExt as _;
 /// How often a node sends a heartbeat.
 pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 const ASK_PAUSE: Duration = Duration::from_millis(30);
+/// A probe that fails sooner was refused, and has not met silence.
+const REFUSED_WITHIN: Duration = Duration::from_millis(500);
 /// The minimum wait between losing the cluster manager and standing for election, in milliseconds.
 const ELECT_PAUSE: u64 = 30;
 /// The random extra wait grows by this much per attempt, so that voters with slow disks do not preempt each other's elections forever.
@@ -86,7 +88,7 @@ async fn await_failure(service: &ClusterService, address: &str, check: Check, is
             if attempt > 0 {
                 clock::sleep(ASK_PAUSE).await;
             }
-            if let Some(node) = ask(service, address, limit).await {
+            if let Some(node) = probe(service, address, limit).await {
                 if !is_it(&node) {
                     return "another process has its address";
                 }
@@ -96,6 +98,18 @@ async fn await_failure(service: &ClusterService, address: &str, check: Check, is
         }
         if !answered {
             return reason;
+        }
+    }
+}
+
+/// As [`ask`], for the whole of `limit` unless it is refused. The transport gives a silent connection up after some seconds.
+async fn probe(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
+    let deadline = clock::now() + limit;
+    loop {
+        let began = clock::now();
+        let node = ask(service, address, deadline.saturating_duration_since(began)).await;
+        if node.is_some() || clock::now() < began + REFUSED_WITHIN || clock::now() >= deadline {
+            return node;
         }
     }
 }
