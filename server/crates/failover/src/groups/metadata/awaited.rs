@@ -1,34 +1,44 @@
 //! Ends the leader's wait for a follower index that this cluster does not have, although it follows that leader index.
 //!
-//! A clone of this cluster has made that follower index, or the cluster runs on disks from before it was made. Nothing else would end the
-//! wait, so writes would fail and this cluster would never be an heir.
+//! A clone of this cluster has made that follower index, or the cluster runs on disks from before it was made. Until the wait ends, writes
+//! fail and this cluster is no heir. But the index may have been promoted, and then the wait is what fences the leader. So only a cluster
+//! that the voters or a person have chosen ends it.
 
 use super::watch::{LeaderIndex, LeaderState};
 use crate::synchronous;
 use std::collections::BTreeSet;
+use tandem_common::env::clock;
 use tandem_common::{Context, IndexUuid, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
 
-/// Asks the leader to stop waiting for such indices. Returns whether that is left for later.
+/// For how long a person's choice of this cluster counts without voters. It says nothing about a copy that is started later.
+const KEPT_FOR_MILLIS: u64 = 60_000;
+
+/// Asks the leader to stop waiting for such indices. If this cluster is not chosen, returns the name of one of their leader indices instead.
 ///
 /// # Errors
 /// The leader does not agree, or this cluster has no cluster manager.
 #[tandem_common::boxed]
-pub(super) async fn give_up_absent(services: &CcrServices, context: &Context, group: &Group, there: &LeaderState) -> Result<bool> {
+pub(super) async fn give_up_absent(
+    services: &CcrServices,
+    context: &Context,
+    group: &Group,
+    there: &LeaderState,
+) -> Result<Option<String>> {
     if absent(&services.cluster.state(), group, there).is_empty() {
-        return Ok(false);
+        return Ok(None);
     }
     // A deposed cluster manager would not know the indices that its successor has made.
     let state = services.cluster.read_index(context).await?;
-    if !is_heard(&state, group) {
-        return Ok(true);
-    }
     for (listed, follower) in absent(&state, group, there) {
+        if !is_chosen(&state, group) {
+            return Ok(Some(listed.name.clone()));
+        }
         synchronous::give_up(services, &group.rule.leader_alias, listed.shard_ref(group), follower.to_owned()).await?;
     }
-    Ok(false)
+    Ok(None)
 }
 
 /// Returns the followed leader indices whose writes wait for an index that is not here, each with the UUID of that index.
@@ -40,8 +50,10 @@ fn absent<'a>(state: &ClusterState, group: &Group, there: &'a LeaderState) -> Ve
     listed.filter_map(|listed| Some((listed, listed.awaited.as_deref().filter(is_absent)?))).collect()
 }
 
-/// Whether the leader listens to this incarnation. One that it does not must leave it waiting for the other.
-fn is_heard(state: &ClusterState, group: &Group) -> bool {
-    let named = state.seat(&group.name).and_then(|seat| seat.record().incarnations.get(seat.me).map(|named| named.mark.id));
-    named.is_none_or(|id| id == state.incarnations.current().id)
+/// Whether the record of the lead names this incarnation, or, if it names none, a person has just kept this cluster.
+fn is_chosen(state: &ClusterState, group: &Group) -> bool {
+    match state.seat(&group.name).and_then(|seat| seat.record().incarnations.get(seat.me).map(|named| named.mark.id)) {
+        Some(id) => id == state.incarnations.current().id,
+        None => clock::wall_millis().abs_diff(state.incarnations.kept_millis) < KEPT_FOR_MILLIS,
+    }
 }

@@ -113,11 +113,17 @@ pub async fn answer_watch_group(
 /// Covers the version that a synchronous follower has to confirm, too: a change may be undone before the follower has seen it.
 fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadata>], prefixes: &[String]) -> u64 {
     let mut hasher = std::hash::DefaultHasher::new();
-    indices.iter().for_each(|index| state.metadata_digest(index).hash(&mut hasher));
+    indices.iter().for_each(|index| (state.metadata_digest(index), awaited(state, group, index)).hash(&mut hasher));
     prefixes.iter().for_each(|prefix| prefix.hash(&mut hasher));
     let own = state.groups.get(&group.name).filter(|own| own.peer.uuid == group.peer.uuid);
     own.and_then(|own| own.awaited_metadata()).map(|part| part.changed).hash(&mut hasher);
     hasher.finish().max(1)
+}
+
+/// Returns the UUID of the follower index that has every acknowledged write of `index`, and that further ones wait for.
+fn awaited<'a>(state: &'a ClusterState, group: &Group, index: &IndexMetadata) -> Option<&'a str> {
+    let part = state.synchronous.parts.get(&index.uuid)?.get(&group.peer.uuid)?;
+    (part.state == PartState::Complete).then_some(part.follower.index_uuid.as_str())
 }
 
 fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest, index: &IndexMetadata) -> Result<wire::GroupIndex> {
@@ -127,7 +133,6 @@ fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest,
         // A group takes its metadata as a whole, so the index cannot be left out.
         index.check_follower_level(request.feature_level)?;
     }
-    let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(&group.peer.uuid));
     let upstream = state.replications.get(&index.name).filter(|entry| entry.follows(index));
     Ok(wire::GroupIndex {
         uuid: index.uuid.to_string(),
@@ -136,6 +141,6 @@ fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest,
         metadata: if is_known { Bytes::new() } else { to_bytes(index)? },
         policy: state.lifecycle.managed.get(&index.uuid).map(|managed| managed.policy.id.clone()).unwrap_or_default(),
         leader_cluster: upstream.map(|entry| entry.leader_cluster.clone()).unwrap_or_default(),
-        awaited: part.filter(|part| part.state == PartState::Complete).map(|part| part.follower.index_uuid.clone()),
+        awaited: awaited(state, group, index).map(str::to_owned),
     })
 }

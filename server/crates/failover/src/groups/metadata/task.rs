@@ -82,8 +82,17 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
         }
     };
     match there {
-        Some(there) => *cursor = take(services, state, &group.name, &there).await?,
-        None if is_unsettled(group) || cursor.is_deferred => cursor.seen = 0,
+        Some(there) => {
+            let before = std::mem::replace(cursor, take(services, state, &group.name, &there).await?);
+            if let Some(leader_index) = cursor.awaits_other_copy.as_ref().filter(|_| before.awaits_other_copy.is_none()) {
+                log::warn!(
+                    group = group.name,
+                    leader_index,
+                    "the leader's writes wait for another copy of this cluster; stop that, and run `tandem replication keep` here"
+                );
+            }
+        }
+        None if is_unsettled(group) || cursor.is_deferred || cursor.awaits_other_copy.is_some() => cursor.seen = 0,
         None => {}
     }
     Ok(())
@@ -115,7 +124,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     if (group.epoch, group.metadata_serial) != (before.epoch, before.metadata_serial) || known(&state, group) != known(asked, before) {
         return Ok(Cursor::default());
     }
-    let is_wait_left = give_up_absent(services, &context, group, there).await?;
+    let awaits_other_copy = give_up_absent(services, &context, group, there).await?;
     let mut plan = plan(services, &context, (&state, group), there, false).await?;
     planted!(AliasesOneByOne, {
         if !plan.command.is_empty_for(&state, group) {
@@ -139,7 +148,13 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     let is_unfollowed =
         |leader: &&String| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
     let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
-    Ok(Cursor { seen: there.fingerprint, taken_version: there.version, unfollowed, is_deferred: is_wait_left || plan.standby.is_deferred })
+    Ok(Cursor {
+        seen: there.fingerprint,
+        taken_version: there.version,
+        unfollowed,
+        is_deferred: plan.standby.is_deferred,
+        awaits_other_copy,
+    })
 }
 
 /// The planted bug `AliasesOneByOne`.

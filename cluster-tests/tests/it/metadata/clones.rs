@@ -1,0 +1,44 @@
+//! A synchronous group without voters, whose follower has a clone.
+
+use super::*;
+use crate::groups::{clusters, create, definition, has, syncing};
+use tandem_cluster_tests::process::copy_folder;
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn writes_wait_for_a_stopped_clone_until_the_original_is_kept() {
+    let [east, mut west] = clusters(["east", "west"]);
+    let is_written = |id: &str| {
+        let answer = east.client().json("PUT", &format!("/shop-new/_doc/{id}?timeout=1s"), Some(&json!({})));
+        answer.is_ok_and(|(status, _)| status < 300)
+    };
+    put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
+    create(&east, "shop-old");
+    let mut group = definition(&east, &west);
+    group["synchronous"] = json!(true);
+    put(&west, GROUP, &group);
+    syncing(&west, 1);
+    west.terminate();
+    let mut clone = west.twin();
+    copy_folder(&west.data(), &clone.data());
+    west.restart();
+    create(&east, "shop-new");
+    becomes(true, || is_written("1") && has(&west, "shop-new", "1"));
+
+    // The clone makes a follower of its own for the new index, and takes the place of the original's.
+    west.pause();
+    clone.restart();
+    becomes(true, || is_written("2") && has(&clone, "shop-new", "2"));
+    let part = || get(&clone, "/_plugins/_replication/shop-new/_status")["tandem"]["synchronous"]["state"].clone();
+    becomes("complete", part);
+    becomes(true, || is_written("3"));
+    west.resume();
+    becomes(true, || has(&west, "shop-new", "3"));
+    clone.kill();
+
+    // The clone may have been promoted instead.
+    becomes(true, || west.log().contains("the leader's writes wait for another copy of this cluster"));
+    assert!(!is_written("4"));
+    west.must(200, "POST", "/_plugins/_replication/_votes/_keep", None);
+    becomes(true, || is_written("4") && has(&west, "shop-new", "4"));
+}
