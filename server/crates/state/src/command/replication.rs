@@ -178,6 +178,8 @@ impl StartReplication {
         refuse_sources_in_use(state, std::slice::from_ref(old), "deleted")?;
         let mut changed = state.clone();
         changed.pushes.remove(old);
+        // This shows whether the leader's cluster has started anew, and may have lost what the old follower has.
+        Arc::make_mut(entry_of(&mut changed, &self.follower_index)?).leader_position.clone_from(&self.leader_position);
         match self.replaced_op_term {
             // Nobody has deleted anything: the leader has lost a shard, and this may be its last copy.
             Some(op_term) if has_same_leader => retire(&mut changed, facts, (old, op_term), group, RetiredReason::OtherHistory)?,
