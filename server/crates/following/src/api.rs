@@ -312,7 +312,19 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
         Some(command) => Command::ResumeReplication(command),
         None => Command::StartReplication(Box::new(rebootstrap_command(services, context, entry_of(&state, index)?, index).await?)),
     };
-    services.cluster.submit(context, command).await.map(|_| ())
+    let after = services.cluster.submit(context, command).await?;
+    release_replaced(services, (&state, &after), index).await;
+    Ok(())
+}
+
+/// Releases the retention leases of a follower that a new copy of the same leader index has replaced between two states.
+#[tandem_common::boxed]
+pub async fn release_replaced(services: &CcrServices, (before, after): (&ClusterState, &ClusterState), index: &str) {
+    let Some((old, new)) = before.replications.get(index).zip(after.replications.get(index)) else { return };
+    let is_replaced = old.follower_uuid != new.follower_uuid && old.leader_uuid == new.leader_uuid && old.rest.is_none();
+    if let Some(follower) = before.index_by_uuid(&old.follower_uuid).filter(|_| is_replaced) {
+        release_leases(services, before, old, follower).await;
+    }
 }
 
 /// Plans the resume of a paused follower. Returns the command with the delta resyncs it needs, or `None` if it needs a new bootstrap.

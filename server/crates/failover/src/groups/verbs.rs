@@ -82,10 +82,13 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         command.rewound = Some(super::removals(services, context, removed).await);
     }
     // Discard existing copies only once it is certain that all members can resume.
-    for member in anew {
+    for member in &anew {
         command.replaced.push(api::rebootstrap_command(services, context, api::entry_of(&state, member)?, member).await?);
     }
-    submit(services, context, GroupCommand::Resume(command)).await?;
+    let after = submit(services, context, GroupCommand::Resume(command)).await?;
+    for member in anew {
+        api::release_replaced(services, (&state, &after), member).await;
+    }
     Ok(staying)
 }
 
