@@ -19,7 +19,7 @@ use tandem_common::{
 use tandem_proto::history as wire;
 use tandem_state::command::promotions::PromotionCommand;
 use tandem_state::command::{
-    ChangeOverrides, Command, CreateIndex, PauseReplication, ResumeReplication, StartReplication, StopReplication,
+    ChangeOverrides, Command, CreateIndex, Facts, PauseReplication, ResumeReplication, StartReplication, StopReplication,
 };
 use tandem_state::promotions::{Cause, Occasion};
 use tandem_state::{
@@ -310,7 +310,11 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
     refuse_member(&state, context, index, "_resume")?;
     let command = match plan_resume(services, context, &state, index, force).await? {
         Some(command) => Command::ResumeReplication(command),
-        None => Command::StartReplication(Box::new(rebootstrap_command(services, context, entry_of(&state, index)?, index).await?)),
+        None => {
+            let command = rebootstrap_command(services, context, entry_of(&state, index)?, index).await?;
+            services.failover.give_up_copy(services, context, index).await?;
+            Command::StartReplication(Box::new(command))
+        }
     };
     let after = services.cluster.submit(context, command).await?;
     release_replaced(services, (&state, &after), index).await;
@@ -347,8 +351,11 @@ pub async fn plan_resume(
     services.source_of(entry).plan_resume(services, context, state, index, force).await
 }
 
-/// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. If the leader's
-/// writes wait for the old copy, the leader is notified first.
+/// Returns the command that replaces the follower with a new bootstrap from the leader index, keeping the stored overrides. The caller
+/// has to give the old copy up on the leader before it submits the command.
+///
+/// # Errors
+/// The leader index cannot be followed, or the command would be refused, as while a snapshot of the follower runs.
 pub async fn rebootstrap_command(
     services: &CcrServices,
     context: &Context,
@@ -365,9 +372,11 @@ pub async fn rebootstrap_command(
         ..StartRequest::default()
     };
     let command = services.source_of(entry).bootstrap_command(services, &Context::background(context.action), &request).await?;
-    services.failover.give_up_copy(services, context, index).await?;
     let replaced_op_term = retired::op_terms(services, context, vec![entry.follower_uuid.clone()]).await.into_values().next();
-    Ok(StartReplication { replaces: Some(entry.follower_uuid.clone()), replaced_op_term, ..command })
+    let command = StartReplication { replaces: Some(entry.follower_uuid.clone()), replaced_op_term, ..command };
+    let mut trial = ClusterState::clone(&services.cluster.state());
+    Command::StartReplication(Box::new(command.clone())).apply(&mut trial, &mut Facts::new(rng::next_u64(), clock::wall_millis()))?;
+    Ok(command)
 }
 
 /// Replaces the settings that override the leader's. Dynamic ones take effect at once, and the others while replication runs.

@@ -81,9 +81,12 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         removed.extend(anew.drain(..).filter_map(|member| retired(member, RetiredReason::OtherHistory)));
         command.rewound = Some(super::removals(services, context, removed).await);
     }
-    // Discard existing copies only once it is certain that all members can resume.
     for member in &anew {
         command.replaced.push(api::rebootstrap_command(services, context, api::entry_of(&state, member)?, member).await?);
+    }
+    // Discard existing copies only once it is certain that all members can resume.
+    for member in &anew {
+        crate::synchronous::give_up_copy(services, context, member).await?;
     }
     let after = submit(services, context, GroupCommand::Resume(command)).await?;
     for member in anew {
