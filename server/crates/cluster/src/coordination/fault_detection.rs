@@ -20,8 +20,9 @@ use tokio_stream::StreamExt as _;
 /// How often a node sends a heartbeat.
 pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(400);
 const ASK_PAUSE: Duration = Duration::from_millis(30);
-/// A probe that fails sooner was refused, and has not met silence.
-const REFUSED_WITHIN: Duration = Duration::from_millis(500);
+/// A call that fails sooner has not met silence. This many in a row are a refusal.
+const QUICK: Duration = Duration::from_millis(500);
+const QUICK_FAILURES_MAX: u32 = 3;
 /// The minimum wait between losing the cluster manager and standing for election, in milliseconds.
 const ELECT_PAUSE: u64 = 30;
 /// The random extra wait grows by this much per attempt, so that voters with slow disks do not preempt each other's elections forever.
@@ -81,36 +82,31 @@ async fn await_failure(service: &ClusterService, address: &str, check: Check, is
             }
             Some(Err(_)) => "disconnected",
         };
-        // Only the connection may have failed, so the node is probed. The settings may have changed while it was watched.
-        let CheckSettings { timeout: limit, retries: times, .. } = check.settings(service);
-        let mut answered = false;
-        for attempt in 0..times {
-            if attempt > 0 {
-                clock::sleep(ASK_PAUSE).await;
+        // Only the connection may have failed, so the node is probed. The settings may change at any time.
+        for attempt in 1.. {
+            match probe(service, address, check).await {
+                Some(node) if is_it(&node) => break,
+                Some(_) => return "another process has its address",
+                None if attempt >= check.settings(service).retries => return reason,
+                None => clock::sleep(ASK_PAUSE).await,
             }
-            if let Some(node) = probe(service, address, limit).await {
-                if !is_it(&node) {
-                    return "another process has its address";
-                }
-                answered = true;
-                break;
-            }
-        }
-        if !answered {
-            return reason;
         }
     }
 }
 
-/// As [`ask`], for the whole of `limit` unless it is refused. The transport gives a silent connection up after some seconds.
-async fn probe(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
-    let deadline = clock::now() + limit;
+/// As [`ask`], for the whole timeout unless it is refused. The transport closes a silent connection after some seconds, and the next call
+/// may then fail at once, so one quick failure is no refusal.
+async fn probe(service: &ClusterService, address: &str, check: Check) -> Option<DiscoveryNode> {
+    let (began, mut quick_failures) = (clock::now(), 0);
+    let time_left = || check.settings(service).timeout.saturating_sub(clock::now() - began);
     loop {
-        let began = clock::now();
-        let node = ask(service, address, deadline.saturating_duration_since(began)).await;
-        if node.is_some() || clock::now() < began + REFUSED_WITHIN || clock::now() >= deadline {
+        let asked = clock::now();
+        let node = ask(service, address, time_left()).await;
+        quick_failures = if clock::now() < asked + QUICK { quick_failures + 1 } else { 0 };
+        if node.is_some() || quick_failures >= QUICK_FAILURES_MAX || time_left() <= QUICK {
             return node;
         }
+        clock::sleep(ASK_PAUSE).await;
     }
 }
 
