@@ -34,6 +34,7 @@ NOT_SENT = {
 AS_OPENSEARCH = {
     "resize of a source that is not ready": r"illegal_state_exception.*must block write operations",
     "restore that cannot begin": r"snapshot_restore_exception.*(snapshot does not exist|cannot restore index)",
+    "parts of a search that exclude each other": r"search_exception.*(cannot be used|cannot use `|cannot be disabled|must be set to 0 when)",
 }
 
 # A wait that times out is a 503 or 504, as in OpenSearch. To avoid that, timeouts are pinned to values that a healthy node meets, and no

@@ -177,7 +177,7 @@ statuses:
   "201": ["P* /{index}/_doc*", "P* /{index}/_create/*", "POST /{index}/_update/*", "PUT */_ism/policies*", "POST */_sm/policies/{name}", "PUT /_saved_objects/*", "P* */_security/api/*"]
   "400": ["*"]
   "403": ["*"]
-  "404": ["*{*", "P* *", "DELETE *", "*/_search*", "*/_analyze", "*/_render/*", "*/_scripts/*", "*/explain", "*/_ingest/pipeline", "*/_cat/snapshots", "*/pit_segments*", "*/_replication/*"]
+  "404": ["*{*", "P* *", "DELETE *", "*/_search*", "*/_analyze", "*/_render/*", "*/_scripts/*", "*/explain", "*/_ingest/pipeline", "*/_cat/snapshots", "*/pit_segments*", "*/_replication/*", "*/_ism/policies"]
   "405": ["*{*"]
   "406": ["*"]
   "408": ["*/_cluster/health*", "*_by_query", "*/_reindex"]
