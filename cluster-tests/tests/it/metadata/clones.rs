@@ -24,13 +24,15 @@ fn writes_wait_for_a_stopped_clone_until_the_original_is_kept() {
     west.restart();
     create(&east, "shop-new");
     becomes(true, || is_written("1") && has(&west, "shop-new", "1"));
+    let part = |node: &TestNode| get(node, "/_plugins/_replication/shop-new/_status")["tandem"]["synchronous"]["state"].take();
+    becomes("complete", || part(&west));
 
-    // The clone makes a follower of its own for the new index, and takes the place of the original's.
+    // The clone makes a follower of its own for the new index, and takes the place of the original's, which lacks a write.
     west.pause();
+    assert!(!is_written("unconfirmed"));
     clone.restart();
     becomes(true, || is_written("2") && has(&clone, "shop-new", "2"));
-    let part = || get(&clone, "/_plugins/_replication/shop-new/_status")["tandem"]["synchronous"]["state"].clone();
-    becomes("complete", part);
+    becomes("complete", || part(&clone));
     becomes(true, || is_written("3"));
     west.resume();
     becomes(true, || has(&west, "shop-new", "3"));
