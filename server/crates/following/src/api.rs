@@ -325,7 +325,7 @@ pub async fn resume(services: &CcrServices, context: &Context, index: &str, forc
 #[tandem_common::boxed]
 pub async fn release_replaced(services: &CcrServices, (before, after): (&ClusterState, &ClusterState), index: &str) {
     let Some((old, new)) = before.replications.get(index).zip(after.replications.get(index)) else { return };
-    let is_replaced = old.follower_uuid != new.follower_uuid && old.leader_uuid == new.leader_uuid && old.rest.is_none();
+    let is_replaced = old.follower_uuid != new.follower_uuid && old.leader_uuid == new.leader_uuid && !old.has_own_history();
     if let Some(follower) = before.index_by_uuid(&old.follower_uuid).filter(|_| is_replaced) {
         release_leases(services, before, old, follower).await;
     }
