@@ -47,7 +47,7 @@ class Ledger:
     def write(self) -> None:
         """Sends one bulk request to the leader. What fails is not repeated, and may or may not have been written."""
         with self.writing:
-            serial, sent_at = next(self.serials), time.monotonic()
+            serial, sent_at = next(self.serials), time.time()
             writes = [(self.chance.choice(("index", "update", "delete")), key) for key in self.chance.sample(self.ids, ACCOUNT_WRITES)]
             bodies = {"index": {"serial": serial}, "update": {"doc": {"serial": serial}, "doc_as_upsert": True}}
             parts = (part for verb, key in writes for part in ({verb: {"_index": ACCOUNTS, "_id": key}}, bodies.get(verb)))
@@ -92,7 +92,8 @@ class Ledger:
             request = {"size": 0, "aggs": {"batches": {"terms": {"field": "serial", "size": 60_000}}}}
             buckets = cluster.call("POST", f"/{STREAM}/{strictly}", request)["aggregations"]["batches"]["buckets"]
             counts = collections.Counter({bucket["key"]: bucket["doc_count"] for bucket in buckets})
-            kept_from = time.monotonic() - self.times.period
+            # By the wall clock, as the policy counts. That goes on while a machine is suspended.
+            kept_from = time.time() - self.times.period
             self.batches = {serial: batch for serial, batch in self.batches.items() if batch.sent_at > kept_from}
             for serial, batch in self.batches.items():
                 if not batch.acknowledged <= counts[serial] <= LOG_DOCUMENTS:
