@@ -4,9 +4,12 @@ use super::*;
 use crate::groups::{clusters, create, definition, has, syncing};
 use tandem_cluster_tests::process::copy_folder;
 
+const KEEP: &str = "/_plugins/_replication/_votes/_keep";
+const WAITING: &str = "the leader's writes wait for another copy of this cluster";
+
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
-fn writes_wait_for_a_stopped_clone_until_the_original_is_kept() {
+fn writes_wait_for_a_stopped_copy_of_the_follower_until_the_other_is_kept() {
     let [east, mut west] = clusters(["east", "west"]);
     let is_written = |id: &str| {
         let answer = east.client().json("PUT", &format!("/shop-new/_doc/{id}?timeout=1s"), Some(&json!({})));
@@ -27,10 +30,17 @@ fn writes_wait_for_a_stopped_clone_until_the_original_is_kept() {
     let part = |node: &TestNode| get(node, "/_plugins/_replication/shop-new/_status")["tandem"]["synchronous"]["state"].take();
     becomes("complete", || part(&west));
 
-    // The clone makes a follower of its own for the new index, and takes the place of the original's, which lacks a write.
+    // The clone makes a follower of its own for the new index. The original may have been promoted, so the fence holds.
     west.pause();
     assert!(!is_written("unconfirmed"));
     clone.restart();
+    becomes(true, || has(&clone, "shop-new", "1") && clone.log().contains(WAITING));
+    assert!(!is_written("fenced"));
+    let plan = clone.must(200, "POST", &format!("{GROUP}/_promote?dry_run=true"), None);
+    assert!(plan["indices"]["shop-new"]["warning"].as_str().is_some_and(|warning| warning.contains("may lack")), "{plan}");
+
+    // Once it is kept, its follower takes the place of the original's, which lacks a write.
+    clone.must(200, "POST", KEEP, None);
     becomes(true, || is_written("2") && has(&clone, "shop-new", "2"));
     becomes("complete", || part(&clone));
     becomes(true, || is_written("3"));
@@ -39,8 +49,8 @@ fn writes_wait_for_a_stopped_clone_until_the_original_is_kept() {
     clone.kill();
 
     // The clone may have been promoted instead.
-    becomes(true, || west.log().contains("the leader's writes wait for another copy of this cluster"));
+    becomes(true, || west.log().contains(WAITING));
     assert!(!is_written("4"));
-    west.must(200, "POST", "/_plugins/_replication/_votes/_keep", None);
+    west.must(200, "POST", KEEP, None);
     becomes(true, || is_written("4") && has(&west, "shop-new", "4"));
 }

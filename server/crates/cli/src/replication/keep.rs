@@ -26,6 +26,7 @@ impl Keep {
         ];
         let warnings = vec![
             "If another copy leads a group, that stops taking writes, and this cluster may lack what it has acknowledged.".to_owned(),
+            "If another copy was promoted, its old leader takes writes again, and the two drift apart.".to_owned(),
             "A voter from an old copy may have forgotten who leads. Bring the other voters back instead, if you can.".to_owned(),
         ];
         if self.consent.is_given(&Plan { subject, fields: json!({"cluster_name": name}), steps, warnings }, output)? {

@@ -1,4 +1,4 @@
-//! Ends the leader's wait for a follower index that this cluster does not have, although it follows that leader index.
+//! Ends the leader's wait for a follower index that this cluster does not have.
 //!
 //! A clone of this cluster has made that follower index, or the cluster runs on disks from before it was made. Until the wait ends, writes
 //! fail and this cluster is no heir. But the index may have been promoted, and then the wait is what fences the leader. So only a cluster
@@ -39,6 +39,14 @@ pub(super) async fn give_up_absent(
         synchronous::give_up(services, &group.rule.leader_alias, listed.shard_ref(group), follower.to_owned()).await?;
     }
     Ok(None)
+}
+
+/// Whether this cluster may end the wait of the index `leader` for the index `follower`: it is its own, or the cluster is chosen.
+pub(super) fn may_give_up(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
+    let follower = IndexUuid(follower.to_owned());
+    // The entry of a replication outlasts its index, and so does the mark of a member that was promoted alone.
+    let was_here = group.promoted.contains(leader) || state.replications.values().any(|entry| entry.follower_uuid == follower);
+    was_here || state.index_by_uuid(&follower).is_some() || is_chosen(state, group)
 }
 
 /// Returns the followed leader indices whose writes wait for an index that is not here, each with the UUID of that index.

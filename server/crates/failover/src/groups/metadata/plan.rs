@@ -3,7 +3,7 @@
 use super::super::submit;
 use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
-use super::{replacements, streams};
+use super::{awaited, replacements, streams};
 use crate::standby;
 use std::time::Duration;
 use tandem_action::admin::create_index;
@@ -90,7 +90,7 @@ pub(super) async fn plan(
                 if !matches!(step, TakeStep::Update(_)) && wanted.leader.backed_stream().is_some() {
                     begun.push(wanted.name.clone());
                 }
-                plan.add(group, wanted, step);
+                plan.add(state, group, wanted, step, is_first);
             }
             (Err(error), here) => {
                 found.unfollowed.insert(wanted.name.clone(), error.to_string());
@@ -136,7 +136,7 @@ pub(crate) async fn removals(services: &CcrServices, context: &Context, indices:
 }
 
 impl Plan {
-    fn add(&mut self, group: &Group, wanted: &Wanted<'_>, step: TakeStep) {
+    fn add(&mut self, state: &ClusterState, group: &Group, wanted: &Wanted<'_>, step: TakeStep, is_first: bool) {
         let Wanted { listed, leader, .. } = wanted;
         let follower = match &step {
             TakeStep::Update(uuid) => uuid,
@@ -144,8 +144,10 @@ impl Plan {
             TakeStep::Resync(resync) => &resync.follower_uuid,
         };
         let is_new = !matches!(step, TakeStep::Update(_));
-        if let Some(awaited) = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str()) {
-            self.given_up.push((listed.shard_ref(group), awaited.clone()));
+        let other = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str());
+        // Whoever puts a group on a cluster has chosen it.
+        if let Some(other) = other.filter(|other| is_first || awaited::may_give_up(state, group, &listed.uuid, other)) {
+            self.given_up.push((listed.shard_ref(group), other.clone()));
         }
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
         self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });

@@ -88,7 +88,8 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
                 log::warn!(
                     group = group.name,
                     leader_index,
-                    "the leader's writes wait for another copy of this cluster; stop that, and run `tandem replication keep` here"
+                    "the leader's writes wait for another copy of this cluster. If that was not promoted, stop it, and run `tandem \
+                     replication keep` here"
                 );
             }
         }
