@@ -36,14 +36,26 @@ pub(super) fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a Rep
 /// Whether a follower has not caught up with its leader in this `incarnation` of its cluster, and no voters vouch for it. Its note may then
 /// be from an old copy of its disks. Pure.
 pub(super) fn is_unproven(state: &ClusterState, index: &str, incarnation: u64) -> bool {
-    let has_voters =
-        || state.group_of_follower(index).and_then(|group| state.seat(&group.name)).is_some_and(|seat| seat.record().is_automatic());
-    state.replications.get(index).is_some_and(|entry| entry.contact.own != incarnation) && !has_voters()
+    state.replications.get(index).is_some_and(|entry| entry.contact.own != incarnation) && !has_voters(state, index)
+}
+
+fn has_voters(state: &ClusterState, index: &str) -> bool {
+    state.group_of_follower(index).and_then(|group| state.seat(&group.name)).is_some_and(|seat| seat.record().is_automatic())
+}
+
+/// Whether the leader's writes should wait for a follower: its group is synchronous, and its leader index is there. Pure.
+fn should_be_awaited(state: &ClusterState, index: &str) -> bool {
+    let is_synchronous = state.group_of_follower(index).is_some_and(|group| group.options.synchronous);
+    is_synchronous && state.replications.get(index).is_some_and(|entry| !entry.is_marked_deleted())
 }
 
 /// Returns why the note of a synchronous follower does not show that it has every acknowledged write. Pure.
 pub(crate) fn doubt(state: &ClusterState, index: &str, incarnation: u64) -> Option<&'static str> {
-    let (entry, _) = noted(state, index)?;
+    let Some((entry, _)) = noted(state, index) else {
+        // Voters know whether the cluster is an heir, also before a new index has its note.
+        let is_unawaited = should_be_awaited(state, index) && !has_voters(state, index);
+        return is_unawaited.then_some("this cluster may lack acknowledged writes: the leader has not said that they wait for this index");
+    };
     if is_unproven(state, index, incarnation) {
         return Some(
             "this cluster may lack acknowledged writes if it runs on an old copy of its data: it has not caught up since it started",
