@@ -4,6 +4,7 @@ mod copies;
 mod forks;
 mod planted;
 mod release;
+mod restores;
 mod rollback;
 mod secured;
 mod targets;

@@ -10,12 +10,14 @@ use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
-use tandem_common::{Context, Error, IndexUuid, Result, feature_level};
+use tandem_common::{Context, Error, HistoryId, IndexUuid, Result, feature_level};
+use tandem_indices::history::deltas::read_lineage;
 use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
-use tandem_shard::HistoryState;
+use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
 use tandem_state::pause_cause::RESTORED;
+use tandem_state::snapshots::RESTORED_HISTORY_PREFIX;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
 
 /// How long comparing the history of one shard may take.
@@ -51,6 +53,9 @@ pub struct Compared {
     /// Whether the leader has described the fork.
     #[serde(default)]
     pub is_fork_described: bool,
+    /// Whether the leader's history comes from a restore that the local one has not followed.
+    #[serde(default)]
+    pub is_after_restore: bool,
 }
 
 impl ShardPair {
@@ -295,7 +300,8 @@ pub(crate) async fn plan(
             return Err(restored(&follower.name));
         }
         // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
-        if compared.forked && compared.is_fork_described && !leader.is_restored() && state.holds_back(follower) {
+        let is_forced_restore = leader.is_restored() || (force && compared.is_after_restore);
+        if compared.forked && compared.is_fork_described && !is_forced_restore && state.holds_back(follower) {
             continue;
         }
         match (compared.forked || force, compared.shares) {
@@ -348,9 +354,20 @@ tandem_action::requests! {
 
     /// Compares the history of a primary on the node with that of a leader shard.
     CompareHistory(pair: ShardPair) -> Compared, "CompareHistory" => "Compared" {
-        let (_, wire::CompareHistoryResponse { shared, by_operations, forked, lineage }) = ask_leader_to_compare(services, &pair).await?;
-        Ok(Compared { shares: shared.is_some(), by_operations, forked, is_fork_described: !lineage.is_empty() })
+        let (here, wire::CompareHistoryResponse { shared, by_operations, forked, lineage }) = ask_leader_to_compare(services, &pair).await?;
+        let is_fork_described = !lineage.is_empty();
+        let is_after_restore = is_fork_described && is_after_restore(&here.lineage, &read_lineage(&lineage)?);
+        Ok(Compared { shares: shared.is_some(), by_operations, forked, is_fork_described, is_after_restore })
     }
+}
+
+/// Whether a restore has begun one of the histories of `leader` that `own` has never had. Unlike the metadata of the leader index, this
+/// still shows after a later promotion. Pure.
+pub(crate) fn is_after_restore(own: &Lineage, leader: &Lineage) -> bool {
+    fn histories(lineage: &Lineage) -> impl Iterator<Item = &HistoryId> {
+        lineage.forks.iter().map(|fork| &fork.parent).chain([&lineage.history])
+    }
+    histories(leader).any(|history| history.as_str().starts_with(RESTORED_HISTORY_PREFIX) && histories(own).all(|had| had != history))
 }
 
 /// Returns the history of a local primary, and how its leader shard compares it with its own.

@@ -10,7 +10,7 @@ use tandem_common::settings::parse_bool;
 use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, Settings, feature_level};
 
 /// The prefix of the id of a history that a restore has forked. It lets followers distinguish a restore from a failover.
-pub(crate) const RESTORED_HISTORY_PREFIX: &str = "restored-";
+pub const RESTORED_HISTORY_PREFIX: &str = "restored-";
 /// The type of the error that refuses to delete or close an index during its snapshot.
 pub const SNAPSHOT_IN_PROGRESS: &str = "snapshot_in_progress_exception";
 

@@ -39,7 +39,12 @@ pub(super) async fn follow(task: &ShardTask, entry: &ReplicationEntry) -> Result
     if response.lineage.is_empty() {
         return Ok(false);
     }
-    let Some(fork) = fork_of(task.number, &here, read_lineage(&response.lineage)?) else { return Ok(false) };
+    let leader = read_lineage(&response.lineage)?;
+    let is_after_restore = resync::is_after_restore(&here.lineage, &leader);
+    let Some(fork) = fork_of(task.number, &here, leader) else { return Ok(false) };
+    if is_after_restore {
+        return Err(resync::restored(&task.index));
+    }
     follow_delayed(task, entry, (&state, index), &here, fork).await.map(|()| true)
 }
 

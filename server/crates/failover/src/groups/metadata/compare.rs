@@ -103,10 +103,14 @@ pub(super) fn compare<'a>(
 
 /// Whether a restore has replaced the documents of the leader index since the member last took its metadata.
 fn was_restored(entry: &ReplicationEntry, listed: &LeaderIndex) -> bool {
-    // The restored history may have given way to that of a promotion while the member waited for its delay.
-    let has_seen_it = entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderRestored;
-    let now = listed.metadata.as_ref().filter(|leader| has_seen_it || leader.is_restored()).and_then(|leader| leader.shards.first());
-    now.zip(entry.taken.as_ref().and_then(|taken| taken.history.as_ref())).is_some_and(|(now, before)| now.history != *before)
+    let now = listed.metadata.as_ref().filter(|leader| leader.is_restored()).and_then(|leader| leader.shards.first());
+    let before = entry.taken.as_ref().and_then(|taken| taken.history.as_ref());
+    now.zip(before).is_some_and(|(now, before)| now.history != *before) || (listed.metadata.is_some() && has_seen_restore(entry))
+}
+
+/// Whether a member has paused itself for a restore. The leader's metadata no longer shows one after a promotion.
+pub(super) fn has_seen_restore(entry: &ReplicationEntry) -> bool {
+    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderRestored
 }
 
 impl<'a> Differences<'a> {

@@ -1,6 +1,7 @@
 //! The follower's call of `Region.WatchGroup`.
 
 use super::super::{alone_after, leader_calls};
+use super::compare::has_seen_restore;
 use super::prefixes;
 use crate::standby;
 use std::collections::BTreeMap;
@@ -73,7 +74,8 @@ pub(super) fn known(state: &ClusterState, group: &Group) -> BTreeMap<String, u64
         let exists = entry.state != ReplicationState::Failed && state.routing.contains_key(&entry.follower_uuid);
         // Settings version 0 asks for changed overrides to be applied. A delay does that by itself.
         let has_overrides = entry.taken_over.settings > 0 || group.may_hold_back();
-        entry.taken.as_ref().filter(|taken| exists && has_overrides && !taken.is_deleted).map_or(0, |taken| taken.digest)
+        let is_kept = exists && !has_seen_restore(entry);
+        entry.taken.as_ref().filter(|taken| is_kept && has_overrides && !taken.is_deleted).map_or(0, |taken| taken.digest)
     };
     let followers = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
     followers.map(|(_, entry)| (entry.leader_uuid.to_string(), digest(entry))).collect()
