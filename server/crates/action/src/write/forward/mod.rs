@@ -103,6 +103,11 @@ pub(super) async fn execute(
         for (position, outcome) in outcomes {
             let Some((item, mut doubt)) = waiting.remove(&position) else { continue };
             match outcome {
+                // Retries would go to the same index. The client's go to the one that has its name now.
+                Err(Error::IndexClosed { uuid, .. }) if services.cluster.state().retired.contains_key(&uuid) => {
+                    let reason = format!("[{}] was retired while the write was under way", bulk.index.name);
+                    done.push((position, Err(doubt.settle(Error::UnavailableShards { reason }, false))));
+                }
                 Err(error) if has_time && should_retry(&error, is_here, was_forwarded) => {
                     if was_sent {
                         doubt.note(error);
