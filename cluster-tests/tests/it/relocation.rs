@@ -4,10 +4,12 @@ use crate::NODE;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
-use tandem_cluster_tests::client::Client;
+use tandem_cluster_tests::client::{Client, Request, Response};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::eventually;
 
@@ -168,17 +170,24 @@ fn a_member_that_wakes_up_acknowledges_no_write_on_a_primary_that_was_replaced()
     let health = client.must(200, "GET", "/_cluster/health/w?wait_for_status=green", None);
     assert_eq!(health["number_of_nodes"], 3, "the new timeout holds for a node that was being watched");
 
-    let acknowledged: Vec<String> = std::thread::scope(|scope| {
-        let write = |id: u32| {
-            let (path, writer) = (format!("/w/_doc/{id}"), old.client());
-            scope.spawn(move || writer.json("PUT", &path, Some(&json!({}))).is_ok_and(|(status, _)| status == 201).then_some(path))
-        };
-        let writers: Vec<_> = (0..32).map(write).collect();
-        // Nothing shows that a request is in the queue of a stopped process. One that comes later only tests less.
-        std::thread::sleep(Duration::from_millis(500));
-        old.resume();
-        writers.into_iter().filter_map(|writer| writer.join().unwrap()).collect()
-    });
+    // The kernel accepts and queues the requests for the stopped process.
+    let address = old.url().replace("http://", "");
+    let queue = |id: u32| {
+        let headers = vec![("Content-Type".to_owned(), "application/json".to_owned())];
+        let request = Request { method: "PUT".into(), target: format!("/w/_doc/{id}"), headers, body: Some(b"{}".into()), chunked: false };
+        let mut connection = TcpStream::connect(&address).unwrap();
+        connection.set_read_timeout(Some(MOVE_LIMIT)).unwrap();
+        connection.write_all(&request.message(&address)).unwrap();
+        (request, connection)
+    };
+    let queued: Vec<_> = (0..32).map(queue).collect();
+    old.resume();
+    let mut acknowledged = Vec::new();
+    for (request, mut connection) in queued {
+        let mut answer = Vec::new();
+        connection.read_to_end(&mut answer).unwrap();
+        acknowledged.extend((Response::read(&request, &answer).unwrap().status == 201).then_some(request.target));
+    }
     assert!(!acknowledged.is_empty());
     for path in acknowledged {
         client.must(200, "GET", &path, None);
