@@ -117,9 +117,13 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     let mut replaced = Vec::new();
     let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
-        let plan = metadata::first_plan(services, context, &state, &group).await?;
-        replaced = plan.standby.checked(&group)?;
-        put.metadata = Some(plan.refusals.into_iter().next().map_or(Ok(Box::new(plan.command)), Err)?);
+        let mut plan = metadata::first_plan(services, context, &state, &group).await?;
+        replaced = std::mem::take(&mut plan.standby).checked(&group)?;
+        plan.refusals.first().cloned().map_or(Ok(()), Err)?;
+        if extent != Extent::Checks {
+            metadata::prepare(services, &state, &group, &plan).await?;
+        }
+        put.metadata = Some(Box::new(plan.command));
     }
     if extent == Extent::Checks {
         return Ok(Joined::default());

@@ -17,5 +17,5 @@ mod watch;
 
 pub(crate) use plan::removals;
 pub use serve::answer_watch_group;
-pub(crate) use task::{first_plan, is_current};
+pub(crate) use task::{first_plan, is_current, prepare};
 pub(super) use task::{run, take_now};

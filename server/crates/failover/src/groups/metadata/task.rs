@@ -139,7 +139,6 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     if !plan.command.is_empty_for(&state, group) {
         resolve::refuse_read_only(&state)?;
         prepare(services, &state, group, &plan).await?;
-        log(&state, &plan.command);
         let after = submit(services, &context, GroupCommand::TakeMetadata(plan.command)).await?;
         unfollowed.clone_from(&after.group(name)?.unfollowed);
     }
@@ -167,11 +166,15 @@ async fn take_late_and_in_part(plan: &mut Plan) {
     taken.truncate(usize::from(removed.is_empty()));
 }
 
-/// Does what has to come before the command of a plan.
-async fn prepare(services: &CcrServices, state: &ClusterState, group: &Group, plan: &Plan) -> Result<()> {
+/// Does what has to come before the command of a plan, and logs the command.
+///
+/// # Errors
+/// The leader does not agree to stop waiting for a follower index.
+pub(crate) async fn prepare(services: &CcrServices, state: &ClusterState, group: &Group, plan: &Plan) -> Result<()> {
     for (index, follower) in &plan.given_up {
         synchronous::give_up(services, &group.rule.leader_alias, index.clone(), follower.clone()).await?;
     }
+    log(state, &plan.command);
     if state.feature_level >= feature_level::REPLACEMENTS {
         return Ok(());
     }
@@ -236,7 +239,7 @@ pub(crate) async fn is_current(services: &CcrServices, context: &Context, name: 
     Ok(plan(services, context, (&state, group), &there, false).await?.command.is_empty_for(&state, group))
 }
 
-/// Plans how this cluster starts to follow `group`, which is not stored yet.
+/// Plans how this cluster starts to follow `group`, which is not stored yet. Tells the leader nothing.
 ///
 /// # Errors
 /// The leader does not answer or refuses.
@@ -249,8 +252,6 @@ pub(crate) async fn first_plan(services: &CcrServices, context: &Context, state:
     if let Some(error) = plan.refusals.iter().find(|error| error.is_retryable()) {
         return Err(error.clone());
     }
-    prepare(services, state, group, &plan).await?;
-    log(state, &plan.command);
     Ok(plan)
 }
 
