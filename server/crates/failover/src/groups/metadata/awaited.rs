@@ -8,10 +8,12 @@ use super::watch::{LeaderIndex, LeaderState};
 use crate::synchronous;
 use std::collections::BTreeSet;
 use tandem_common::env::clock;
-use tandem_common::{Context, IndexUuid, Result};
+use tandem_common::{Context, IndexUuid, Result, feature_level};
 use tandem_following::CcrServices;
+use tandem_proto::history::ShardRef;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
+use tandem_state::retired::RetiredReason;
 
 /// For how long a person's choice of this cluster counts without voters. It says nothing about a copy that is started later.
 const KEPT_FOR_MILLIS: u64 = 60_000;
@@ -33,7 +35,7 @@ pub(super) async fn give_up_absent(
     // A deposed cluster manager would not know the indices that its successor has made.
     let state = services.cluster.read_index(context).await?;
     for (listed, follower) in absent(&state, group, there) {
-        if !is_chosen(&state, group) {
+        if !is_chosen(&state, group) && !is_own(&state, group, &listed.uuid, follower) {
             return Ok(Some(listed.name.clone()));
         }
         synchronous::give_up(services, &group.rule.leader_alias, listed.shard_ref(group), follower.to_owned()).await?;
@@ -41,12 +43,35 @@ pub(super) async fn give_up_absent(
     Ok(None)
 }
 
-/// Whether this cluster may end the wait of the index `leader` for the index `follower`: it is its own, or the cluster is chosen.
-pub(super) fn may_give_up(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
+/// Whether a new follower of the index `leader` may end its wait for the index `follower`.
+pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
+    // Below this level no cluster can be chosen.
+    state.feature_level < feature_level::INCARNATIONS || is_own(state, group, leader, follower) || is_chosen(state, group)
+}
+
+/// Returns the awaited indices that are `removed`, each with its leader index: no later plan could tell that they were here. A cluster
+/// that begins to follow the group has been chosen for it, so there the absent ones count too.
+pub(super) fn gone(
+    state: &ClusterState,
+    group: &Group,
+    there: &LeaderState,
+    removed: &[(IndexUuid, Option<RetiredReason>)],
+) -> Vec<(String, ShardRef)> {
+    let begins = state.followed_group(&group.name).is_err();
+    let is_gone = |follower: &&String| {
+        let follower = IndexUuid((*follower).clone());
+        removed.iter().any(|(uuid, _)| *uuid == follower) || (begins && state.index_by_uuid(&follower).is_none())
+    };
+    let awaited = |listed: &LeaderIndex| listed.awaited.as_ref().filter(|follower| !follower.is_empty()).filter(is_gone).cloned();
+    there.indices.iter().filter_map(|listed| Some((awaited(listed)?, listed.shard_ref(group)))).collect()
+}
+
+/// Whether `follower`, which the index `leader` waits for, is or was an index of this cluster.
+fn is_own(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
     let follower = IndexUuid(follower.to_owned());
     // The entry of a replication outlasts its index, and so does the mark of a member that was promoted alone.
-    let was_here = group.promoted.contains(leader) || state.replications.values().any(|entry| entry.follower_uuid == follower);
-    was_here || state.index_by_uuid(&follower).is_some() || is_chosen(state, group)
+    let was_here = || group.promoted.contains(leader) || state.replications.values().any(|entry| entry.follower_uuid == follower);
+    state.index_by_uuid(&follower).is_some() || was_here()
 }
 
 /// Returns the followed leader indices whose writes wait for an index that is not here, each with the UUID of that index.

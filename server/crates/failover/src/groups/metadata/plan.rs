@@ -5,6 +5,7 @@ use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
 use super::{awaited, replacements, streams};
 use crate::standby;
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
@@ -36,8 +37,8 @@ pub(crate) struct Plan {
     pub(crate) command: TakeMetadata,
     /// Why an existing index cannot follow. It stays as it is.
     pub(crate) refusals: Vec<Error>,
-    /// The leader indices whose writes wait for a copy that will not be there, each with the UUID of that copy.
-    pub(super) given_up: Vec<(wire::ShardRef, String)>,
+    /// The leader indices whose writes wait for a copy that will not be there, by the UUID of that copy.
+    pub(super) given_up: BTreeMap<String, wire::ShardRef>,
     /// Whether new indices are left for the next command.
     pub(super) is_partial: bool,
     /// What becomes of the definitions of a standby. The changes are in the command.
@@ -90,7 +91,7 @@ pub(super) async fn plan(
                 if !matches!(step, TakeStep::Update(_)) && wanted.leader.backed_stream().is_some() {
                     begun.push(wanted.name.clone());
                 }
-                plan.add(state, group, wanted, step, is_first);
+                plan.add(state, group, wanted, step);
             }
             (Err(error), here) => {
                 found.unfollowed.insert(wanted.name.clone(), error.to_string());
@@ -109,6 +110,7 @@ pub(super) async fn plan(
     }
     let strays = streams::strays(state, group, there, &found, &begun);
     found.removed.extend(strays.into_iter().map(|uuid| (uuid, Some(RetiredReason::NotOnLeader))));
+    plan.given_up.extend(awaited::gone(state, group, there, &found.removed));
     if let Some(definitions) = &there.definitions {
         roles::require_definitions(services, context, group.rule.roles.as_ref())?;
         plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
@@ -136,7 +138,7 @@ pub(crate) async fn removals(services: &CcrServices, context: &Context, indices:
 }
 
 impl Plan {
-    fn add(&mut self, state: &ClusterState, group: &Group, wanted: &Wanted<'_>, step: TakeStep, is_first: bool) {
+    fn add(&mut self, state: &ClusterState, group: &Group, wanted: &Wanted<'_>, step: TakeStep) {
         let Wanted { listed, leader, .. } = wanted;
         let follower = match &step {
             TakeStep::Update(uuid) => uuid,
@@ -145,9 +147,8 @@ impl Plan {
         };
         let is_new = !matches!(step, TakeStep::Update(_));
         let other = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str());
-        // Whoever puts a group on a cluster has chosen it.
-        if let Some(other) = other.filter(|other| is_first || awaited::may_give_up(state, group, &listed.uuid, other)) {
-            self.given_up.push((listed.shard_ref(group), other.clone()));
+        if let Some(other) = other.filter(|other| awaited::may_replace(state, group, &listed.uuid, other)) {
+            self.given_up.insert(other.clone(), listed.shard_ref(group));
         }
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
         self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });

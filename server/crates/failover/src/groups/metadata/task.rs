@@ -171,7 +171,7 @@ async fn take_late_and_in_part(plan: &mut Plan) {
 /// # Errors
 /// The leader does not agree to stop waiting for a follower index.
 pub(crate) async fn prepare(services: &CcrServices, state: &ClusterState, group: &Group, plan: &Plan) -> Result<()> {
-    for (index, follower) in &plan.given_up {
+    for (follower, index) in &plan.given_up {
         synchronous::give_up(services, &group.rule.leader_alias, index.clone(), follower.clone()).await?;
     }
     log(state, &plan.command);
