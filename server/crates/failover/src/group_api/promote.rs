@@ -36,10 +36,13 @@ pub async fn promote(services: &CcrServices, context: &Context, name: &str, requ
     if let Some(claim) = claim {
         lead::confirm(claim, name).await?;
     }
-    if let Some(why) = doubt {
-        // The leader may be gone by the time that a dry run is carried out.
-        let doubt = if request.dry_run { Promoted::put_in_doubt } else { Promoted::doubt_last_contact };
-        promoted.indices.iter_mut().for_each(|one| doubt(one, why));
+    // The leader may be gone by the time that a dry run is carried out.
+    let warn = if request.dry_run { Promoted::put_in_doubt } else { Promoted::doubt_last_contact };
+    for one in &mut promoted.indices {
+        let of_member = || synchronous::doubt_of_member(&state, &one.index).filter(|_| request.dry_run && one.warning.is_none());
+        if let Some(why) = doubt.or_else(of_member) {
+            warn(one, why);
+        }
     }
     Ok(promoted)
 }

@@ -13,7 +13,7 @@ use tandem_indices::history::stream::part_from_wire;
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 use tandem_state::command::synchronous::{NotePart, SynchronousCommand};
-use tandem_state::synchronous::NotedPart;
+use tandem_state::synchronous::{NotedPart, PartState};
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
 use tokio::sync::watch;
 
@@ -43,25 +43,25 @@ fn has_voters(state: &ClusterState, index: &str) -> bool {
     state.group_of_follower(index).and_then(|group| state.seat(&group.name)).is_some_and(|seat| seat.record().is_automatic())
 }
 
-/// Whether the leader's writes should wait for a follower: its group is synchronous, and its leader index is there. Pure.
-fn should_be_awaited(state: &ClusterState, index: &str) -> bool {
+/// Returns a warning for a member of a synchronous group that the leader has not called complete. Voters know better whether the cluster
+/// is an heir, also before a new index has its note. Pure.
+pub(crate) fn doubt_of_member(state: &ClusterState, index: &str) -> Option<&'static str> {
     let is_synchronous = state.group_of_follower(index).is_some_and(|group| group.options.synchronous);
-    is_synchronous && state.replications.get(index).is_some_and(|entry| !entry.is_marked_deleted())
+    let has_leader_index = state.replications.get(index).is_some_and(|entry| !entry.is_marked_deleted());
+    let is_complete = noted(state, index).is_some_and(|(_, noted)| noted.state == PartState::Complete);
+    (is_synchronous && has_leader_index && !is_complete && !has_voters(state, index))
+        .then_some("this cluster may lack acknowledged writes: the leader has not counted this index as complete")
 }
 
 /// Returns why the note of a synchronous follower does not show that it has every acknowledged write. Pure.
 pub(crate) fn doubt(state: &ClusterState, index: &str, incarnation: u64) -> Option<&'static str> {
-    let Some((entry, _)) = noted(state, index) else {
-        // Voters know whether the cluster is an heir, also before a new index has its note.
-        let is_unawaited = should_be_awaited(state, index) && !has_voters(state, index);
-        return is_unawaited.then_some("this cluster may lack acknowledged writes: the leader has not said that they wait for this index");
-    };
+    let Some((entry, _)) = noted(state, index) else { return doubt_of_member(state, index) };
     if is_unproven(state, index, incarnation) {
         return Some(
             "this cluster may lack acknowledged writes if it runs on an old copy of its data: it has not caught up since it started",
         );
     }
-    (entry.state == ReplicationState::Paused).then_some(PAUSED_DOUBT)
+    (entry.state == ReplicationState::Paused).then_some(PAUSED_DOUBT).or_else(|| doubt_of_member(state, index))
 }
 
 /// Commits each state that the leader reports through `told`, for as long as the future is polled.

@@ -15,7 +15,7 @@ pub mod settings;
 mod status;
 
 pub(crate) use follower::{
-    PAUSED_DOUBT, check_promote, check_stop, delete_rule, doubt, drop_note, give_up, give_up_copy, keep_note, put_rule,
+    PAUSED_DOUBT, check_promote, check_stop, delete_rule, doubt, doubt_of_member, drop_note, give_up, give_up_copy, keep_note, put_rule,
 };
 pub(crate) use full_disk::{block_set_by_hand, is_on_full_disk, refuse_to_join_when_full};
 pub use manager::start;
