@@ -16,7 +16,7 @@ use tandem_mapping::{Mapping, MappingRules};
 use tandem_proto::history as wire;
 use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
-use tandem_state::pause_cause::RESTORED;
+use tandem_state::pause_cause::{PauseCause, RESTORED};
 use tandem_state::snapshots::RESTORED_HISTORY_PREFIX;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
 
@@ -296,12 +296,14 @@ pub(crate) async fn plan(
             continue;
         }
         // A fork from a failover is followed automatically. A restore from a snapshot needs an operator's decision.
-        if compared.forked && leader.is_restored() && !force {
+        // A delayed member that has yet to find an earlier restore pauses for it by itself, and so begins its delay.
+        let is_noticed = force || PauseCause::of(&entry.reason) == PauseCause::LeaderRestored;
+        let is_restored = leader.is_restored() || (compared.is_after_restore && is_noticed && state.holds_back(follower));
+        if compared.forked && is_restored && !force {
             return Err(restored(&follower.name));
         }
         // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
-        let is_forced_restore = leader.is_restored() || (force && compared.is_after_restore);
-        if compared.forked && compared.is_fork_described && !is_forced_restore && state.holds_back(follower) {
+        if compared.forked && compared.is_fork_described && !is_restored && state.holds_back(follower) {
             continue;
         }
         match (compared.forked || force, compared.shares) {
@@ -390,4 +392,30 @@ pub(crate) async fn ask_leader_to_compare(
     };
     let response = services.remotes.get(&state, &pair.leader_alias)?.compare_history(request, COMPARE_LIMIT).await?;
     Ok((history, response))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::SeqNo;
+
+    #[test]
+    fn a_restore_shows_in_the_lineage_until_the_follower_has_had_its_history() {
+        let lineage = |names: &str| {
+            let mut lineage = Lineage::new(HistoryId("first".into()));
+            names.split_whitespace().for_each(|name| lineage.fork(HistoryId(name.into()), SeqNo(9)));
+            lineage
+        };
+        let table = [
+            ("", "promoted", false),
+            ("", "restored-1", true),
+            ("", "restored-1 promoted", true),
+            ("restored-1", "restored-1 promoted", false),
+            ("restored-1 promoted", "restored-1 promoted restored-2 back", true),
+            ("restored-1", "promoted", false),
+        ];
+        for (own, leader, expected) in table {
+            assert_eq!(is_after_restore(&lineage(own), &lineage(leader)), expected, "[{own}] behind [{leader}]");
+        }
+    }
 }
