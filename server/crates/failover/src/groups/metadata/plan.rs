@@ -39,6 +39,8 @@ pub(crate) struct Plan {
     pub(crate) refusals: Vec<Error>,
     /// The leader indices whose writes wait for a copy that will not be there, by the UUID of that copy.
     pub(super) given_up: BTreeMap<String, wire::ShardRef>,
+    /// Whether a new follower is not the copy that its leader index goes on waiting for.
+    pub(super) leaves_a_wait: bool,
     /// Whether new indices are left for the next command.
     pub(super) is_partial: bool,
     /// What becomes of the definitions of a standby. The changes are in the command.
@@ -147,8 +149,12 @@ impl Plan {
         };
         let is_new = !matches!(step, TakeStep::Update(_));
         let other = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str());
-        if let Some(other) = other.filter(|other| awaited::may_replace(state, group, &listed.uuid, other)) {
-            self.given_up.insert(other.clone(), listed.shard_ref(group));
+        match other {
+            Some(other) if awaited::may_replace(state, group, &listed.uuid, other) => {
+                self.given_up.insert(other.clone(), listed.shard_ref(group));
+            }
+            Some(_) => self.leaves_a_wait = true,
+            None => {}
         }
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
         self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });

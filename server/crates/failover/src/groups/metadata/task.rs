@@ -149,7 +149,8 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         |leader: &&String| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
     let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
     Ok(Cursor {
-        seen: there.fingerprint,
+        // The next round reports that wait, although nothing changes on the leader.
+        seen: if plan.leaves_a_wait { 0 } else { there.fingerprint },
         taken_version: there.version,
         unfollowed,
         is_deferred: plan.standby.is_deferred,
