@@ -42,8 +42,10 @@ fn a_restore_before_a_switchover_waits_for_the_delay_of_a_follower_that_was_down
     let look = || answer(&south, "GET", &format!("/_plugins/_replication/{INDEX}/_status"), None);
     eventually_seen(LIMIT, "the follower pauses for the restore", look, |status| status["reason"].to_string().contains("restored"));
     status_when(&south, "the group waits for the delay", |status| status.to_string().contains("copied anew when the delay has passed"));
-    let refused = south.must(400, "POST", &format!("{GROUP}/_resume"), Some(&json!({})));
-    assert!(refused.to_string().contains("restored from a snapshot"), "{refused}");
+    for verb in ["_pause", "_resume"] {
+        south.must(200, "POST", &format!("{GROUP}/{verb}"), Some(&json!({})));
+    }
+    assert!(look()["reason"].to_string().contains("restored"), "it goes on waiting");
     assert_eq!(settled_count(&south, INDEX), 20);
 
     put_delay(&south, "1s");

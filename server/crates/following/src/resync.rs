@@ -18,7 +18,7 @@ use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
 use tandem_state::pause_cause::{PauseCause, RESTORED};
 use tandem_state::snapshots::RESTORED_HISTORY_PREFIX;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, ReplicationState, UseRoles};
 
 /// How long comparing the history of one shard may take.
 const COMPARE_LIMIT: Duration = Duration::from_secs(10);
@@ -179,6 +179,11 @@ pub(crate) async fn is_restored(
     }
 }
 
+/// Whether a follower has paused itself for a restore. The leader's metadata no longer shows one after a promotion.
+pub fn has_seen_restore(entry: &ReplicationEntry) -> bool {
+    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderRestored
+}
+
 /// Returns the error for resuming, without force, the follower of a restored leader.
 pub(crate) fn restored(index: &str) -> Error {
     Error::illegal_argument(format!(
@@ -295,16 +300,15 @@ pub(crate) async fn plan(
         if compared.by_operations && !gone {
             continue;
         }
+        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can. For a restore it pauses, once.
+        let is_delayed_fork = compared.forked && compared.is_fork_described && state.holds_back(follower);
+        let is_restored = leader.is_restored() || (is_delayed_fork && compared.is_after_restore);
+        if is_delayed_fork && !(is_restored && (force || has_seen_restore(entry))) {
+            continue;
+        }
         // A fork from a failover is followed automatically. A restore from a snapshot needs an operator's decision.
-        // A delayed member that has yet to find an earlier restore pauses for it by itself, and so begins its delay.
-        let is_noticed = force || PauseCause::of(&entry.reason) == PauseCause::LeaderRestored;
-        let is_restored = leader.is_restored() || (compared.is_after_restore && is_noticed && state.holds_back(follower));
         if compared.forked && is_restored && !force {
             return Err(restored(&follower.name));
-        }
-        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can.
-        if compared.forked && compared.is_fork_described && !is_restored && state.holds_back(follower) {
-            continue;
         }
         match (compared.forked || force, compared.shares) {
             (true, true) => shards.push(shard),

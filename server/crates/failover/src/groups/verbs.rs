@@ -3,6 +3,7 @@
 use super::{require_whole, submit};
 use tandem_common::{Context, Error, Result, log};
 use tandem_following::follower::listing;
+use tandem_following::resync::has_seen_restore;
 use tandem_following::verify::{Depth, VerifiedShard, verify_in_time};
 use tandem_following::{CcrServices, api, lineage};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
@@ -32,7 +33,8 @@ pub async fn pause(services: &CcrServices, context: &Context, name: &str, reason
 }
 
 /// Resumes a group, and the members that have paused themselves. `force` is as for a single index, and also accepts a leader
-/// that was put back to an older state. Returns the members that stay paused because their leader index is deleted or closed.
+/// that was put back to an older state. Returns the members that stay paused because their leader index is deleted or closed, or was
+/// restored within their delay.
 ///
 /// # Errors
 /// Nothing is paused; the leader is unreachable; a member cannot be resumed, and then none is.
@@ -59,7 +61,9 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         // Without the leader's metadata, only this replaces the follower of an index that was made anew.
         let takes_metadata = services.source_of(entry).takes_part_in_groups();
         let is_replaced = force && !takes_metadata && there.indices.iter().any(|index| index.name == entry.leader_name());
-        let list = if is_there || is_replaced { &mut going_on } else { &mut staying };
+        let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
+        let waits_out_restore = is_delayed && has_seen_restore(entry) && !force;
+        let list = if (is_there || is_replaced) && !waits_out_restore { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }
     let mut command = ResumeGroup { group: name.to_owned(), epoch: group.epoch, resumed: Vec::new(), replaced: Vec::new(), rewound: None };

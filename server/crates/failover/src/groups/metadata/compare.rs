@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::IndexUuid;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
+use tandem_following::resync::has_seen_restore;
 use tandem_state::delay::held_name;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::PauseCause;
@@ -106,11 +107,6 @@ fn was_restored(entry: &ReplicationEntry, listed: &LeaderIndex) -> bool {
     let now = listed.metadata.as_ref().filter(|leader| leader.is_restored()).and_then(|leader| leader.shards.first());
     let before = entry.taken.as_ref().and_then(|taken| taken.history.as_ref());
     now.zip(before).is_some_and(|(now, before)| now.history != *before) || (listed.metadata.is_some() && has_seen_restore(entry))
-}
-
-/// Whether a member has paused itself for a restore. The leader's metadata no longer shows one after a promotion.
-pub(super) fn has_seen_restore(entry: &ReplicationEntry) -> bool {
-    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderRestored
 }
 
 impl<'a> Differences<'a> {

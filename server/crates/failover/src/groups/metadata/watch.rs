@@ -1,13 +1,13 @@
 //! The follower's call of `Region.WatchGroup`.
 
 use super::super::{alone_after, leader_calls};
-use super::compare::has_seen_restore;
 use super::prefixes;
 use crate::standby;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{IndexUuid, Result};
+use tandem_following::resync::has_seen_restore;
 use tandem_following::{CcrServices, leader, lineage, roles};
 use tandem_proto::history::ShardRef;
 use tandem_proto::region as wire;
