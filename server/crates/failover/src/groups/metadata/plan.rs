@@ -39,8 +39,8 @@ pub(crate) struct Plan {
     pub(crate) refusals: Vec<Error>,
     /// The leader indices whose writes wait for a copy that will not be there, by the UUID of that copy.
     pub(super) given_up: BTreeMap<String, wire::ShardRef>,
-    /// Whether a new follower is not the copy that its leader index goes on waiting for.
-    pub(super) leaves_a_wait: bool,
+    /// The new followers whose leader index goes on waiting for another copy.
+    pub(super) unawaited: Vec<IndexUuid>,
     /// Whether new indices are left for the next command.
     pub(super) is_partial: bool,
     /// What becomes of the definitions of a standby. The changes are in the command.
@@ -153,7 +153,7 @@ impl Plan {
             Some(other) if awaited::may_replace(state, group, &listed.uuid, other) => {
                 self.given_up.insert(other.clone(), listed.shard_ref(group));
             }
-            Some(_) => self.leaves_a_wait = true,
+            Some(_) => self.unawaited.push(follower.clone()),
             None => {}
         }
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());

@@ -148,9 +148,10 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     let is_unfollowed =
         |leader: &&String| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
     let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
+    let is_unawaited = plan.unawaited.iter().any(|uuid| services.cluster.state().index_by_uuid(uuid).is_some());
     Ok(Cursor {
         // The next round reports that wait, although nothing changes on the leader.
-        seen: if plan.leaves_a_wait { 0 } else { there.fingerprint },
+        seen: if is_unawaited { 0 } else { there.fingerprint },
         taken_version: there.version,
         unfollowed,
         is_deferred: plan.standby.is_deferred,
