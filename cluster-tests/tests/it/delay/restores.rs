@@ -42,10 +42,11 @@ fn a_restore_before_a_switchover_waits_for_the_delay_of_a_follower_that_was_down
     let look = || answer(&south, "GET", &format!("/_plugins/_replication/{INDEX}/_status"), None);
     eventually_seen(LIMIT, "the follower pauses for the restore", look, |status| status["reason"].to_string().contains("restored"));
     status_when(&south, "the group waits for the delay", |status| status.to_string().contains("copied anew when the delay has passed"));
-    for verb in ["_pause", "_resume"] {
-        south.must(200, "POST", &format!("{GROUP}/{verb}"), Some(&json!({})));
-    }
-    assert!(look()["reason"].to_string().contains("restored"), "it goes on waiting");
+    let send = |verb: &str| south.must(200, "POST", &format!("{GROUP}/{verb}"), Some(&json!({})));
+    assert_eq!(send("_resume")["still_paused"], json!([INDEX]));
+    send("_pause");
+    assert!(send("_resume")["still_paused"].is_null());
+    eventually_seen(LIMIT, "the follower begins its delay anew", look, |status| status["reason"].to_string().contains("restored"));
     assert_eq!(settled_count(&south, INDEX), 20);
 
     put_delay(&south, "1s");

@@ -300,10 +300,10 @@ pub(crate) async fn plan(
         if compared.by_operations && !gone {
             continue;
         }
-        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can. For a restore it pauses, once.
+        // The task of a delayed shard follows a fork by itself, and keeps the delay if it can. For a restore it pauses.
         let is_delayed_fork = compared.forked && compared.is_fork_described && state.holds_back(follower);
         let is_restored = leader.is_restored() || (is_delayed_fork && compared.is_after_restore);
-        if is_delayed_fork && !(is_restored && (force || has_seen_restore(entry))) {
+        if is_delayed_fork && !(is_restored && force) {
             continue;
         }
         // A fork from a failover is followed automatically. A restore from a snapshot needs an operator's decision.

@@ -21,9 +21,11 @@ fn remedy(cause: PauseCause) -> (&'static str, &'static str) {
         PauseCause::LeaderMissing => {
             ("The leader index is gone or was made anew. Keep this copy with `stop`, or take the new one:", " --force")
         }
-        PauseCause::LeaderRestored => {
-            ("The leader index was restored. Keep the newer documents with `stop`, or take its state:", " --force")
-        }
+        PauseCause::LeaderRestored => (
+            "The leader index was restored, which a delayed group follows after its delay. Keep the newer documents with `stop`, or take \
+             its state now:",
+            " --force",
+        ),
         PauseCause::HistoryLost => ("The leader has lost what was followed. Keep this side with `stop`, or take the leader's:", " --force"),
         PauseCause::LeaseExpired => ("Its retention lease has expired. Resume it; if that is refused, add --force:", ""),
         PauseCause::PermissionMissing => ("Grant its role the permission again, then:", ""),

@@ -62,7 +62,8 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
         let takes_metadata = services.source_of(entry).takes_part_in_groups();
         let is_replaced = force && !takes_metadata && there.indices.iter().any(|index| index.name == entry.leader_name());
         let is_delayed = state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| state.holds_back(index));
-        let waits_out_restore = is_delayed && has_seen_restore(entry) && !force;
+        // The time of a group's pause must not count, so after one the member runs, pauses itself again, and begins its delay anew.
+        let waits_out_restore = is_delayed && has_seen_restore(entry) && !force && !group.is_paused();
         let list = if (is_there || is_replaced) && !waits_out_restore { &mut going_on } else { &mut staying };
         list.push(member.clone());
     }
