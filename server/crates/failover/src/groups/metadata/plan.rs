@@ -112,7 +112,7 @@ pub(super) async fn plan(
     }
     let strays = streams::strays(state, group, there, &found, &begun);
     found.removed.extend(strays.into_iter().map(|uuid| (uuid, Some(RetiredReason::NotOnLeader))));
-    plan.given_up.extend(awaited::gone(state, group, there, &found.removed));
+    plan.given_up.extend(awaited::gone(state, group, there, &found.removed, is_first));
     if let Some(definitions) = &there.definitions {
         roles::require_definitions(services, context, group.rule.roles.as_ref())?;
         plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
@@ -149,7 +149,9 @@ impl Plan {
         };
         let is_new = !matches!(step, TakeStep::Update(_));
         let other = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str());
-        match other {
+        // The leader may wait for a second follower of the index in this cluster. If that goes, `awaited::gone` gives it up.
+        let is_follower = |uuid: &str| state.index_by_uuid(&IndexUuid(uuid.to_owned())).is_some_and(|index| !state.is_leader_index(index));
+        match other.filter(|other| !is_follower(other)) {
             Some(other) if awaited::may_replace(state, group, &listed.uuid, other) => {
                 self.given_up.insert(other.clone(), listed.shard_ref(group));
             }
