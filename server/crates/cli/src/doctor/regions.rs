@@ -119,7 +119,10 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
             report.advise("They are lost if the leader is lost now. Bring that follower back: it catches up, and then counts again.");
         } else if state == "away" {
             report.add(Problem, "synchronous_missing", format!("writes are refused, because the follower {cluster} is away: {indices}"));
-            report.advise("Bring it back, or resume it. To go on without it, make sure that it was not promoted, then:");
+            report.advise(
+                "Bring it back, or resume it. If it runs on a copy of its data, see `tandem replication keep`. To go on without it, make \
+                 sure that it was not promoted, then:",
+            );
             advise_going_alone(facts, cluster, names, report);
         } else if state == "joining" {
             report.add(Warning, "synchronous_joining", format!("the synchronous follower {cluster} does not count yet: {indices}"));
