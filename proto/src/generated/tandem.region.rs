@@ -229,6 +229,9 @@ pub struct GroupIndex {
     /// for whichever index the caller creates.
     #[prost(string, optional, tag = "7")]
     pub awaited: ::core::option::Option<::prost::alloc::string::String>,
+    /// The UUIDs of the caller's indices that writes wait for apart from the group, by a setting of the index or by a rule.
+    #[prost(string, repeated, tag = "8")]
+    pub also_awaited: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RenewRequest {

@@ -83,8 +83,16 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     west.must(200, "DELETE", "/shop-named", None);
     assert!(!is_written("shop-named"));
     create(&east, "shop-other");
+
+    // This one is promoted under another name, and stays.
+    put(&east, "/shop-fenced", &json!({"settings": settings}));
+    put(&west, "/_plugins/_replication/promoted/_start", &json!({"leader_alias": "leader", "leader_index": "shop-fenced"}));
+    becomes(true, || is_written("shop-fenced") && is_complete("promoted"));
+    west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["promoted"]})));
+
     put_group("shop-*");
     becomes(true, || is_written("shop-named") && is_complete("shop-named") && is_complete("shop-other"));
+    assert!(!is_written("shop-fenced"));
 
     // The group has left the index out meanwhile.
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-other"]})));

@@ -49,29 +49,25 @@ pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUui
     state.feature_level < feature_level::INCARNATIONS || is_own(state, group, leader, follower) || is_chosen(state, group)
 }
 
-/// Returns the awaited indices that are `removed`, each with its leader index: no later plan could tell that they were here. With
-/// `is_first`, a person or the voters have chosen this cluster for the leader indices that it begins to follow, so their absent ones count.
+/// Returns the awaited indices that are `removed`, each with its leader index: no later plan could tell that they were here. Absent ones
+/// count too for the leader indices `begun_by_choice`, which a person or the voters have just told this cluster to follow.
 pub(super) fn gone(
     state: &ClusterState,
     group: &Group,
     there: &LeaderState,
     removed: &[(IndexUuid, Option<RetiredReason>)],
-    is_first: bool,
+    begun_by_choice: &BTreeSet<&IndexUuid>,
 ) -> Vec<(String, ShardRef)> {
-    let followed = followed(state, group);
-    let gone = there.indices.iter().filter_map(|listed| {
-        let follower = IndexUuid(listed.awaited.clone().filter(|follower| !follower.is_empty())?);
-        let begins = is_first && !followed.contains(&listed.uuid);
-        let is_gone = removed.iter().any(|(uuid, _)| *uuid == follower) || (begins && state.index_by_uuid(&follower).is_none());
-        is_gone.then(|| (follower.to_string(), listed.shard_ref(group)))
-    });
-    gone.collect()
-}
-
-/// Returns the leader indices of which this cluster has followers that belong to the group.
-fn followed<'a>(state: &'a ClusterState, group: &Group) -> BTreeSet<&'a IndexUuid> {
-    let members = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
-    members.map(|(_, entry)| &entry.leader_uuid).collect()
+    let mut gone = Vec::new();
+    for listed in &there.indices {
+        for follower in listed.awaited.iter().chain(&listed.also_awaited).filter(|follower| !follower.is_empty()) {
+            let is_removed = removed.iter().any(|(uuid, _)| uuid.as_str() == follower);
+            if is_removed || (begun_by_choice.contains(&listed.uuid) && state.index_by_uuid(&IndexUuid(follower.clone())).is_none()) {
+                gone.push((follower.clone(), listed.shard_ref(group)));
+            }
+        }
+    }
+    gone
 }
 
 /// Whether `follower`, which the index `leader` waits for, is or was an index of this cluster.
@@ -84,7 +80,8 @@ fn is_own(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &st
 
 /// Returns the followed leader indices whose writes wait for an index that is not here, each with the UUID of that index.
 fn absent<'a>(state: &ClusterState, group: &Group, there: &'a LeaderState) -> Vec<(&'a LeaderIndex, &'a str)> {
-    let followed = followed(state, group);
+    let members = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
+    let followed: BTreeSet<&IndexUuid> = members.map(|(_, entry)| &entry.leader_uuid).collect();
     let is_absent = |uuid: &&str| !uuid.is_empty() && state.index_by_uuid(&IndexUuid((*uuid).to_owned())).is_none();
     let listed = there.indices.iter().filter(|listed| followed.contains(&listed.uuid));
     listed.filter_map(|listed| Some((listed, listed.awaited.as_deref().filter(is_absent)?))).collect()

@@ -5,7 +5,7 @@ use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
 use super::{awaited, replacements, streams};
 use crate::standby;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
@@ -69,6 +69,8 @@ pub(super) async fn plan(
 ) -> Result<Plan> {
     let mut found = compare(state, group, there, is_first, clock::wall_millis());
     let replacements = replacements::plan(services, context, (state, group), there, &mut found).await;
+    let begins = found.wanted.iter().filter(|wanted| is_first && !matches!(wanted.here, Here::Member(..)));
+    let begun_by_choice: BTreeSet<&IndexUuid> = begins.map(|wanted| &wanted.listed.uuid).collect();
     let (mut plan, mut created) = (Plan::default(), 0);
     found.wanted.retain(|wanted| {
         created += usize::from(matches!(wanted.here, Here::Nothing));
@@ -112,7 +114,7 @@ pub(super) async fn plan(
     }
     let strays = streams::strays(state, group, there, &found, &begun);
     found.removed.extend(strays.into_iter().map(|uuid| (uuid, Some(RetiredReason::NotOnLeader))));
-    plan.given_up.extend(awaited::gone(state, group, there, &found.removed, is_first));
+    plan.given_up.extend(awaited::gone(state, group, there, &found.removed, &begun_by_choice));
     if let Some(definitions) = &there.definitions {
         roles::require_definitions(services, context, group.rule.roles.as_ref())?;
         plan.standby = standby::plan(state, group, definitions, &plan.command.taken);
@@ -149,9 +151,7 @@ impl Plan {
         };
         let is_new = !matches!(step, TakeStep::Update(_));
         let other = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str());
-        // The leader may wait for a second follower of the index in this cluster. If that goes, `awaited::gone` gives it up.
-        let is_follower = |uuid: &str| state.index_by_uuid(&IndexUuid(uuid.to_owned())).is_some_and(|index| !state.is_leader_index(index));
-        match other.filter(|other| !is_follower(other)) {
+        match other {
             Some(other) if awaited::may_replace(state, group, &listed.uuid, other) => {
                 self.given_up.insert(other.clone(), listed.shard_ref(group));
             }

@@ -16,7 +16,7 @@ use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_proto::region as wire;
 use tandem_state::command::groups::{ConfirmMetadata, GroupCommand};
 use tandem_state::groups::Group;
-use tandem_state::synchronous::{FollowerPart, PartState};
+use tandem_state::synchronous::PartState;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The longest that a call waits for a change.
@@ -122,12 +122,15 @@ fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadat
 
 /// Returns the UUID of the follower index that has every acknowledged write of `index`, and that further ones wait for.
 fn awaited<'a>(state: &'a ClusterState, group: &Group, index: &IndexMetadata) -> Option<&'a str> {
-    let parts = state.synchronous.parts.get(&index.uuid)?;
-    let is_complete = |part: &&FollowerPart| part.state == PartState::Complete;
-    // The setting of an index may name the cluster, and wait for a follower from before the group.
-    let is_earlier = |part: &&FollowerPart| part.follower.cluster_uuid == group.peer.uuid && !part.follower.index_uuid.is_empty();
-    let part = parts.get(&group.peer.uuid).filter(is_complete).or_else(|| parts.values().filter(is_complete).find(is_earlier))?;
-    Some(part.follower.index_uuid.as_str())
+    let part = state.synchronous.parts.get(&index.uuid)?.get(&group.peer.uuid)?;
+    (part.state == PartState::Complete).then_some(part.follower.index_uuid.as_str())
+}
+
+/// Returns the UUIDs of the indices in the group's follower cluster that the writes of `index` wait for apart from the group.
+fn also_awaited(state: &ClusterState, group: &Group, index: &IndexMetadata) -> Vec<String> {
+    let others = state.synchronous.parts_of(&index.uuid).filter(|(key, part)| **key != group.peer.uuid && part.state.holds_writes());
+    let followers = others.map(|(_, part)| &part.follower).filter(|follower| follower.cluster_uuid == group.peer.uuid);
+    followers.map(|follower| follower.index_uuid.clone()).collect()
 }
 
 fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest, index: &IndexMetadata) -> Result<wire::GroupIndex> {
@@ -146,5 +149,6 @@ fn entry(state: &ClusterState, group: &Group, request: &wire::WatchGroupRequest,
         policy: state.lifecycle.managed.get(&index.uuid).map(|managed| managed.policy.id.clone()).unwrap_or_default(),
         leader_cluster: upstream.map(|entry| entry.leader_cluster.clone()).unwrap_or_default(),
         awaited: awaited(state, group, index).map(str::to_owned),
+        also_awaited: also_awaited(state, group, index),
     })
 }

@@ -58,6 +58,7 @@ pub(super) struct LeaderIndex {
     pub(super) policy: String,
     pub(super) leader_cluster: String,
     pub(super) awaited: Option<String>,
+    pub(super) also_awaited: Vec<String>,
 }
 
 impl LeaderIndex {
@@ -127,7 +128,7 @@ pub(super) async fn watch(
 }
 
 fn read(index: wire::GroupIndex, level: u32) -> Result<LeaderIndex> {
-    let wire::GroupIndex { uuid, name, digest, metadata, policy, leader_cluster, awaited } = index;
+    let wire::GroupIndex { uuid, name, digest, metadata, policy, leader_cluster, awaited, also_awaited } = index;
     let metadata = (!metadata.is_empty()).then(|| leader::read_metadata_at(&metadata, level).map(Arc::new)).transpose()?;
-    Ok(LeaderIndex { uuid: IndexUuid(uuid), name, digest, metadata, policy, leader_cluster, awaited })
+    Ok(LeaderIndex { uuid: IndexUuid(uuid), name, digest, metadata, policy, leader_cluster, awaited, also_awaited })
 }
