@@ -120,8 +120,8 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
         } else if state == "away" {
             report.add(Problem, "synchronous_missing", format!("writes are refused, because the follower {cluster} is away: {indices}"));
             report.advise(
-                "Bring it back, or resume it. If it runs on a copy of its data, see `tandem replication keep`. To go on without it, make \
-                 sure that it was not promoted, then:",
+                "Bring it back, or resume it. If it follows in a group, runs on a copy of its data, and no other copy was promoted, run \
+                 `tandem replication keep` there. To go on without it, make sure that it was not promoted, then:",
             );
             advise_going_alone(facts, cluster, names, report);
         } else if state == "joining" {
