@@ -33,8 +33,8 @@ pub async fn pause(services: &CcrServices, context: &Context, name: &str, reason
 }
 
 /// Resumes a group, and the members that have paused themselves. `force` is as for a single index, and also accepts a leader
-/// that was put back to an older state. Returns the members that stay paused because their leader index is deleted or closed, or was
-/// restored within their delay.
+/// that was put back to an older state. Returns the members that stay paused because their leader index is deleted or closed, or
+/// because they wait out its restore in a running group.
 ///
 /// # Errors
 /// Nothing is paused; the leader is unreachable; a member cannot be resumed, and then none is.
