@@ -229,7 +229,7 @@ pub struct GroupIndex {
     /// for whichever index the caller creates.
     #[prost(string, optional, tag = "7")]
     pub awaited: ::core::option::Option<::prost::alloc::string::String>,
-    /// The UUIDs of the caller's indices that writes wait for apart from the group, by a setting of the index or by a rule.
+    /// The UUIDs of the caller's indices that writes wait for apart from the group, because a setting has the cluster's name.
     #[prost(string, repeated, tag = "8")]
     pub also_awaited: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }

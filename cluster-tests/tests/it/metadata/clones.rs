@@ -85,6 +85,8 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     create(&east, "shop-other");
 
     // This one is promoted under another name, and stays.
+    let by_uuid = json!([get(&west, "/")["cluster_uuid"]]);
+    let settings = json!({"number_of_replicas": 0, "index.plugins.replication.leader.synchronous_followers": by_uuid});
     put(&east, "/shop-fenced", &json!({"settings": settings}));
     put(&west, "/_plugins/_replication/promoted/_start", &json!({"leader_alias": "leader", "leader_index": "shop-fenced"}));
     becomes(true, || is_written("shop-fenced") && is_complete("promoted"));
@@ -100,4 +102,10 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     west.must(200, "DELETE", "/shop-other", None);
     put_group("shop-*");
     becomes(true, || is_written("shop-other") && is_complete("shop-other"));
+
+    // A running group follows an index anew whose setting names the follower.
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-named"]})));
+    assert!(!is_written("shop-named"));
+    west.must(200, "DELETE", "/shop-named", None);
+    becomes(true, || is_written("shop-named") && is_complete("shop-named"));
 }

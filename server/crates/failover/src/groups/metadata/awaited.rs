@@ -45,6 +45,10 @@ pub(super) async fn give_up_absent(
 
 /// Whether a new follower of the index `leader` may end its wait for the index `follower`.
 pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
+    let is_promoted = state.live_index(&IndexUuid(follower.to_owned())).is_some_and(|index| state.is_leader_index(index));
+    if is_promoted {
+        return false;
+    }
     // Below this level no cluster can be chosen.
     state.feature_level < feature_level::INCARNATIONS || is_own(state, group, leader, follower) || is_chosen(state, group)
 }
@@ -60,9 +64,9 @@ pub(super) fn gone(
 ) -> Vec<(String, ShardRef)> {
     let mut gone = Vec::new();
     for listed in &there.indices {
-        for follower in listed.awaited.iter().chain(&listed.also_awaited).filter(|follower| !follower.is_empty()) {
+        for follower in listed.awaited.iter().chain(&listed.also_awaited) {
             let is_removed = removed.iter().any(|(uuid, _)| uuid.as_str() == follower);
-            if is_removed || (begun_by_choice.contains(&listed.uuid) && state.index_by_uuid(&IndexUuid(follower.clone())).is_none()) {
+            if is_removed || (begun_by_choice.contains(&listed.uuid) && is_absent(state, follower)) {
                 gone.push((follower.clone(), listed.shard_ref(group)));
             }
         }
@@ -82,9 +86,14 @@ fn is_own(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &st
 fn absent<'a>(state: &ClusterState, group: &Group, there: &'a LeaderState) -> Vec<(&'a LeaderIndex, &'a str)> {
     let members = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
     let followed: BTreeSet<&IndexUuid> = members.map(|(_, entry)| &entry.leader_uuid).collect();
-    let is_absent = |uuid: &&str| !uuid.is_empty() && state.index_by_uuid(&IndexUuid((*uuid).to_owned())).is_none();
     let listed = there.indices.iter().filter(|listed| followed.contains(&listed.uuid));
-    listed.filter_map(|listed| Some((listed, listed.awaited.as_deref().filter(is_absent)?))).collect()
+    let awaited = listed.flat_map(|listed| listed.awaited.iter().chain(&listed.also_awaited).map(move |uuid| (listed, uuid.as_str())));
+    awaited.filter(|(_, uuid)| is_absent(state, uuid)).collect()
+}
+
+/// Whether an awaited index has been made, and is not in this cluster.
+pub(super) fn is_absent(state: &ClusterState, follower: &str) -> bool {
+    !follower.is_empty() && state.index_by_uuid(&IndexUuid(follower.to_owned())).is_none()
 }
 
 /// Whether the record of the lead names this incarnation, or, if it names none, a person has just kept this cluster.

@@ -70,7 +70,7 @@ pub(super) async fn plan(
     let mut found = compare(state, group, there, is_first, clock::wall_millis());
     let replacements = replacements::plan(services, context, (state, group), there, &mut found).await;
     let begins = found.wanted.iter().filter(|wanted| is_first && !matches!(wanted.here, Here::Member(..)));
-    let begun_by_choice: BTreeSet<&IndexUuid> = begins.map(|wanted| &wanted.listed.uuid).collect();
+    let mut begun_by_choice: BTreeSet<&IndexUuid> = begins.map(|wanted| &wanted.listed.uuid).collect();
     let (mut plan, mut created) = (Plan::default(), 0);
     found.wanted.retain(|wanted| {
         created += usize::from(matches!(wanted.here, Here::Nothing));
@@ -98,6 +98,7 @@ pub(super) async fn plan(
                 plan.add(state, group, wanted, step);
             }
             (Err(error), here) => {
+                begun_by_choice.remove(&wanted.listed.uuid);
                 found.unfollowed.insert(wanted.name.clone(), error.to_string());
                 match here {
                     Here::Member(index, entry) if entry.is_running() && !error.is_retryable() => {
@@ -150,13 +151,14 @@ impl Plan {
             TakeStep::Resync(resync) => &resync.follower_uuid,
         };
         let is_new = !matches!(step, TakeStep::Update(_));
-        let other = listed.awaited.as_ref().filter(|awaited| is_new && !awaited.is_empty() && *awaited != follower.as_str());
-        match other {
-            Some(other) if awaited::may_replace(state, group, &listed.uuid, other) => {
+        // Beside the group's follower, the cluster may have another that a setting of the leader index asks for.
+        let absent = listed.also_awaited.iter().filter(|other| awaited::is_absent(state, other));
+        for other in listed.awaited.iter().chain(absent).filter(|other| is_new && !other.is_empty() && *other != follower.as_str()) {
+            if awaited::may_replace(state, group, &listed.uuid, other) {
                 self.given_up.insert(other.clone(), listed.shard_ref(group));
+            } else {
+                self.unawaited.push(follower.clone());
             }
-            Some(_) => self.unawaited.push(follower.clone()),
-            None => {}
         }
         let policy = Some(listed.policy.clone()).filter(|policy| !policy.is_empty());
         self.command.taken.push(TakenIndex { leader: (*leader).clone(), digest: listed.digest, policy, step });
