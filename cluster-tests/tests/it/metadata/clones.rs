@@ -1,7 +1,7 @@
 //! A synchronous group without voters, whose leader waits for an index that the follower lacks.
 
 use super::*;
-use crate::groups::{clusters, create, definition, has, syncing};
+use crate::groups::{clusters, create, definition, has, syncing, write};
 use tandem_cluster_tests::process::copy_folder;
 
 const KEEP: &str = "/_plugins/_replication/_votes/_keep";
@@ -96,8 +96,12 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     becomes(true, || is_written("shop-named") && is_complete("shop-named") && is_complete("shop-other"));
     assert!(!is_written("shop-fenced"));
 
-    // The group has left the index out meanwhile.
+    // A member is promoted alone, and the group leaves it out before it is deleted.
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-other"]})));
+    write(&west, "shop-other", "own");
+    put_group("shop*");
+    write(&west, "shop-other", "later");
+    assert!(has(&west, "shop-other", "own") && !is_written("shop-other"), "another pattern leaves it promoted");
     put_group("shop-named*");
     west.must(200, "DELETE", "/shop-other", None);
     put_group("shop-*");

@@ -124,8 +124,8 @@ impl<'a> Differences<'a> {
         let is_removed = |index: &IndexMetadata| self.removed.iter().any(|(uuid, _)| *uuid == index.uuid);
         let present = state.indices.get(&name).filter(|index| !is_removed(index) && !index.is_branch());
         let entry = present.and_then(|index| state.replications.get(&name).filter(|entry| entry.follows(index)));
-        // Once the promoted index is deleted, the group follows its leader index again.
-        let is_promoted = !is_first && group.promoted.contains(&listed.uuid) && present.is_some();
+        // Once the promoted index is deleted, the group follows its leader index again. A new definition lacks the stored group's marks.
+        let is_promoted = present.is_some() && state.followed_group(&group.name).is_ok_and(|stored| stored.promoted.contains(&listed.uuid));
         if is_promoted || listed.leader_cluster == state.cluster_uuid || state.lifecycle.was_deleted(&listed.uuid) {
             self.spared.extend(present.map(|index| index.uuid.clone()));
             return;
