@@ -95,6 +95,9 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     put_group("shop-*");
     becomes(true, || is_written("shop-named") && is_complete("shop-named") && is_complete("shop-other"));
     assert!(!is_written("shop-fenced"));
+    west.must(200, "DELETE", "/promoted", None);
+    west.must(200, "POST", KEEP, None);
+    becomes(true, || is_written("shop-fenced"));
 
     // A member is promoted alone, and the group leaves it out before it is deleted.
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-other"]})));

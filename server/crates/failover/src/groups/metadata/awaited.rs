@@ -45,8 +45,7 @@ pub(super) async fn give_up_absent(
 
 /// Whether a new follower of the index `leader` may end its wait for the index `follower`.
 pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
-    let is_promoted = state.live_index(&IndexUuid(follower.to_owned())).is_some_and(|index| state.is_leader_index(index));
-    if is_promoted {
+    if is_promoted(state, follower) {
         return false;
     }
     // Below this level no cluster can be chosen.
@@ -89,6 +88,15 @@ fn absent<'a>(state: &ClusterState, group: &Group, there: &'a LeaderState) -> Ve
     let listed = there.indices.iter().filter(|listed| followed.contains(&listed.uuid));
     let awaited = listed.flat_map(|listed| listed.awaited.iter().chain(&listed.also_awaited).map(move |uuid| (listed, uuid.as_str())));
     awaited.filter(|(_, uuid)| is_absent(state, uuid)).collect()
+}
+
+/// Whether the leader waits for an index that is promoted here. The leader would not report that it has been deleted since.
+pub(super) fn has_promoted(state: &ClusterState, there: &LeaderState) -> bool {
+    there.indices.iter().flat_map(|listed| listed.awaited.iter().chain(&listed.also_awaited)).any(|follower| is_promoted(state, follower))
+}
+
+fn is_promoted(state: &ClusterState, follower: &str) -> bool {
+    state.live_index(&IndexUuid(follower.to_owned())).is_some_and(|index| state.is_leader_index(index))
 }
 
 /// Whether an awaited index has been made, and is not in this cluster.
