@@ -75,8 +75,8 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     };
 
     // The setting of the index names the follower.
-    let settings = json!({"number_of_replicas": 0, "index.plugins.replication.leader.synchronous_followers": ["west"]});
-    put(&east, "/shop-named", &json!({"settings": settings}));
+    let named = json!({"number_of_replicas": 0, "index.plugins.replication.leader.synchronous_followers": ["west"]});
+    put(&east, "/shop-named", &json!({"settings": named}));
     put(&west, "/_plugins/_replication/shop-named/_start", &json!({"leader_alias": "leader", "leader_index": "shop-named"}));
     becomes(true, || is_written("shop-named") && is_complete("shop-named"));
     west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["shop-named"]})));
@@ -98,6 +98,18 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     west.must(200, "DELETE", "/promoted", None);
     west.must(200, "POST", KEEP, None);
     becomes(true, || is_written("shop-fenced"));
+
+    // The same while the group runs.
+    put(&east, "/side", &json!({"settings": named}));
+    put(&west, "/_plugins/_replication/other/_start", &json!({"leader_alias": "leader", "leader_index": "side"}));
+    becomes(true, || is_written("side") && is_complete("other"));
+    put_group("s*");
+    becomes(true, || is_written("side") && is_complete("side"));
+    west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["other"]})));
+    assert!(!is_written("side"));
+    west.must(200, "DELETE", "/other", None);
+    west.must(200, "POST", KEEP, None);
+    becomes(true, || is_written("side"));
 
     // A member is promoted alone, and the group leaves it out before it is deleted.
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-other"]})));

@@ -35,7 +35,7 @@ pub(super) async fn give_up_absent(
     // A deposed cluster manager would not know the indices that its successor has made.
     let state = services.cluster.read_index(context).await?;
     for (listed, follower) in absent(&state, group, there) {
-        if !is_chosen(&state, group) && !is_own(&state, group, &listed.uuid, follower) {
+        if !is_chosen(&state, group) && !is_own(&state, follower) {
             return Ok(Some(listed.name.clone()));
         }
         synchronous::give_up(services, &group.rule.leader_alias, listed.shard_ref(group), follower.to_owned()).await?;
@@ -49,7 +49,10 @@ pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUui
         return false;
     }
     // Below this level no cluster can be chosen.
-    state.feature_level < feature_level::INCARNATIONS || is_own(state, group, leader, follower) || is_chosen(state, group)
+    let needs_no_choice = state.feature_level < feature_level::INCARNATIONS;
+    // Nothing else is left of a member that was promoted alone and deleted.
+    let was_promoted = group.promoted.contains(leader);
+    needs_no_choice || was_promoted || is_own(state, follower) || is_chosen(state, group)
 }
 
 /// Returns the awaited indices that are `removed`, each with its leader index: no later plan could tell that they were here. Absent ones
@@ -73,12 +76,10 @@ pub(super) fn gone(
     gone
 }
 
-/// Whether `follower`, which the index `leader` waits for, is or was an index of this cluster.
-fn is_own(state: &ClusterState, group: &Group, leader: &IndexUuid, follower: &str) -> bool {
+/// Whether an awaited index is in this cluster, or has left the entry of its replication.
+fn is_own(state: &ClusterState, follower: &str) -> bool {
     let follower = IndexUuid(follower.to_owned());
-    // The entry of a replication outlasts its index, and so does the mark of a member that was promoted alone.
-    let was_here = || group.promoted.contains(leader) || state.replications.values().any(|entry| entry.follower_uuid == follower);
-    state.index_by_uuid(&follower).is_some() || was_here()
+    state.index_by_uuid(&follower).is_some() || state.replications.values().any(|entry| entry.follower_uuid == follower)
 }
 
 /// Returns the followed leader indices whose writes wait for an index that is not here, each with the UUID of that index.
@@ -90,18 +91,20 @@ fn absent<'a>(state: &ClusterState, group: &Group, there: &'a LeaderState) -> Ve
     awaited.filter(|(_, uuid)| is_absent(state, uuid)).collect()
 }
 
-/// Whether the leader waits for an index that is promoted here. The leader would not report that it has been deleted since.
-pub(super) fn has_promoted(state: &ClusterState, there: &LeaderState) -> bool {
-    there.indices.iter().flat_map(|listed| listed.awaited.iter().chain(&listed.also_awaited)).any(|follower| is_promoted(state, follower))
+/// Whether the leader waits for an index that is no member. Neither the leader nor a member would report that it is deleted.
+pub(super) fn has_outsider(state: &ClusterState, group: &Group, there: &LeaderState) -> bool {
+    let members: BTreeSet<&str> = state.followers_of(group).into_iter().map(|(_, entry)| entry.follower_uuid.as_str()).collect();
+    let mut awaited = there.indices.iter().flat_map(|listed| listed.awaited.iter().chain(&listed.also_awaited));
+    awaited.any(|follower| !follower.is_empty() && !members.contains(follower.as_str()))
 }
 
 fn is_promoted(state: &ClusterState, follower: &str) -> bool {
     state.live_index(&IndexUuid(follower.to_owned())).is_some_and(|index| state.is_leader_index(index))
 }
 
-/// Whether an awaited index has been made, and is not in this cluster.
+/// Whether an awaited index has been made, and is retired or not in this cluster.
 pub(super) fn is_absent(state: &ClusterState, follower: &str) -> bool {
-    !follower.is_empty() && state.index_by_uuid(&IndexUuid(follower.to_owned())).is_none()
+    !follower.is_empty() && state.live_index(&IndexUuid(follower.to_owned())).is_none()
 }
 
 /// Whether the record of the lead names this incarnation, or, if it names none, a person has just kept this cluster.

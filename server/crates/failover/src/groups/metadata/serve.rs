@@ -113,7 +113,10 @@ pub async fn answer_watch_group(
 /// Covers the version that a synchronous follower has to confirm, too: a change may be undone before the follower has seen it.
 fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadata>], prefixes: &[String]) -> u64 {
     let mut hasher = std::hash::DefaultHasher::new();
-    indices.iter().for_each(|index| (state.metadata_digest(index), awaited(state, group, index)).hash(&mut hasher));
+    for index in indices {
+        (state.metadata_digest(index), awaited(state, group, index)).hash(&mut hasher);
+        also_awaited(state, group, index).iter().for_each(|follower| follower.hash(&mut hasher));
+    }
     prefixes.iter().for_each(|prefix| prefix.hash(&mut hasher));
     let own = state.groups.get(&group.name).filter(|own| own.peer.uuid == group.peer.uuid);
     own.and_then(|own| own.awaited_metadata()).map(|part| part.changed).hash(&mut hasher);

@@ -1,7 +1,7 @@
 //! The task that takes the metadata of a followed group. It runs on the cluster manager, and belongs to one epoch of its group.
 
 use super::super::{moment_task, submit};
-use super::awaited::{give_up_absent, has_promoted};
+use super::awaited::{give_up_absent, has_outsider};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderState, known, watch};
 use crate::{standby, synchronous};
@@ -154,7 +154,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         seen: if is_unawaited { 0 } else { there.fingerprint },
         taken_version: there.version,
         unfollowed,
-        is_deferred: plan.standby.is_deferred || has_promoted(&services.cluster.state(), there),
+        is_deferred: plan.standby.is_deferred || has_outsider(&services.cluster.state(), group, there),
         awaits_other_copy,
     })
 }

@@ -28,7 +28,7 @@ pub(super) struct Cursor {
     pub(super) taken_version: u64,
     /// Its indices that were not taken, or whose aliases wait until they have caught up, by their names on the leader.
     pub(super) unfollowed: Vec<String>,
-    /// Whether a definition of it is left for later.
+    /// Whether something of it is left for later: a definition, or a wait for an index that is no member.
     pub(super) is_deferred: bool,
     /// One of its indices whose writes still wait for a follower index of another copy of this cluster.
     pub(super) awaits_other_copy: Option<String>,
