@@ -7,6 +7,7 @@ mod analysis;
 mod clones;
 mod closed;
 pub(crate) mod deleted;
+mod fences;
 mod further_followers;
 mod left_behind;
 mod old_leader;

@@ -1,0 +1,81 @@
+//! What ends the wait of a strict index for its follower, and what must not.
+
+use super::clones::KEEP;
+use super::*;
+use crate::groups::{clusters, create, definition, has, write};
+
+fn takes_write(node: &TestNode, index: &str) -> bool {
+    let answer = node.client().json("POST", &format!("/{index}/_doc?timeout=1s"), Some(&json!({})));
+    answer.is_ok_and(|(status, _)| status < 300)
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower() {
+    let [east, west] = clusters(["east", "west"]);
+    let is_written = |index: &str| takes_write(&east, index);
+    let is_complete =
+        |index: &str| get(&west, &format!("/_plugins/_replication/{index}/_status"))["tandem"]["synchronous"]["state"] == "complete";
+    put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
+    let mut group = definition(&east, &west);
+    group["synchronous"] = json!(true);
+    let put_group = |pattern: &str| {
+        let mut group = group.clone();
+        group["pattern"] = json!(pattern);
+        put(&west, GROUP, &group);
+    };
+
+    // The setting of the index names the follower.
+    let named = json!({"number_of_replicas": 0, "index.plugins.replication.leader.synchronous_followers": ["west"]});
+    put(&east, "/shop-named", &json!({"settings": named}));
+    put(&west, "/_plugins/_replication/shop-named/_start", &json!({"leader_alias": "leader", "leader_index": "shop-named"}));
+    becomes(true, || is_written("shop-named") && is_complete("shop-named"));
+    west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["shop-named"]})));
+    west.must(200, "DELETE", "/shop-named", None);
+    assert!(!is_written("shop-named"));
+    create(&east, "shop-other");
+
+    // This one is promoted under another name, and stays.
+    let by_uuid = json!([get(&west, "/")["cluster_uuid"]]);
+    let settings = json!({"number_of_replicas": 0, "index.plugins.replication.leader.synchronous_followers": by_uuid});
+    put(&east, "/shop-fenced", &json!({"settings": settings}));
+    put(&west, "/_plugins/_replication/promoted/_start", &json!({"leader_alias": "leader", "leader_index": "shop-fenced"}));
+    becomes(true, || is_written("shop-fenced") && is_complete("promoted"));
+    west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["promoted"]})));
+
+    put_group("shop-*");
+    becomes(true, || is_written("shop-named") && is_complete("shop-named") && is_complete("shop-other"));
+    assert!(!is_written("shop-fenced"));
+    west.must(200, "DELETE", "/promoted", None);
+    west.must(200, "POST", KEEP, None);
+    becomes(true, || is_written("shop-fenced"));
+
+    // The same while the group runs.
+    put(&east, "/side", &json!({"settings": named}));
+    put(&west, "/_plugins/_replication/other/_start", &json!({"leader_alias": "leader", "leader_index": "side"}));
+    becomes(true, || is_written("side") && is_complete("other"));
+    put_group("s*");
+    becomes(true, || is_written("side") && is_complete("side"));
+    west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["other"]})));
+    assert!(!is_written("side"));
+    west.must(200, "DELETE", "/other", None);
+    west.must(200, "POST", KEEP, None);
+    becomes(true, || is_written("side"));
+
+    // A member is promoted alone, and the group leaves it out before it is deleted.
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-other"]})));
+    write(&west, "shop-other", "own");
+    put_group("shop*");
+    write(&west, "shop-other", "later");
+    assert!(has(&west, "shop-other", "own") && !is_written("shop-other"), "another pattern leaves it promoted");
+    put_group("shop-named*");
+    west.must(200, "DELETE", "/shop-other", None);
+    put_group("shop-*");
+    becomes(true, || is_written("shop-other") && is_complete("shop-other"));
+
+    // A running group follows an index anew whose setting names the follower.
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-named"]})));
+    assert!(!is_written("shop-named"));
+    west.must(200, "DELETE", "/shop-named", None);
+    becomes(true, || is_written("shop-named") && is_complete("shop-named"));
+}
