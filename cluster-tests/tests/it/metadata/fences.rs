@@ -79,3 +79,39 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     west.must(200, "DELETE", "/shop-named", None);
     becomes(true, || is_written("shop-named") && is_complete("shop-named"));
 }
+
+/// Puts a strict group over the new index `shop-a`, and waits until the follower is complete.
+fn follow_strictly(east: &TestNode, west: &TestNode) {
+    put(east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
+    create(east, "shop-a");
+    let mut group = definition(east, west);
+    group["synchronous"] = json!(true);
+    put(west, GROUP, &group);
+    for node in [east, west] {
+        becomes("complete", || get(node, &format!("{GROUP}/_status"))["tandem"]["synchronous"]["state"].take());
+    }
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let east = TestNode::start_with(crate::NODE, "east", &[&format!("path.repo={}", folder.path().display())]);
+    let [mut west] = clusters(["west"]);
+    follow_strictly(&east, &west);
+    put(&east, "/_snapshot/r", &json!({"type": "fs", "settings": {"location": "r"}}));
+    put(&east, "/_snapshot/r/s?wait_for_completion=true", &json!({}));
+
+    west.kill();
+    east.must(504, "POST", "/shop-a/_close?timeout=1s", None);
+    for body in [json!({}), json!({"rename_pattern": "-a", "rename_replacement": "-b"})] {
+        east.must(504, "POST", "/_snapshot/r/s/_restore?cluster_manager_timeout=1s", Some(&body));
+        east.must(200, "GET", "/_cluster/health?wait_for_status=green", None);
+        assert!(!takes_write(&east, "shop-a"));
+    }
+    assert!(!takes_write(&east, "shop-b"));
+    east.must(504, "PUT", "/shop-new?timeout=1s", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    assert!(!takes_write(&east, "shop-new"));
+    west.restart();
+    becomes(true, || ["shop-a", "shop-b", "shop-new"].iter().all(|index| takes_write(&east, index)));
+}

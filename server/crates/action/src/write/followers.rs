@@ -10,6 +10,7 @@ use tandem_indices::history::confirmations::{Awaited, Link, ShardFollowers};
 use tandem_shard::IndexShard;
 use tandem_state::command::Command;
 use tandem_state::command::synchronous::SynchronousCommand;
+use tandem_state::groups::MetadataPart;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// How long requests wait for a disconnected follower. After that they are rejected at once. It covers a failover on either side.
@@ -88,10 +89,32 @@ impl<'a> FollowerWait<'a> {
         // This makes the cluster manager tell the voters that the follower is no heir. The acknowledgement waits for that.
         let index = &self.shard.shard_id().index_uuid;
         if self.services.cluster.state().synchronous.unwritten.contains(index) {
+            self.known_to_follower().await?;
             let command = Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(index.clone())));
             self.services.cluster.submit(self.context, command).await?;
         }
         Ok(())
+    }
+
+    /// Waits until the follower of its group knows of a restored or resized index, if that is strict. Its writes do not wait for the copy,
+    /// so a follower that is away or promoted would go on believing that it has them all.
+    ///
+    /// # Errors
+    /// `unavailable_shards_exception` if it does not confirm the group's metadata.
+    async fn known_to_follower(&self) -> Result<()> {
+        // Later changes may never pause.
+        let version = self.services.cluster.state().version;
+        let look = |view: &View<'_>| -> Result<Step> {
+            let group =
+                view.state.group_of_leader(view.index).filter(|group| view.state.alone_after(view.index, &group.peer.uuid).is_none());
+            let is_behind = |part: &MetadataPart| part.confirmed < part.changed.min(version);
+            let Some(group) = group.filter(|group| group.awaited_metadata().is_some_and(is_behind)) else { return Ok(Step::Done) };
+            if clock::now().saturating_duration_since(self.began) >= CREATION_WAIT {
+                return Err(Error::NothingWritten { reason: self.disconnected(&group.peer.name) });
+            }
+            Ok(Step::Waits(group.peer.name.clone()))
+        };
+        self.until(&look).await?.map_or(Ok(()), |name| Err(Error::NothingWritten { reason: self.disconnected(&name) }))
     }
 
     /// Waits until every required follower has confirmed `seq_no`. Warns the client about synchronous followers that were not waited for.

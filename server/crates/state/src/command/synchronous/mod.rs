@@ -153,7 +153,12 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
         // A group may have no other index to tell by, but it has its metadata.
         let group = state.group_of_leader(&index).filter(|group| group.peer.uuid == cluster && group.promotions > 0);
         let is_away = group.and_then(|group| group.awaited_metadata()).is_some_and(|part| !part.is_awaited);
-        if others().any(|other| state.is_follower_complete(other, &cluster)) || !(is_away || others().any(|other| is_asked(other))) {
+        let is_unwritten = |other: &IndexMetadata| {
+            state.group_of_leader(other).is_some_and(|group| group.peer.uuid == cluster && state.is_unwritten(group, other))
+        };
+        if others().any(|other| state.is_follower_complete(other, &cluster) || is_unwritten(other))
+            || !(is_away || others().any(|other| is_asked(other)))
+        {
             let part = FollowerPart { state: PartState::Complete, since_millis: facts.at_millis, follower, ..FollowerPart::default() };
             insert(Arc::make_mut(&mut state.synchronous), &index.uuid, &cluster, part);
         }
