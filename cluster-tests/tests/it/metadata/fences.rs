@@ -115,3 +115,18 @@ fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     west.restart();
     becomes(true, || ["shop-a", "shop-b", "shop-new"].iter().all(|index| takes_write(&east, index)));
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
+    let [east, west] = clusters(["east", "west"]);
+    follow_strictly(&east, &west);
+    create(&east, "shop-b");
+    becomes(true, || takes_write(&east, "shop-b"));
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
+    assert!(get(&west, &format!("{GROUP}/_readiness")).to_string().contains("it was promoted"));
+    assert!(west.must(400, "DELETE", GROUP, None).to_string().contains("was promoted"));
+    assert!(!takes_write(&east, "shop-a"));
+    west.must(200, "DELETE", &format!("{GROUP}?accept_data_loss=true"), None);
+    becomes(true, || takes_write(&east, "shop-a"));
+}

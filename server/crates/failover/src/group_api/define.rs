@@ -233,8 +233,8 @@ async fn refuse_empty_leader(services: &CcrServices, context: &Context, wanted: 
 /// Deletes a group. Its indices remain, and followers continue to replicate individually.
 ///
 /// # Errors
-/// The group is unknown, or has a delay or failover. It is synchronous, `accept_data_loss` is not set, and this cluster leads it or
-/// cannot reach its leader.
+/// The group is unknown, or has a delay or failover. It is synchronous, `accept_data_loss` is not set, and this cluster leads it, has
+/// promoted a member, or cannot reach its leader.
 #[tandem_common::boxed]
 pub async fn delete(services: &CcrServices, context: &Context, name: &str, accept_data_loss: bool) -> Result<()> {
     let state = services.cluster.state();
@@ -245,6 +245,14 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
     if group.options.synchronous && accept_data_loss {
         log::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the consent of the other cluster");
     } else if group.options.synchronous && group.is_followed() {
+        let members = state.followers_of(group);
+        if group.promoted.iter().any(|leader| members.iter().all(|(_, entry)| entry.leader_uuid != *leader)) {
+            return Err(Error::illegal_argument(format!(
+                "a member of replication group [{name}] was promoted, and cluster [{}] would take writes for it again; bring it back with \
+                 _start, delete it, or set [accept_data_loss=true]",
+                group.peer.name
+            )));
+        }
         tell(services, context, group, Purpose::Withdraw).await?;
     } else if group.options.synchronous {
         return Err(Error::illegal_argument(format!(
