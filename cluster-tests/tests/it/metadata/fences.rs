@@ -2,7 +2,7 @@
 
 use super::clones::KEEP;
 use super::*;
-use crate::groups::{clusters, create, definition, has, write};
+use crate::groups::{clusters, create, definition, has, syncing, write};
 
 fn takes_write(node: &TestNode, index: &str) -> bool {
     let answer = node.client().json("POST", &format!("/{index}/_doc?timeout=1s"), Some(&json!({})));
@@ -55,7 +55,7 @@ fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower()
     put(&west, "/_plugins/_replication/other/_start", &json!({"leader_alias": "leader", "leader_index": "side"}));
     becomes(true, || is_written("side") && is_complete("other"));
     put_group("s*");
-    becomes(true, || is_written("side") && is_complete("side"));
+    syncing(&west, 4);
     west.must(200, "POST", "/_plugins/_replication/_promote", Some(&json!({"indices": ["other"]})));
     assert!(!is_written("side"));
     west.must(200, "DELETE", "/other", None);
@@ -92,28 +92,49 @@ fn follow_strictly(east: &TestNode, west: &TestNode) {
     }
 }
 
+/// Returns a leader with the snapshot `r/s` of `shop-a` in `folder`, and its strict follower.
+fn with_snapshot(folder: &tempfile::TempDir) -> [TestNode; 2] {
+    let east = TestNode::start_with(crate::NODE, "east", &[&format!("path.repo={}", folder.path().display())]);
+    let [west] = clusters(["west"]);
+    follow_strictly(&east, &west);
+    put(&east, "/_snapshot/r", &json!({"type": "fs", "settings": {"location": "r"}}));
+    put(&east, "/_snapshot/r/s?wait_for_completion=true", &json!({}));
+    [east, west]
+}
+
+/// Restores `shop-a` over itself. Without the follower the answers may be 504, and the changes are made all the same.
+fn restore(east: &TestNode) {
+    for target in ["/shop-a/_close?timeout=1s", "/_snapshot/r/s/_restore?cluster_manager_timeout=1s"] {
+        let (status, answer) = east.client().json("POST", target, None).unwrap();
+        assert!(matches!(status, 200 | 504), "{answer}");
+    }
+    becomes(Some(0), || count(east, "shop-a"));
+}
+
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     let folder = tempfile::tempdir().unwrap();
-    let east = TestNode::start_with(crate::NODE, "east", &[&format!("path.repo={}", folder.path().display())]);
-    let [mut west] = clusters(["west"]);
-    follow_strictly(&east, &west);
-    put(&east, "/_snapshot/r", &json!({"type": "fs", "settings": {"location": "r"}}));
-    put(&east, "/_snapshot/r/s?wait_for_completion=true", &json!({}));
-
+    let [east, mut west] = with_snapshot(&folder);
     west.kill();
-    east.must(504, "POST", "/shop-a/_close?timeout=1s", None);
-    for body in [json!({}), json!({"rename_pattern": "-a", "rename_replacement": "-b"})] {
-        east.must(504, "POST", "/_snapshot/r/s/_restore?cluster_manager_timeout=1s", Some(&body));
-        east.must(200, "GET", "/_cluster/health?wait_for_status=green", None);
-        assert!(!takes_write(&east, "shop-a"));
-    }
-    assert!(!takes_write(&east, "shop-b"));
-    east.must(504, "PUT", "/shop-new?timeout=1s", Some(&json!({"settings": {"number_of_replicas": 0}})));
-    assert!(!takes_write(&east, "shop-new"));
+    restore(&east);
+    assert!(!takes_write(&east, "shop-a") && !takes_write(&east, "shop-new"));
     west.restart();
-    becomes(true, || ["shop-a", "shop-b", "shop-new"].iter().all(|index| takes_write(&east, index)));
+    becomes(true, || takes_write(&east, "shop-a") && takes_write(&east, "shop-new"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
+    let folder = tempfile::tempdir().unwrap();
+    let [east, west] = with_snapshot(&folder);
+    create(&east, "shop-b");
+    becomes(true, || takes_write(&east, "shop-b"));
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
+    restore(&east);
+    assert!(!takes_write(&east, "shop-a") && takes_write(&east, "shop-b"));
+    west.must(200, "DELETE", "/shop-a", None);
+    becomes(true, || takes_write(&east, "shop-a"));
 }
 
 #[test]

@@ -100,14 +100,14 @@ impl<'a> FollowerWait<'a> {
     /// so a follower that is away or promoted would go on believing that it has them all.
     ///
     /// # Errors
-    /// `unavailable_shards_exception` if it does not confirm the group's metadata.
+    /// `unavailable_shards_exception` if it does not confirm the group's metadata, or does not follow the index.
     async fn known_to_follower(&self) -> Result<()> {
         // Later changes may never pause.
         let version = self.services.cluster.state().version;
         let look = |view: &View<'_>| -> Result<Step> {
             let group =
                 view.state.group_of_leader(view.index).filter(|group| view.state.alone_after(view.index, &group.peer.uuid).is_none());
-            let is_behind = |part: &MetadataPart| part.confirmed < part.changed.min(version);
+            let is_behind = |part: &MetadataPart| part.confirmed < part.changed.min(version) || part.unfollowed.contains(&view.index.name);
             let Some(group) = group.filter(|group| group.awaited_metadata().is_some_and(is_behind)) else { return Ok(Step::Done) };
             if clock::now().saturating_duration_since(self.began) >= CREATION_WAIT {
                 return Err(Error::NothingWritten { reason: self.disconnected(&group.peer.name) });

@@ -28,7 +28,7 @@ pub(super) enum Define {
         /// The group
         #[arg(value_parser = parse_name)]
         name: String,
-        /// Delete a synchronous group although the other cluster cannot be told
+        /// Delete a synchronous group although the other cluster cannot be told, or a member is promoted
         #[arg(long)]
         accept_data_loss: bool,
         #[command(flatten)]

@@ -3,7 +3,7 @@
 use super::super::{moment_task, submit};
 use super::awaited::{give_up_absent, has_outsider};
 use super::plan::{Plan, plan};
-use super::watch::{Cursor, LeaderState, known, watch};
+use super::watch::{Cursor, LeaderIndex, LeaderState, known, watch};
 use crate::{standby, synchronous};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
@@ -146,15 +146,22 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         return Ok(Cursor::default());
     }
     let is_unfollowed =
-        |leader: &&String| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
-    let unfollowed = there.indices.iter().map(|index| &index.name).filter(is_unfollowed).cloned().collect();
-    let is_unawaited = plan.unawaited.iter().any(|uuid| services.cluster.state().index_by_uuid(uuid).is_some());
+        |leader: &str| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
+    let now = services.cluster.state();
+    let is_promoted = |index: &LeaderIndex| {
+        group.promoted.contains(&index.uuid) && now.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != index.uuid)
+    };
+    // A restore ends the wait for a promoted member, so only this keeps its leader index from taking writes.
+    let is_fenced = |index: &LeaderIndex| is_promoted(index) && index.metadata.as_ref().is_some_and(|one| one.is_restored());
+    let unfollowed = there.indices.iter().filter(|index| is_unfollowed(&index.name) || is_fenced(index));
+    let unfollowed = unfollowed.map(|index| index.name.clone()).collect();
+    let is_unawaited = plan.unawaited.iter().any(|uuid| now.index_by_uuid(uuid).is_some());
     Ok(Cursor {
         // The next round reports that wait, although nothing changes on the leader.
         seen: if is_unawaited { 0 } else { there.fingerprint },
         taken_version: there.version,
         unfollowed,
-        is_deferred: plan.standby.is_deferred || has_outsider(&services.cluster.state(), group, there),
+        is_deferred: plan.standby.is_deferred || has_outsider(&now, group, there),
         awaits_other_copy,
     })
 }
