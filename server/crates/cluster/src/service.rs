@@ -180,7 +180,7 @@ impl ClusterService {
 
     /// Returns the locally applied cluster state.
     pub fn state(&self) -> Arc<ClusterState> {
-        self.raft.state().borrow().clone()
+        self.raft.latest()
     }
 
     /// Returns a watch channel of the cluster state.
@@ -638,6 +638,35 @@ mod tests {
         let tasks = Tasks::new();
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
         assert_eq!(service.state().persistent.text("a.b"), Some("1299"));
+        service.stop().await;
+        tasks.stop(Duration::from_secs(5)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_state_can_be_read_while_a_publication_waits_for_a_watcher() {
+        let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
+        let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
+        let (reader, states, (borrowed, is_borrowed)) = (service.clone(), service.watch(), tokio::sync::oneshot::channel());
+        let watcher = tandem_common::blocking::run(move || {
+            let (_held, (read, has_read)) = (states.borrow(), std::sync::mpsc::channel());
+            borrowed.send(()).unwrap();
+            std::thread::spawn(move || {
+                // Nothing shows that the publication has begun to wait, so the reads last far longer than a commit.
+                let end = clock::now() + Duration::from_secs(1);
+                while clock::now() < end {
+                    drop(reader.state());
+                    std::thread::yield_now();
+                }
+                read.send(())
+            });
+            Ok(has_read.recv_timeout(Duration::from_secs(20)).is_ok())
+        });
+        let change = async {
+            is_borrowed.await.unwrap();
+            service.submit(&Context::background(Action("t")), set("a.b", "1")).await
+        };
+        let (has_read, changed) = tokio::join!(watcher, change);
+        assert!(has_read.unwrap() && changed.is_ok());
         service.stop().await;
         tasks.stop(Duration::from_secs(5)).await;
     }

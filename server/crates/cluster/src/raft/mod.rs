@@ -24,6 +24,7 @@ use log_store::LogStore;
 use openraft::error::Fatal;
 use openraft::raft::{InstallSnapshotRequest, VoteRequest};
 use openraft::{BasicNode, ChangeMembers, Config, Raft, ServerState, SnapshotPolicy};
+use parking_lot::RwLock;
 use participation::Participation;
 use serde::{Deserialize, Serialize};
 use state_machine::StateMachine;
@@ -115,6 +116,7 @@ pub(crate) struct RaftNode {
     state: watch::Receiver<Arc<ClusterState>>,
     confirmed: watch::Receiver<Confirmed>,
     part: Arc<Participation>,
+    latest: Arc<RwLock<Arc<ClusterState>>>,
     trials: Arc<Trials>,
     /// Where the log of this node ended when it started.
     remembered: Option<LogPosition>,
@@ -168,8 +170,9 @@ impl RaftNode {
         let part = Arc::new(Participation::silent());
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let trials = Arc::new(Trials::new(machine.publish_applied.subscribe()));
+        let latest = Arc::clone(&machine.latest);
         let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let raft = Self { raft, state, confirmed, part, trials, remembered, lost, led, me, proposer: rng::next_u64() };
+        let raft = Self { raft, state, latest, confirmed, part, trials, remembered, lost, led, me, proposer: rng::next_u64() };
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -215,6 +218,12 @@ impl RaftNode {
     pub(crate) async fn begin_cluster(&self, voters: BTreeMap<u64, String>) -> Result<()> {
         let members: BTreeMap<u64, BasicNode> = voters.into_iter().map(|(id, address)| (id, BasicNode::new(address))).collect();
         self.raft.initialize(members).await.map_err(fatal)
+    }
+
+    /// Returns the locally applied cluster state. It leaves the channel alone: a second borrow of that, as from a closure of `wait_for`,
+    /// deadlocks with a publication that waits for the first.
+    pub(crate) fn latest(&self) -> Arc<ClusterState> {
+        Arc::clone(&self.latest.read())
     }
 
     /// Returns the watch channel of the locally applied cluster state.

@@ -10,6 +10,7 @@ use openraft::{
     BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
     StorageError, StoredMembership,
 };
+use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::io::Cursor;
@@ -76,6 +77,8 @@ pub(super) struct StateMachine {
     applied: Applied,
     identity: Identity,
     publish: watch::Sender<Arc<ClusterState>>,
+    /// The state in `publish`, under a lock that nobody holds while calling anything else.
+    pub(super) latest: Arc<RwLock<Arc<ClusterState>>>,
     publish_confirmed: watch::Sender<Confirmed>,
     /// What the trials of batches start from.
     pub(super) publish_applied: watch::Sender<Arc<Applied>>,
@@ -96,6 +99,7 @@ impl StateMachine {
             applied,
             identity: Identity::read(folder)?,
             publish,
+            latest: Arc::default(),
             publish_confirmed,
             publish_applied: watch::Sender::default(),
         };
@@ -115,7 +119,18 @@ impl StateMachine {
     fn publish_all(&self) {
         self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
-        self.publish.send_replace(Arc::new(self.identity.shown(&self.applied.state)));
+        self.publish_state();
+    }
+
+    fn publish_state(&self) {
+        let state = Arc::new(self.identity.shown(&self.applied.state));
+        // It is freed outside the locks.
+        let _previous = Arc::clone(&self.latest.read());
+        // Both change under the lock of the channel, so whoever has seen the state in one finds it in the other.
+        self.publish.send_modify(|published| {
+            *self.latest.write() = Arc::clone(&state);
+            *published = state;
+        });
     }
 }
 
@@ -214,7 +229,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         self.publish_confirmed.send_replace(self.applied.confirmed.clone());
         self.publish_applied.send_replace(Arc::new(self.applied.clone()));
         if self.applied.state.version != before {
-            self.publish.send_replace(Arc::new(self.identity.shown(&self.applied.state)));
+            self.publish_state();
         }
         Ok(outcomes)
     }
