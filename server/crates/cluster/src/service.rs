@@ -647,25 +647,26 @@ mod tests {
         let (folder, tasks) = (tempfile::tempdir().unwrap(), Tasks::new());
         let service = ClusterService::start(config(folder.path()), &tasks).await.unwrap();
         let (reader, states, (borrowed, is_borrowed)) = (service.clone(), service.watch(), tokio::sync::oneshot::channel());
+        let (read, has_read) = std::sync::mpsc::channel();
         let watcher = tandem_common::blocking::run(move || {
-            let (_held, (read, has_read)) = (states.borrow(), std::sync::mpsc::channel());
+            let _held = states.borrow();
             borrowed.send(()).unwrap();
-            std::thread::spawn(move || {
-                // Nothing shows that the publication has begun to wait, so the reads last far longer than a commit.
-                let end = clock::now() + Duration::from_secs(1);
-                while clock::now() < end {
-                    drop(reader.state());
-                    std::thread::yield_now();
-                }
-                read.send(())
-            });
             Ok(has_read.recv_timeout(Duration::from_secs(20)).is_ok())
         });
-        let change = async {
-            is_borrowed.await.unwrap();
-            service.submit(&Context::background(Action("t")), set("a.b", "1")).await
+        let reads = move || {
+            // Nothing shows that the publication has begun to wait, so the reads last far longer than a commit.
+            let end = clock::now() + Duration::from_secs(1);
+            while clock::now() < end {
+                drop(reader.state());
+            }
+            Ok(read.send(()).is_ok())
         };
-        let (has_read, changed) = tokio::join!(watcher, change);
+        let others = async {
+            is_borrowed.await.unwrap();
+            let context = Context::background(Action("t"));
+            tokio::join!(biased; tandem_common::blocking::run(reads), service.submit(&context, set("a.b", "1"))).1
+        };
+        let (has_read, changed) = tokio::join!(watcher, others);
         assert!(has_read.unwrap() && changed.is_ok());
         service.stop().await;
         tasks.stop(Duration::from_secs(5)).await;
