@@ -171,7 +171,7 @@ browserTest("a rebuilt region rejoins, and its failback goes on without the tab 
   const { dialog, submit, press, summary } = partsOf(page);
   await open(page, "replication", west.url);
   await press("Switch over");
-  await dialog.getByText("Stop writes in east").waitFor();
+  await dialog.getByText("Stop writes in east", { exact: true }).waitFor();
   assert.deepEqual((await west.get(`${API}/_operations`)).operations, [], "the plan alone starts nothing");
   await checkLooks(page, "switchover-plan");
   await dialog.getByRole("button", { name: "Switch over" }).click();
