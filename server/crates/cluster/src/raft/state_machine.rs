@@ -77,7 +77,7 @@ pub(super) struct StateMachine {
     applied: Applied,
     identity: Identity,
     publish: watch::Sender<Arc<ClusterState>>,
-    /// The state in `publish`, under a lock that nobody holds while calling anything else.
+    /// The state in `publish`, under a leaf lock.
     pub(super) latest: Arc<RwLock<Arc<ClusterState>>>,
     publish_confirmed: watch::Sender<Confirmed>,
     /// What the trials of batches start from.
