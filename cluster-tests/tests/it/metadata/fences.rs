@@ -139,6 +139,35 @@ fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
+fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced() {
+    let folder = tempfile::tempdir().unwrap();
+    let [east, west] = with_snapshot(&folder);
+    let state = |index: &str| get(&west, &format!("/_plugins/_replication/{index}/_status"))["tandem"]["synchronous"].take();
+    create(&east, "shop-b");
+    becomes(true, || takes_write(&east, "shop-b") && state("shop-b")["state"] == "complete");
+    put(&east, "/_snapshot/r/b?wait_for_completion=true", &json!({"indices": "shop-b"}));
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
+    restore(&east);
+
+    let since = state("shop-b")["since_millis"].take();
+    east.must(200, "POST", "/shop-b/_close", None);
+    east.must(200, "POST", "/_snapshot/r/b/_restore", None);
+    becomes(true, || {
+        let now = state("shop-b");
+        now["state"] == "complete" && now["since_millis"] != since
+    });
+    assert!(!takes_write(&east, "shop-a"));
+    becomes(true, || takes_write(&east, "shop-b"));
+
+    // The follower is not complete in the group any more.
+    restore(&east);
+    assert!(!takes_write(&east, "shop-a"));
+    west.must(200, "DELETE", "/shop-a", None);
+    becomes(true, || takes_write(&east, "shop-a"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
 fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);

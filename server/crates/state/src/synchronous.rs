@@ -27,6 +27,10 @@ pub struct Synchronous {
     /// follower has all acknowledged writes without them, so it stays an heir.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub unwritten: BTreeSet<IndexUuid>,
+    /// As `unwritten`, whether or not the follower is an heir. Such an index waits for no copy, so if it is strict, it takes its first write
+    /// only when the follower follows it.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub fenced: BTreeSet<IndexUuid>,
 }
 
 /// Records whether the writes of one index wait for one follower cluster.
@@ -95,6 +99,14 @@ pub struct NotedPart {
     pub since_millis: i64,
     /// Whether this cluster has begun to abandon its copy, so that the leader may have stopped waiting for it.
     pub is_given_up: bool,
+}
+
+impl Synchronous {
+    /// Removes the marks of a resized or restored index.
+    pub(crate) fn unmark(&mut self, index: &IndexUuid) {
+        self.unwritten.remove(index);
+        self.fenced.remove(index);
+    }
 }
 
 impl PartState {

@@ -88,7 +88,7 @@ impl<'a> FollowerWait<'a> {
         self.until(&look).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))?;
         // This makes the cluster manager tell the voters that the follower is no heir. The acknowledgement waits for that.
         let index = &self.shard.shard_id().index_uuid;
-        if self.services.cluster.state().synchronous.unwritten.contains(index) {
+        if self.services.cluster.state().synchronous.fenced.contains(index) {
             self.known_to_follower().await?;
             let command = Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(index.clone())));
             self.services.cluster.submit(self.context, command).await?;

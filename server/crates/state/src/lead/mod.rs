@@ -126,6 +126,11 @@ impl ClusterState {
         self.synchronous.unwritten.contains(&index.uuid) && group.awaited_metadata().is_some_and(|part| part.keeps_sources)
     }
 
+    /// Whether a resized or restored index is strict, and takes no write before the follower of its group follows it.
+    pub fn is_fenced(&self, group: &super::groups::Group, index: &super::IndexMetadata) -> bool {
+        self.synchronous.fenced.contains(&index.uuid) && self.alone_after(index, &group.peer.uuid).is_none()
+    }
+
     /// Whether what this incarnation of the cluster `follower` confirms of the index `name` counts; see [`Seat::counts`].
     pub fn counts_confirmations(&self, name: &str, follower: &str, incarnation: u64) -> bool {
         self.lead_over(name).is_none_or(|seat| self.counts_in_group(&seat.record().group, follower, incarnation))

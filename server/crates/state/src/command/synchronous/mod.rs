@@ -68,7 +68,7 @@ impl SynchronousCommand {
             }
             SynchronousCommand::DeleteRule(key) => drop(Arc::make_mut(&mut state.synchronous).rules.remove(key)),
             SynchronousCommand::Note(note) => note.apply(state)?,
-            SynchronousCommand::FirstWrite(index) => drop(Arc::make_mut(&mut state.synchronous).unwritten.remove(index)),
+            SynchronousCommand::FirstWrite(index) => Arc::make_mut(&mut state.synchronous).unmark(index),
             SynchronousCommand::Prune => {
                 let (parts, notes) = state.obsolete_synchronous();
                 let synchronous = Arc::make_mut(&mut state.synchronous);
@@ -92,7 +92,7 @@ impl SetFollowerPart {
         match (is_complete(before.as_ref().map(|part| part.state)), is_complete(self.next.as_ref().map(|(next, _)| *next))) {
             // The follower may lose the source of any of them.
             (true, false) => synchronous.unwritten.clear(),
-            (false, true) => drop(synchronous.unwritten.remove(&self.index)),
+            (false, true) => synchronous.unmark(&self.index),
             _ => {}
         }
         match &self.next {
@@ -154,7 +154,8 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
         let group = state.group_of_leader(&index).filter(|group| group.peer.uuid == cluster && group.promotions > 0);
         let is_away = group.and_then(|group| group.awaited_metadata()).is_some_and(|part| !part.is_awaited);
         let is_unwritten = |other: &IndexMetadata| {
-            state.group_of_leader(other).is_some_and(|group| group.peer.uuid == cluster && state.is_unwritten(group, other))
+            let group = state.group_of_leader(other).filter(|group| group.peer.uuid == cluster);
+            group.is_some_and(|group| state.is_unwritten(group, other) || state.is_fenced(group, other))
         };
         if others().any(|other| state.is_follower_complete(other, &cluster) || is_unwritten(other))
             || !(is_away || others().any(|other| is_asked(other)))
@@ -166,14 +167,25 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
 }
 
 /// Records that a resize or a restore has made the index `name`. If the follower of its group was complete in `before`, it stays so until the
-/// index takes a write.
+/// index takes a write. If any member waited for the follower, the index is fenced.
 pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &ClusterState, name: &str, facts: &Facts) {
     let Some(index) = state.indices.get(name).cloned() else { return };
     let Some(group) = state.group_of_leader(&index).cloned() else { return };
-    if !group.awaited_metadata().is_some_and(|part| part.keeps_sources) || !before.is_group_complete(&group.name, &group.peer.uuid) {
+    let is_complete = before.is_group_complete(&group.name, &group.peer.uuid);
+    let waits = |member: &IndexMetadata| {
+        let part = before.synchronous.parts.get(&member.uuid).and_then(|parts| parts.get(&group.peer.uuid));
+        part.is_some_and(|part| part.state.holds_writes()) || before.is_fenced(&group, member)
+    };
+    if !group.awaited_metadata().is_some_and(|part| part.keeps_sources)
+        || !(is_complete || before.members_of(&group).iter().any(|member| waits(member)))
+    {
         return;
     }
     let synchronous = Arc::make_mut(&mut state.synchronous);
+    synchronous.fenced.insert(index.uuid.clone());
+    if !is_complete {
+        return;
+    }
     synchronous.unwritten.insert(index.uuid.clone());
     // A restore has replaced the index that the follower has.
     if let Some(part) = synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(&group.peer.uuid)).cloned() {
@@ -200,9 +212,9 @@ pub(in crate::command) fn release(state: &mut ClusterState, indices: &[IndexUuid
 /// Drops what is stored about an index that is deleted, or that becomes a follower.
 pub(in crate::command) fn forget_index(state: &mut ClusterState, uuid: &IndexUuid) {
     let known = &state.synchronous;
-    if known.parts.contains_key(uuid) || known.noted.contains_key(uuid) || known.unwritten.contains(uuid) {
+    if known.parts.contains_key(uuid) || known.noted.contains_key(uuid) || known.fenced.contains(uuid) {
         let synchronous = Arc::make_mut(&mut state.synchronous);
-        synchronous.unwritten.remove(uuid);
+        synchronous.unmark(uuid);
         synchronous.parts.remove(uuid);
         synchronous.noted.remove(uuid);
     }
