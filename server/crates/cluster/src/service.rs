@@ -331,9 +331,12 @@ impl ClusterService {
         let mut states = self.watch();
         let search = async {
             loop {
-                if let Some(found) = done(&states.borrow_and_update()) {
+                // `done` must not run under the channel's lock, which a publication waits for.
+                let state = Arc::clone(&states.borrow_and_update());
+                if let Some(found) = done(&state) {
                     return Some(found);
                 }
+                drop(state);
                 if states.changed().await.is_err() {
                     return None;
                 }
