@@ -180,3 +180,18 @@ fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
     west.must(200, "DELETE", &format!("{GROUP}?accept_data_loss=true"), None);
     becomes(true, || takes_write(&east, "shop-a"));
 }
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_deleted() {
+    let [east, west] = clusters(["east", "west"]);
+    follow_strictly(&east, &west);
+    create(&east, "shop-b");
+    becomes(true, || takes_write(&east, "shop-b"));
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
+    put(&west, "/_plugins/_replication/shop-a/_start", &json!({"leader_alias": "leader", "leader_index": "shop-a"}));
+    becomes(true, || takes_write(&east, "shop-a"));
+    east.must(200, "PUT", "/shop-a/_alias/again", None);
+    east.must(200, "DELETE", "/shop-a", None);
+    west.must(200, "DELETE", GROUP, None);
+}

@@ -248,7 +248,7 @@ impl TakenIndex {
         if matches!(self.step, TakeStep::Resync(_)) {
             delay::note_following_again(state, name);
         }
-        let was_promoted = !matches!(self.step, TakeStep::Update(_)) && forget_promotion(state, name, &leader.uuid);
+        let was_promoted = forget_promotion(state, name, &leader.uuid);
         let next_moment = state.group_of_follower(name).map_or(0, |group| group.moments.last_id + 1);
         match state.journal_mut(&uuid) {
             Some(journal) => {
