@@ -162,8 +162,26 @@ fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced()
     // The follower is not complete in the group any more.
     restore(&east);
     assert!(!takes_write(&east, "shop-a"));
+    let weaker = json!({"index.plugins.replication.leader.alone_after": "1s"});
+    assert!(east.must(400, "PUT", "/shop-a/_settings", Some(&weaker)).to_string().contains("may have been promoted"));
     west.must(200, "DELETE", "/shop-a", None);
     becomes(true, || takes_write(&east, "shop-a"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
+    let [east, west] = clusters(["east", "west"]);
+    follow_strictly(&east, &west);
+    put(&east, "/outside", &json!({"settings": {"number_of_replicas": 0, "index.blocks.write": true}}));
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({})));
+    let open = json!({"settings": {"index.blocks.write": false}});
+    let (status, answer) = east.client().json("POST", "/outside/_clone/shop-x?timeout=1s", Some(&open)).unwrap();
+    assert!(matches!(status, 200 | 504), "{answer}");
+    becomes(Some(0), || count(&east, "shop-x"));
+    assert!(!takes_write(&east, "shop-x"));
+    put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": []}}));
+    assert!(!takes_write(&east, "shop-x"));
 }
 
 #[test]

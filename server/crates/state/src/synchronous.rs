@@ -27,8 +27,8 @@ pub struct Synchronous {
     /// follower has all acknowledged writes without them, so it stays an heir.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub unwritten: BTreeSet<IndexUuid>,
-    /// As `unwritten`, whether or not the follower is an heir. Such an index waits for no copy, so if it is strict, it takes its first write
-    /// only when the follower follows it.
+    /// As `unwritten`, whether or not the follower is an heir. Such an index waits for no copy, so if it is strict, it takes its first
+    /// write only when the follower follows it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub fenced: BTreeSet<IndexUuid>,
 }

@@ -63,6 +63,7 @@ impl<'a> FollowerWait<'a> {
         let (state, uuid) = (services.cluster.state(), &shard.shard_id().index_uuid);
         let applies = !context.followers.writes.is_empty()
             || state.synchronous.parts.contains_key(uuid)
+            || state.synchronous.fenced.contains(uuid)
             || state.index_by_uuid(uuid).is_some_and(|index| !state.synchronous_followers(index).is_empty());
         applies.then(|| Self::new(services, context, shard))
     }

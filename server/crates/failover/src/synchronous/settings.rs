@@ -61,7 +61,7 @@ pub(crate) async fn check_weaker_group(
     let (peer, mut asked) = (&group.peer, Vec::new());
     for index in state.members_of(group) {
         let parts = state.synchronous.parts_of(&index.uuid).filter(|(key, _)| **key == peer.uuid || **key == peer.name);
-        asked.extend(parts.filter(|(_, part)| part.state == PartState::Complete).map(|(key, part)| (&**index, key.as_str(), part)));
+        asked.extend(parts.filter(|(_, part)| may_fence(state, index, part)).map(|(key, part)| (&**index, key.as_str(), part)));
     }
     if asked.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited) && !accept_data_loss {
         return Err(Error::illegal_argument(format!(
@@ -99,12 +99,20 @@ async fn require_answers(
     Ok(())
 }
 
+/// Whether a promoted follower may rely on an index taking no write: it is complete, or has yet to follow a fenced index.
+fn may_fence(state: &ClusterState, index: &IndexMetadata, part: &FollowerPart) -> bool {
+    let group = state.group_of_leader(index).filter(|group| group.peer.uuid == part.follower.cluster_uuid && state.is_fenced(group, index));
+    let metadata = group.and_then(|group| group.awaited_metadata());
+    part.state == PartState::Complete
+        || metadata.is_some_and(|known| known.confirmed < known.changed || known.unfollowed.contains(&index.name))
+}
+
 /// Whether an update sets or removes a setting.
 fn changes(update: &UpdateIndexSettings, key: &str) -> bool {
     update.changes.iter().any(|(changed, _)| changed == key)
 }
 
-/// Returns the complete followers of strict indices that an update would remove, or allow the leader to continue without. Pure.
+/// Returns the followers of strict indices that an update would remove, or allow the leader to continue without. Pure.
 fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&'a IndexMetadata, &'a str, &'a FollowerPart)> {
     let mut weakened = Vec::new();
     for index in update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)) {
@@ -114,7 +122,7 @@ fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&
         let wanted = state.synchronous_followers(&after);
         let is_removed = |key: &str| changes(update, SYNCHRONOUS_FOLLOWERS.key) && !wanted.contains_key(key);
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
-            let was_strict = part.state == PartState::Complete && state.alone_after(index, key).is_none();
+            let was_strict = may_fence(state, index, part) && state.alone_after(index, key).is_none();
             if was_strict && (state.alone_after(&after, key).is_some() || is_removed(key)) {
                 weakened.push((&**index, key.as_str(), part));
             }

@@ -53,7 +53,7 @@ impl StartRestore {
             Restore { repository: self.repository.clone(), snapshot: self.snapshot_uuid.clone(), indices: Default::default() };
         for index in &self.indices {
             let index = self.insert(&mut changed, index.clone(), facts)?;
-            crate::command::synchronous::index_filled(&mut changed, state, &index.name, facts);
+            crate::command::synchronous::index_filled(&mut changed, state, &index.name, true, facts);
             restore.indices.insert(index.uuid.clone(), index.number_of_shards());
         }
         self.indices.iter().try_for_each(|index| self.check_names(&changed, &index.name))?;

@@ -55,9 +55,8 @@ impl Resize {
             state.keep_replicated(&[target]);
         }
         // The follower does not have a source from outside the group.
-        if state.indices.get(&self.index.name).is_some_and(|target| group_name(state, target) == group_name(state, &source)) {
-            synchronous::index_filled(state, &before, &self.index.name, facts);
-        }
+        let has_source = state.indices.get(&self.index.name).is_some_and(|target| group_name(state, target) == group_name(state, &source));
+        synchronous::index_filled(state, &before, &self.index.name, has_source, facts);
         if let Some(target) = state.indices.get_mut(&self.index.name).map(Arc::make_mut) {
             // The copied segments need the source's current mapping, which an in-flight write may just have extended.
             target.mapping = Arc::clone(&source.mapping);

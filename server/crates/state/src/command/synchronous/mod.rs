@@ -166,9 +166,9 @@ pub(in crate::command) fn index_created(state: &mut ClusterState, name: &str, fa
     }
 }
 
-/// Records that a resize or a restore has made the index `name`. If the follower of its group was complete in `before`, it stays so until the
-/// index takes a write. If any member waited for the follower, the index is fenced.
-pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &ClusterState, name: &str, facts: &Facts) {
+/// Records that a resize or a restore has made the index `name`. If any member of its group waited for the follower in `before`, the index
+/// is fenced. A complete follower stays so until the index takes a write, unless it lacks the source of a resize (`has_source`).
+pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &ClusterState, name: &str, has_source: bool, facts: &Facts) {
     let Some(index) = state.indices.get(name).cloned() else { return };
     let Some(group) = state.group_of_leader(&index).cloned() else { return };
     let is_complete = before.is_group_complete(&group.name, &group.peer.uuid);
@@ -183,7 +183,7 @@ pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &Cluste
     }
     let synchronous = Arc::make_mut(&mut state.synchronous);
     synchronous.fenced.insert(index.uuid.clone());
-    if !is_complete {
+    if !(is_complete && has_source) {
         return;
     }
     synchronous.unwritten.insert(index.uuid.clone());
@@ -204,7 +204,9 @@ pub(in crate::command) fn release(state: &mut ClusterState, indices: &[IndexUuid
     for uuid in indices {
         let is_wanted = state.index_by_uuid(uuid).is_some_and(|index| state.synchronous_followers(index).contains_key(cluster_uuid));
         if !is_wanted {
-            remove(Arc::make_mut(&mut state.synchronous), uuid, cluster_uuid);
+            let synchronous = Arc::make_mut(&mut state.synchronous);
+            remove(synchronous, uuid, cluster_uuid);
+            synchronous.unmark(uuid);
         }
     }
 }
