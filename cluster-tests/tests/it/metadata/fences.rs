@@ -182,6 +182,8 @@ fn a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
     assert!(!takes_write(&east, "shop-x"));
     put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": []}}));
     assert!(!takes_write(&east, "shop-x"));
+    let weaker = json!({"index.plugins.replication.leader.alone_after": "1s"});
+    assert!(east.must(400, "PUT", "/shop-x/_settings", Some(&weaker)).to_string().contains("may have been promoted"));
 }
 
 #[test]

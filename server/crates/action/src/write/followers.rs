@@ -108,7 +108,7 @@ impl<'a> FollowerWait<'a> {
         let look = |view: &View<'_>| -> Result<Step> {
             let group =
                 view.state.group_of_leader(view.index).filter(|group| view.state.alone_after(view.index, &group.peer.uuid).is_none());
-            let is_behind = |part: &MetadataPart| part.confirmed < part.changed.min(version) || part.unfollowed.contains(&view.index.name);
+            let is_behind = |part: &MetadataPart| !part.follows(&view.index.name, version);
             let Some(group) = group.filter(|group| group.awaited_metadata().is_some_and(is_behind)) else { return Ok(Step::Done) };
             if clock::now().saturating_duration_since(self.began) >= CREATION_WAIT {
                 return Err(Error::NothingWritten { reason: self.disconnected(&group.peer.name) });

@@ -8,8 +8,10 @@ use super::command;
 use super::manager::case;
 use super::requests::{Goal, reports};
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::admin::{Acknowledged, put_settings};
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
@@ -18,6 +20,9 @@ use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::groups::Group;
 use tandem_state::synchronous::{FollowerPart, PartState};
 use tandem_state::{ClusterState, IndexMetadata};
+
+/// How long a follower has to confirm that it follows a fenced index.
+const FOLLOW_WAIT: Duration = Duration::from_secs(3);
 
 /// Commits a checked update of index settings.
 ///
@@ -36,6 +41,11 @@ pub async fn update(
     }
     let state = services.cluster.read_index(context).await?;
     require_answers(services, context, &state, weakened(&state, &update), accept_data_loss).await?;
+    let goes_alone = |index: &&Arc<IndexMetadata>| {
+        state.group_of_leader(index).is_some_and(|group| state.alone_after(&updated(index, &update), &group.peer.uuid).is_some())
+    };
+    let indices = update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).filter(goes_alone).collect();
+    require_followed(services, context, &state, indices, accept_data_loss).await?;
     let uuids = update.uuids.clone();
     let acknowledged = put_settings::commit(services, context, update).await?;
     let removals = if names_followers { removals(&state, &services.cluster.state(), &uuids) } else { Vec::new() };
@@ -61,7 +71,7 @@ pub(crate) async fn check_weaker_group(
     let (peer, mut asked) = (&group.peer, Vec::new());
     for index in state.members_of(group) {
         let parts = state.synchronous.parts_of(&index.uuid).filter(|(key, _)| **key == peer.uuid || **key == peer.name);
-        asked.extend(parts.filter(|(_, part)| may_fence(state, index, part)).map(|(key, part)| (&**index, key.as_str(), part)));
+        asked.extend(parts.filter(|(_, part)| part.state == PartState::Complete).map(|(key, part)| (&**index, key.as_str(), part)));
     }
     if asked.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited) && !accept_data_loss {
         return Err(Error::illegal_argument(format!(
@@ -70,7 +80,38 @@ pub(crate) async fn check_weaker_group(
             group.name, peer.name
         )));
     }
-    require_answers(services, context, state, asked, accept_data_loss).await
+    require_answers(services, context, state, asked, accept_data_loss).await?;
+    require_followed(services, context, state, state.members_of(group), accept_data_loss).await
+}
+
+/// Requires that the follower of its group follows each of `indices` that is fenced, unless `accept_data_loss` is set. No complete part
+/// speaks for such an index.
+async fn require_followed(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    indices: Vec<&Arc<IndexMetadata>>,
+    accept_data_loss: bool,
+) -> Result<()> {
+    for index in indices {
+        let Some(group) = state.group_of_leader(index).filter(|group| state.is_fenced(group, index)) else { continue };
+        let (name, follower) = (&index.name, &group.peer.name);
+        if accept_data_loss {
+            log::warn!(index = name, follower, "a synchronous index is weakened with accept_data_loss");
+            continue;
+        }
+        let follows = |now: &ClusterState| {
+            let metadata = now.groups.get(&group.name).and_then(|group| group.awaited_metadata());
+            metadata.is_none_or(|metadata| metadata.follows(name, state.version)).then_some(())
+        };
+        if clock::timeout(FOLLOW_WAIT, services.cluster.wait_for(context, follows)).await.flatten().is_none() {
+            return Err(Error::illegal_argument(format!(
+                "the synchronous follower [{follower}] has not caught up with the restored or resized index [{name}], and may have been \
+                 promoted; to acknowledge writes without it, repeat the request with [accept_data_loss=true]"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Requires that each of these followers shows that it still follows, unless `accept_data_loss` is set.
@@ -99,30 +140,28 @@ async fn require_answers(
     Ok(())
 }
 
-/// Whether a promoted follower may rely on an index taking no write: it is complete, or has yet to follow a fenced index.
-fn may_fence(state: &ClusterState, index: &IndexMetadata, part: &FollowerPart) -> bool {
-    let group = state.group_of_leader(index).filter(|group| group.peer.uuid == part.follower.cluster_uuid && state.is_fenced(group, index));
-    let metadata = group.and_then(|group| group.awaited_metadata());
-    part.state == PartState::Complete
-        || metadata.is_some_and(|known| known.confirmed < known.changed || known.unfollowed.contains(&index.name))
-}
-
 /// Whether an update sets or removes a setting.
 fn changes(update: &UpdateIndexSettings, key: &str) -> bool {
     update.changes.iter().any(|(changed, _)| changed == key)
 }
 
-/// Returns the followers of strict indices that an update would remove, or allow the leader to continue without. Pure.
+/// Returns an index as it would be after an update.
+fn updated(index: &IndexMetadata, update: &UpdateIndexSettings) -> IndexMetadata {
+    let mut after = index.clone();
+    let applied = update.changes.iter().filter(|(key, _)| !update.preserve_existing || index.settings.get(key).is_none());
+    Arc::make_mut(&mut after.settings).apply(&applied.map(|(key, value)| (key.to_owned(), value.clone())).collect());
+    after
+}
+
+/// Returns the complete followers of strict indices that an update would remove, or allow the leader to continue without. Pure.
 fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&'a IndexMetadata, &'a str, &'a FollowerPart)> {
     let mut weakened = Vec::new();
     for index in update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)) {
-        let mut after = IndexMetadata::clone(index);
-        let applied = update.changes.iter().filter(|(key, _)| !update.preserve_existing || index.settings.get(key).is_none());
-        Arc::make_mut(&mut after.settings).apply(&applied.map(|(key, value)| (key.to_owned(), value.clone())).collect());
+        let after = updated(index, update);
         let wanted = state.synchronous_followers(&after);
         let is_removed = |key: &str| changes(update, SYNCHRONOUS_FOLLOWERS.key) && !wanted.contains_key(key);
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
-            let was_strict = may_fence(state, index, part) && state.alone_after(index, key).is_none();
+            let was_strict = part.state == PartState::Complete && state.alone_after(index, key).is_none();
             if was_strict && (state.alone_after(&after, key).is_some() || is_removed(key)) {
                 weakened.push((&**index, key.as_str(), part));
             }

@@ -60,6 +60,11 @@ impl MetadataPart {
         self.is_awaited && self.unfollowed.is_empty()
     }
 
+    /// Whether the follower has the changes up to `version`, and follows the index `name`.
+    pub fn follows(&self, name: &str, version: u64) -> bool {
+        self.confirmed >= self.changed.min(version) && !self.unfollowed.contains(name)
+    }
+
     /// Returns the part after the follower has confirmed `version`.
     #[must_use]
     pub fn after_confirmation(&self, version: u64, unfollowed: &BTreeSet<String>) -> Self {

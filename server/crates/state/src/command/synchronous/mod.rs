@@ -87,12 +87,14 @@ impl SetFollowerPart {
         if !is_led || before.as_ref().map(|part| part.epoch) != self.epoch {
             return;
         }
+        let group = state.index_by_uuid(&self.index).and_then(|index| state.group_of_leader(index));
+        let is_third_cluster = group.zip(self.next.as_ref()).is_some_and(|(group, (_, next))| group.peer.uuid != next.cluster_uuid);
         let synchronous = Arc::make_mut(&mut state.synchronous);
         let is_complete = |state: Option<PartState>| state == Some(PartState::Complete);
         match (is_complete(before.as_ref().map(|part| part.state)), is_complete(self.next.as_ref().map(|(next, _)| *next))) {
             // The follower may lose the source of any of them.
             (true, false) => synchronous.unwritten.clear(),
-            (false, true) => synchronous.unmark(&self.index),
+            (false, true) if !is_third_cluster => synchronous.unmark(&self.index),
             _ => {}
         }
         match &self.next {
