@@ -133,6 +133,12 @@ fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
     restore(&east);
     assert!(!takes_write(&east, "shop-a") && takes_write(&east, "shop-b"));
+    for pattern in ["shop-b*", "shop-*"] {
+        let mut group = definition(&east, &west);
+        (group["synchronous"], group["pattern"]) = (json!(true), json!(pattern));
+        put(&west, GROUP, &group);
+        assert!(!takes_write(&east, "shop-a"), "{pattern}");
+    }
     west.must(200, "DELETE", "/shop-a", None);
     becomes(true, || takes_write(&east, "shop-a"));
 }

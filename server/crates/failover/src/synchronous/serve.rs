@@ -122,8 +122,9 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
             })
             .collect();
         if changes.is_empty() {
-            // The synchronous follower may be another index of that cluster.
-            if state.is_follower_complete(index, &follower.cluster_uuid) {
+            // The synchronous follower may be another index of that cluster, and an heir needs no copy of an unwritten index.
+            let group = state.group_of_leader(index).filter(|group| group.peer.uuid == follower.cluster_uuid);
+            if state.is_follower_complete(index, &follower.cluster_uuid) || group.is_some_and(|group| state.is_unwritten(group, index)) {
                 return Ok(());
             }
             return services.cluster.wait_until_no_heir(context, &index.name, &follower.cluster_uuid).await;

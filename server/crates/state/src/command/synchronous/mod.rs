@@ -92,8 +92,8 @@ impl SetFollowerPart {
         let synchronous = Arc::make_mut(&mut state.synchronous);
         let is_complete = |state: Option<PartState>| state == Some(PartState::Complete);
         match (is_complete(before.as_ref().map(|part| part.state)), is_complete(self.next.as_ref().map(|(next, _)| *next))) {
-            // The follower may lose the source of any of them.
-            (true, false) => synchronous.unwritten.clear(),
+            // The follower may lose the source of any of them, unless it only gives up the copy that a restore has replaced.
+            (true, false) if !synchronous.unwritten.contains(&self.index) => synchronous.unwritten.clear(),
             (false, true) if !is_third_cluster => synchronous.unmark(&self.index),
             _ => {}
         }
@@ -183,14 +183,18 @@ pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &Cluste
     {
         return;
     }
+    let is_strict = state.alone_after(&index, &group.peer.uuid).is_none();
     let synchronous = Arc::make_mut(&mut state.synchronous);
     synchronous.fenced.insert(index.uuid.clone());
     if !(is_complete && has_source) {
         return;
     }
     synchronous.unwritten.insert(index.uuid.clone());
-    // A restore has replaced the index that the follower has.
-    if let Some(part) = synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(&group.peer.uuid)).cloned() {
+    // A restore has replaced the index that the follower has. A strict one waits until the follower gives that up, which a promoted
+    // follower never does.
+    let part = synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(&group.peer.uuid));
+    let waits_on = |part: &FollowerPart| is_strict && part.state == PartState::Complete && !part.follower.index_uuid.is_empty();
+    if let Some(part) = part.filter(|part| !waits_on(part)).cloned() {
         insert(
             synchronous,
             &index.uuid,
