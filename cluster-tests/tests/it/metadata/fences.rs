@@ -104,11 +104,14 @@ fn with_snapshot(folder: &tempfile::TempDir) -> [TestNode; 2] {
 
 /// Restores `shop-a` over itself. Without the follower the answers may be 504, and the changes are made all the same.
 fn restore(east: &TestNode) {
-    for target in ["/shop-a/_close?timeout=1s", "/_snapshot/r/s/_restore?cluster_manager_timeout=1s"] {
-        let (status, answer) = east.client().json("POST", target, None).unwrap();
+    // A strict index ignores this setting.
+    let weaker = json!({"index_settings": {"index.plugins.replication.leader.alone_after": "1s"}});
+    for (target, body) in [("/shop-a/_close?timeout=1s", None), ("/_snapshot/r/s/_restore?cluster_manager_timeout=1s", Some(&weaker))] {
+        let (status, answer) = east.client().json("POST", target, body).unwrap();
         assert!(matches!(status, 200 | 504), "{answer}");
     }
     becomes(Some(0), || count(east, "shop-a"));
+    assert!(!get(east, "/shop-a/_settings").to_string().contains("alone_after"));
 }
 
 #[test]

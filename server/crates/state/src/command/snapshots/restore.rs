@@ -10,7 +10,7 @@ use crate::snapshots::{RESTORED_HISTORY_PREFIX, Restore};
 use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::settings::catalogue::INDEX_UUID;
+use tandem_common::settings::catalogue::{ALONE_AFTER, INDEX_UUID};
 use tandem_common::{Error, HistoryId, Result, feature_level};
 
 /// Starts a restore. The submitter has validated everything that does not depend on the state.
@@ -80,6 +80,7 @@ impl StartRestore {
         if let Some(closed) = state.indices.get(&index.name) {
             self.check_replaceable(state, closed, &index)?;
             self.inherit_from_closed(closed, &mut index);
+            keep_strict(state, closed, &mut index);
             index.note_hiding(state.stays_if_hidden(closed));
             reason = UnassignedReason::ExistingIndexRestored;
             state.kept_open.remove(&index.uuid);
@@ -190,4 +191,17 @@ pub fn restore_failures(state: &ClusterState, restore: &Restore) -> Option<u32> 
         }
     }
     Some(failed)
+}
+
+/// Keeps `index` strict if the closed index that it replaces is, because nothing shows here that its follower was not promoted.
+fn keep_strict(state: &ClusterState, closed: &IndexMetadata, index: &mut IndexMetadata) {
+    let is_strict = state.synchronous.parts_of(&closed.uuid).any(|(follower, _)| state.alone_after(closed, follower).is_none())
+        || state.group_of_leader(closed).is_some_and(|group| state.is_fenced(group, closed));
+    if is_strict && state.feature_level >= feature_level::REPLACEMENTS {
+        let settings = Arc::make_mut(&mut index.settings);
+        match closed.settings.get(ALONE_AFTER.key) {
+            Some(value) => settings.insert(ALONE_AFTER.key, value.clone()),
+            None => _ = settings.remove(ALONE_AFTER.key),
+        }
+    }
 }
