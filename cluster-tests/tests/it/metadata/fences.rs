@@ -205,6 +205,11 @@ fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
     assert!(get(&west, &format!("{GROUP}/_readiness")).to_string().contains("it was promoted"));
     assert!(west.must(400, "DELETE", GROUP, None).to_string().contains("was promoted"));
+    let mut weaker = definition(&east, &west);
+    (weaker["synchronous"], weaker["alone_after"]) = (json!(true), json!("1s"));
+    for (path, body) in [(GROUP.to_owned(), weaker), (format!("{GROUP}/_alone_after"), json!({"alone_after": "1s"}))] {
+        assert!(west.must(400, "PUT", &path, Some(&body)).to_string().contains("was promoted"));
+    }
     assert!(!takes_write(&east, "shop-a"));
     west.must(200, "DELETE", &format!("{GROUP}?accept_data_loss=true"), None);
     becomes(true, || takes_write(&east, "shop-a"));

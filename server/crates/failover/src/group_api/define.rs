@@ -245,8 +245,7 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
     if group.options.synchronous && accept_data_loss {
         log::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the consent of the other cluster");
     } else if group.options.synchronous && group.is_followed() {
-        let members = state.followers_of(group);
-        if group.promoted.iter().any(|leader| members.iter().all(|(_, entry)| entry.leader_uuid != *leader)) {
+        if state.has_promoted_member(group) {
             return Err(Error::illegal_argument(format!(
                 "a member of replication group [{name}] was promoted, and cluster [{}] would take writes for it again; bring it back with \
                  _start, delete it, or set [accept_data_loss=true]",

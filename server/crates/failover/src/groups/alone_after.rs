@@ -25,8 +25,8 @@ const CONFIRM_WAIT: Duration = Duration::from_secs(3);
 /// Sets the option for a client, on either side. `None` makes the group strict. The leader does not need its follower for it.
 ///
 /// # Errors
-/// The group is unknown or not synchronous; a cluster is below feature level 11. On the follower: the leader does not answer. On the
-/// leader: the group is strict, its follower does not answer, and `accept_data_loss` is not set.
+/// The group is unknown or not synchronous; a cluster is below feature level 11. On the follower: the leader does not answer.
+/// The group is strict, `accept_data_loss` is not set, and the follower has promoted a member or does not answer.
 #[tandem_common::boxed]
 pub async fn set_alone_after(
     services: &CcrServices,
@@ -46,7 +46,11 @@ pub async fn set_alone_after(
     group.options.alone_after = if group.is_followed() {
         let leader = tell(services, context, &group, Purpose::Check).await?;
         require_leader_level(&leader)?;
-        with_limit(stored.or_later(read(&leader.alone_after)?), limit)
+        let latest = stored.or_later(read(&leader.alone_after)?);
+        if limit.is_some() && !accept_data_loss {
+            refuse_promoted(&state, name, latest)?;
+        }
+        with_limit(latest, limit)
     } else {
         if limit.is_some() && stored.limit.is_none() {
             synchronous::settings::check_weaker_group(services, context, &state, &group, accept_data_loss).await?;
@@ -78,6 +82,17 @@ fn require_leader_level(leader: &TakeMomentResponse) -> Result<()> {
         return Ok(());
     }
     Err(Error::illegal_argument(format!("{FEATURE} needs feature level [{needed}] in cluster [{name}]; upgrade it")))
+}
+
+/// On the follower: refuses a limit for a strict group while a member is promoted, because its leader index would take writes again.
+fn refuse_promoted(state: &ClusterState, name: &str, latest: AloneAfter) -> Result<()> {
+    let group = state.followed_group(name).ok().filter(|group| group.options.synchronous && latest.limit.is_none());
+    let Some(group) = group.filter(|group| state.has_promoted_member(group)) else { return Ok(()) };
+    Err(Error::illegal_argument(format!(
+        "a member of replication group [{name}] was promoted, and cluster [{}] would take writes for it again; bring it back with _start, \
+         delete it, or send _alone_after with [accept_data_loss=true]",
+        group.peer.name
+    )))
 }
 
 /// Returns the value with this limit that replaces `latest`, the later one of both clusters. An equal limit is no change.
@@ -120,6 +135,7 @@ pub(crate) async fn of_definition(
     if wish.limit.is_some() {
         state.require_feature_level(feature_level::GROUP_ALONE_AFTER, FEATURE)?;
         require_leader_level(leader)?;
+        refuse_promoted(state, name, latest)?;
     }
     Ok(with_limit(latest, wish.limit))
 }

@@ -304,6 +304,11 @@ impl ClusterState {
         self.indices.values().filter(|index| self.group_of(index).is_some_and(|found| found.name == group.name)).collect()
     }
 
+    /// Whether a member of a followed group was promoted alone, and does not follow again.
+    pub fn has_promoted_member(&self, group: &Group) -> bool {
+        group.promoted.iter().any(|leader| self.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != *leader))
+    }
+
     /// Returns the indices that the leader of a group was last known to have and that this cluster does not follow, with the reasons.
     pub fn unfollowed_indices(&self, group: &Group) -> BTreeMap<String, String> {
         if group.takes_metadata() {
