@@ -149,7 +149,13 @@ impl Source for Native {
             };
         }
         let gone = take_leases(services, context, state, index).await?;
-        let Some(deltas) = resync::plan(services, context, (state, entry, &described), &gone, force).await? else { return Ok(None) };
+        let Some(deltas) = resync::plan(services, context, (state, entry, &described), &gone, force).await? else {
+            // Its group copies a restored index anew, and keeps the old copy meanwhile, as an heir must.
+            let taken = entry.taken.as_ref().and_then(|taken| taken.history.as_ref()).filter(|_| described.is_restored());
+            let was_restored = taken.zip(described.shards.first()).is_some_and(|(taken, now)| *taken != now.history);
+            let is_left_to_group = was_restored && !state.holds_back(state.index(index)?);
+            return Ok(is_left_to_group.then(|| command(Default::default(), None)));
+        };
         if is_put_back {
             resync::check_mappings(state.index(index)?, &described).map_err(|conflict| {
                 let way_out = "Promote it to keep what it has, or delete it and start it again";

@@ -15,7 +15,7 @@ use tandem_state::{ClusterState, IndexMetadata};
 
 /// How long requests wait for a disconnected follower. After that they are rejected at once. It covers a failover on either side.
 const RECONNECT_WAIT: Duration = Duration::from_secs(5);
-/// The same for a follower that has yet to create a new index.
+/// The same for a follower that has yet to create a new or restored index.
 const CREATION_WAIT: Duration = Duration::from_secs(30);
 /// How often a waiting request polls for changes that do not wake it: timeouts, the lead, and the role of the copy.
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
@@ -212,7 +212,7 @@ impl<'a> FollowerWait<'a> {
     /// It has been disconnected for too long.
     fn is_missing(&self, awaited: Awaited<'_>, view: &View<'_>) -> Result<bool, String> {
         let is_new = matches!(awaited, Awaited::Part(_, part) if part.state.holds_writes() && part.follower.index_uuid.is_empty());
-        let limit = if is_new { CREATION_WAIT } else { RECONNECT_WAIT };
+        let limit = if is_new || view.state.synchronous.fenced.contains(&view.index.uuid) { CREATION_WAIT } else { RECONNECT_WAIT };
         match self.followers.missed_for(awaited, view.links, self.began) {
             Some(missed) if missed >= limit => Err(self.disconnected(awaited.name())),
             missed => Ok(missed.is_some()),

@@ -168,6 +168,7 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
     if is_replaced {
         incomplete.extend(members.iter().map(|index| index.name.clone()));
     }
+    incomplete.extend(members.iter().filter(|index| state.is_fenced(group, index)).map(|index| index.name.clone()));
     let metadata = group.awaited_metadata();
     incomplete.extend(metadata.iter().flat_map(|part| part.unfollowed.iter().cloned()));
     let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
