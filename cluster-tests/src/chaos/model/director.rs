@@ -10,6 +10,7 @@ use crate::history::RunClock;
 use crate::random::Random;
 use serde_json::{Value, json};
 use std::time::Duration;
+use tandem_cluster::transport::REMOTE_SILENCE_MAX;
 
 /// The timeout for any state that the clusters must reach without a person.
 const LIMIT: Duration = Duration::from_secs(60);
@@ -17,6 +18,8 @@ const LIMIT: Duration = Duration::from_secs(60);
 const FOLLOW_LIMIT: Duration = Duration::from_secs(30);
 /// How often a request is sent that is refused with 503 although no fault hits it, as when the follower is connecting again.
 const ATTEMPTS_MAX: usize = 3;
+/// It is also sent until this time has passed. A connection that a cut has left silent is closed only by its keepalive.
+const RECONNECT_LIMIT: Duration = REMOTE_SILENCE_MAX.saturating_add(Duration::from_secs(1));
 
 /// The first violation ends a run.
 pub(super) type Checked<T = ()> = Result<T, Violation>;
@@ -103,7 +106,8 @@ impl<'a> Director<'a> {
 
     /// Sends a request that no fault hits. It must be answered as the plain cluster answers it.
     pub(super) fn perform(&mut self, step: &Step) -> Checked {
-        for _ in 0..ATTEMPTS_MAX {
+        let clock = self.operator.client(Region::East).clock();
+        for _ in (0..).take_while(|attempt| *attempt < ATTEMPTS_MAX || clock.elapsed() < RECONNECT_LIMIT) {
             match self.send(&step.call, REQUEST_LIMIT) {
                 None | Some((504, _)) => break,
                 Some((503, _)) => self.find_leader()?,
