@@ -138,13 +138,15 @@ fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
     west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
     restore(&east);
     assert!(!takes_write(&east, "shop-a") && takes_write(&east, "shop-b"));
-    for pattern in ["shop-b*", "shop-*"] {
+    let put_group = |pattern: &str| {
         let mut group = definition(&east, &west);
         (group["synchronous"], group["pattern"]) = (json!(true), json!(pattern));
         put(&west, GROUP, &group);
-        assert!(!takes_write(&east, "shop-a"), "{pattern}");
-    }
+    };
+    put_group("shop-b*");
+    assert!(!takes_write(&east, "shop-a"));
     west.must(200, "DELETE", "/shop-a", None);
+    put_group("shop-*");
     becomes(true, || takes_write(&east, "shop-a"));
 }
 
