@@ -124,6 +124,8 @@ fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     assert!(!takes_write(&east, "shop-a") && !takes_write(&east, "shop-new"));
     let status = get(&east, &format!("{GROUP}/_status"));
     assert!(status["tandem"]["synchronous"]["incomplete_indices"].to_string().contains("shop-a"), "{status}");
+    let followers = get(&east, "/_plugins/_replication/shop-a/_followers");
+    assert_eq!(followers["indices"]["shop-a"][0]["tandem"]["synchronous"]["state"], "joining", "{followers}");
     west.restart();
     becomes(true, || takes_write(&east, "shop-a") && takes_write(&east, "shop-new"));
 }

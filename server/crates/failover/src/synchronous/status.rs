@@ -75,6 +75,11 @@ pub(crate) async fn parts(
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
             let alone_after = state.alone_after(index, key);
             let mut status = PartStatus { key: key.clone(), part: part.clone(), alone_after, is_connected: true, ..PartStatus::default() };
+            // Such a part is about the copy that a restore has replaced.
+            let group = state.group_of_leader(index).filter(|group| group.peer.uuid == part.follower.cluster_uuid);
+            if part.state == PartState::Complete && group.is_some_and(|group| state.is_fenced(group, index)) {
+                status.part.state = PartState::Awaited;
+            }
             for report in reports.get(&index.uuid).into_iter().flatten() {
                 let confirmed = report.links.iter().filter(|link| status.is_of(&link.follower)).map(|link| link.confirmed.0).max();
                 let is_connected = report.links.iter().any(|link| link.is_connected && status.is_of(&link.follower));
@@ -168,7 +173,6 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
     if is_replaced {
         incomplete.extend(members.iter().map(|index| index.name.clone()));
     }
-    incomplete.extend(members.iter().filter(|index| state.is_fenced(group, index)).map(|index| index.name.clone()));
     let metadata = group.awaited_metadata();
     incomplete.extend(metadata.iter().flat_map(|part| part.unfollowed.iter().cloned()));
     let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
