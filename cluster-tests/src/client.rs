@@ -190,7 +190,7 @@ impl Client {
     }
 }
 
-fn json_request(method: &str, target: &str, body: Option<&Value>) -> Request {
+pub fn json_request(method: &str, target: &str, body: Option<&Value>) -> Request {
     let mut request = Request { method: method.to_owned(), target: target.to_owned(), ..Request::default() };
     if let Some(body) = body {
         request.headers.push(("Content-Type".to_owned(), "application/json".to_owned()));

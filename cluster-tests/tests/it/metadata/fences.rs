@@ -3,6 +3,7 @@
 use super::clones::KEEP;
 use super::*;
 use crate::groups::{clusters, create, definition, has, syncing, write};
+use tandem_cluster_tests::client::json_request;
 
 fn takes_write(node: &TestNode, index: &str) -> bool {
     let answer = node.client().json("POST", &format!("/{index}/_doc?timeout=1s"), Some(&json!({})));
@@ -128,6 +129,23 @@ fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     assert_eq!(followers["indices"]["shop-a"][0]["tandem"]["synchronous"]["state"], "joining", "{followers}");
     west.restart();
     becomes(true, || takes_write(&east, "shop-a") && takes_write(&east, "shop-new"));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after_alone_after_and_with_a_warning() {
+    let folder = tempfile::tempdir().unwrap();
+    let [east, mut west] = with_snapshot(&folder);
+    east.must(200, "DELETE", "/shop-a", None);
+    west.kill();
+    let target = "/_snapshot/r/s/_restore?cluster_manager_timeout=3s";
+    east.must(504, "POST", target, None);
+
+    put(&east, &format!("{GROUP}/_alone_after?accept_data_loss=true"), &json!({"alone_after": "1s"}));
+    let renamed = json!({"rename_pattern": "shop-a", "rename_replacement": "shop-b"});
+    let response = east.client().send(&json_request("POST", target, Some(&renamed))).unwrap();
+    assert_eq!(response.status, 200);
+    assert!(response.header("warning").is_some_and(|warning| warning.contains("acknowledged without [west]")));
 }
 
 #[test]

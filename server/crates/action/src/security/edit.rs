@@ -76,7 +76,9 @@ pub(super) async fn edit(services: &Services, context: &Context, mode: Mode, edi
         }
         // Run in a separate task, so that a client cannot keep a change out of the audit log by disconnecting.
         let (sender, receiver) = tokio::sync::oneshot::channel();
-        let (cluster, own) = (services.cluster.clone(), Context::with_timeout(context.subject.clone(), context.action, SUBMIT_WAIT));
+        let own =
+            Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, SUBMIT_WAIT) };
+        let cluster = services.cluster.clone();
         services.tasks.spawn("security-change", async move {
             let command = SecurityCommand::Change { version: before.version, changes: changes.clone() };
             let outcome = cluster.submit(&own, Command::Security(Box::new(command))).await;

@@ -76,7 +76,7 @@ async fn submit(services: &Services, context: &Context, command: SnapshotCommand
 }
 
 fn with_time(context: &Context, limit: Duration) -> Context {
-    Context::with_timeout(context.subject.clone(), context.action, limit)
+    Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, limit) }
 }
 
 /// Waits until the snapshot, restore or deletion with this id has ended. This node must have applied its start.

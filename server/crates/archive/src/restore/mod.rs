@@ -153,7 +153,8 @@ fn authorize(services: &CcrServices, context: &Context, request: &RestoreRequest
 
 /// Commits a command with a fresh timeout, because reading the repository may have used up the request's.
 async fn commit(services: &CcrServices, context: &Context, command: SnapshotCommand) -> Result<()> {
-    let fresh = Context::with_timeout(context.subject.clone(), context.action, context.timeout);
+    let fresh =
+        Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, context.timeout) };
     Box::pin(publish(services, &fresh, Command::Snapshot(Box::new(command)))).await.map(drop)
 }
 

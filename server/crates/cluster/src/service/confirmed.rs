@@ -116,7 +116,8 @@ impl ClusterService {
 fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members: &[(&ClusterState, &IndexMetadata)]) -> Option<Duration> {
     let holds_writes = |(state, index): &(&ClusterState, &IndexMetadata)| {
         let mut parts = state.synchronous.parts_of(&index.uuid).filter(|_| !state.is_unwritten(group, index));
-        parts.find(|(key, _)| **key == group.peer.uuid).map(|(_, part)| part.state.holds_writes())
+        let part = parts.find(|(key, _)| **key == group.peer.uuid);
+        state.is_fenced(group, index).then_some(true).or(part.map(|(_, part)| part.state.holds_writes()))
     };
     let (mut deciding, mut own) = (members.to_vec(), None);
     if members.iter().all(|member| holds_writes(member).is_none()) {
@@ -126,7 +127,7 @@ fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members:
     if deciding.is_empty() {
         return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO).or(group.options.alone_after.limit);
     }
-    deciding.retain(|member| holds_writes(member) == Some(true));
+    deciding.retain(|member| holds_writes(member) == Some(true) || member.0.is_unwritten(group, member.1));
     let limits: Option<Vec<Duration>> = deciding.iter().map(|(state, index)| state.alone_after(index, &group.peer.uuid)).collect();
     let longest = limits.map(|limits| limits.into_iter().max().unwrap_or(JOINING_WAIT));
     longest.into_iter().chain(own).min()
