@@ -230,17 +230,40 @@ impl IndicesService {
     ///
     /// # Errors
     /// `unavailable_shards_exception` when it does not become active; [`Error::ShardNotReady`] when it is on another node.
-    #[tandem_common::boxed]
     pub async fn primary(&self, context: &Context, index: &IndexMetadata, shard: u32) -> Result<Arc<IndexShard>> {
+        self.primary_unless(context, index, shard, &|_| false).await
+    }
+
+    /// As [`Self::primary`], and also waits while the copy of a promoted index is still active as a follower.
+    ///
+    /// # Errors
+    /// As [`Self::primary`].
+    pub async fn primary_for_writes(&self, context: &Context, index: &IndexMetadata, shard: u32) -> Result<Arc<IndexShard>> {
+        let awaits_promotion = |key: &ShardKey| {
+            matches!(self.active(key), Some((_, Role::Follower, _)))
+                && !self.cluster.state().replications.get(&index.name).is_some_and(|entry| entry.follows(index))
+        };
+        self.primary_unless(context, index, shard, &awaits_promotion).await
+    }
+
+    #[tandem_common::boxed]
+    async fn primary_unless(
+        &self,
+        context: &Context,
+        index: &IndexMetadata,
+        shard: u32,
+        is_unready: &(dyn Fn(&ShardKey) -> bool + Sync),
+    ) -> Result<Arc<IndexShard>> {
         let key = (index.uuid.clone(), shard);
-        if let Ok((found, _)) = self.active_primary(&key) {
+        let ready = || self.active_primary(&key).ok().map(|(found, _)| found).filter(|_| !is_unready(&key));
+        if let Some(found) = ready() {
             return Ok(found);
         }
         let mut changes = self.changes.subscribe();
         let search = async {
             loop {
                 changes.borrow_and_update();
-                if let Ok((found, _)) = self.active_primary(&key) {
+                if let Some(found) = ready() {
                     return Some(found);
                 }
                 if self.is_elsewhere(&key) || changes.changed().await.is_err() {

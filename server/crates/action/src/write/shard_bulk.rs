@@ -89,7 +89,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     if let Err(error) = enough_copies(&services.cluster, context, &bulk, wait_for).await {
         return refuse(error);
     }
-    let shard = match services.indices.primary(context, &bulk.index, bulk.shard).await {
+    let shard = match services.indices.primary_for_writes(context, &bulk.index, bulk.shard).await {
         Ok(shard) => shard,
         Err(error) => return refuse(error),
     };
