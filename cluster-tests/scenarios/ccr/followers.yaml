@@ -31,6 +31,12 @@ scenarios:
       - {do: GET /_plugins/_replication/_followers, status: 200, absent: [indices.kept-leader]}
       - {do: GET /_plugins/_replication/kept-nothing/_followers, status: 404, error: {type: index_not_found_exception, cause: null}}
 
+  - name: a follower that still runs takes its lease again at once, also while the leader is idle
+    steps:
+      - {do: GET /_plugins/_replication/kept-follower/_status, on: follower, within_seconds: 30, status: 200, match: {status: SYNCING}}
+      - {do: POST /_plugins/_replication/kept-leader/_forget_follower, body: {follower_cluster: '${cluster}', follower_index: kept-follower}, status: 200}
+      - {do: GET /_plugins/_replication/kept-leader/_followers, within_seconds: 15, status: 200, length: {indices.kept-leader.0.shards: 2}}
+
   - name: whoever may follow no longer pauses with the reason, and goes on when it may again
     steps:
       - {do: PUT /_cluster/settings, body: {persistent: {plugins.replication.leader.allowed_followers: ['nobody*']}}, status: 200}

@@ -1,5 +1,6 @@
 //! Renews and removes retention leases, and re-creates them while the history is still retained.
 
+use super::confirmations::Link;
 use super::deltas::read_lineage;
 use super::guard::{self, CHANGES, Need};
 use super::{HistoryServices, elsewhere, shard_of};
@@ -44,6 +45,11 @@ fn has_rejoined(state: &ClusterState, shard: &IndexShard, lease_id: &str) -> boo
 pub(super) fn fresh_for(state: &ClusterState, shard: &IndexShard) -> Duration {
     let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Duration::ZERO };
     RETENTION_LEASE_PERIOD.get(&index.settings).map_or(FRESH_MAX, |period| FRESH_MAX.min(period / FRESH_SHARE))
+}
+
+/// Whether the follower index `follower_uuid` has a lease.
+pub(super) fn is_held(shard: &IndexShard, follower_uuid: &str) -> bool {
+    shard.leases().iter().any(|lease| lease.id.contains(follower_uuid))
 }
 
 /// Whether the follower index `follower_uuid` has a lease from `from` on that needs no renewal yet. Each renewal syncs a file.
@@ -102,6 +108,9 @@ pub async fn renew(services: &HistoryServices, context: &Context, request: wire:
 }
 
 /// Removes a retention lease. A missing one is not an error.
+///
+/// A removal that has timed out may still arrive, after its follower has begun to follow again. So a follower with an open stream is sent
+/// a response, which asks it for a renewal.
 #[tandem_common::boxed]
 pub async fn remove(services: &HistoryServices, context: &Context, request: wire::RemoveLeaseRequest) -> Result<wire::RemoveLeaseResponse> {
     guard::check_lease(&services.access, context, &request.lease_id)?;
@@ -113,6 +122,12 @@ pub async fn remove(services: &HistoryServices, context: &Context, request: wire
         Err(Error::RetentionLeaseNotFound { .. }) => Ok(()),
         other => other,
     }?;
+    let links = services.confirmations.of(&shard).watch();
+    links
+        .borrow()
+        .iter()
+        .filter(|link| link.is_open && request.lease_id.contains(&link.follower.index_uuid))
+        .for_each(Link::ask_for_message);
     Ok(wire::RemoveLeaseResponse {})
 }
 

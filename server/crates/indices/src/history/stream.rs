@@ -206,7 +206,8 @@ impl Stream<'_> {
         let Outlet { services, context, .. } = self.outlet;
         let (mut states, mut credit, mut window) = (services.cluster.watch(), self.credit.subscribe(), Window::default());
         let (mut told, mut last_sent) = (None, clock::now());
-        let (mut member, mut is_prompted) = (None::<Member>, false);
+        // The lease may have been removed between the follower's renewal and this stream.
+        let (mut member, mut is_prompted) = (None::<Member>, !leases::is_held(&self.shard, &self.follower.index_uuid));
         let mut idle_max = Duration::from_millis(u64::from(position.wait_millis)).min(IDLE_MAX);
         loop {
             let state = states.borrow_and_update().clone();
