@@ -187,8 +187,7 @@ pub fn has_seen_restore(entry: &ReplicationEntry) -> bool {
 /// Returns the error for resuming, without force, the follower of a restored leader.
 pub(crate) fn restored(index: &str) -> Error {
     Error::illegal_argument(format!(
-        "The leader of {index} was {RESTORED}. Use force_resume=true to take over its state by a delta; what is dropped here \
-         is saved."
+        "The leader of {index} was {RESTORED}. Use force_resume=true to take over its state; what is dropped here is saved."
     ))
 }
 
