@@ -2,6 +2,7 @@
 
 use super::clones::KEEP;
 use super::*;
+use crate::cli::findings;
 use crate::groups::{clusters, create, definition, has, syncing, write};
 use tandem_cluster_tests::client::json_request;
 
@@ -252,4 +253,48 @@ fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_
     east.must(200, "PUT", "/shop-a/_alias/again", None);
     east.must(200, "DELETE", "/shop-a", None);
     west.must(200, "DELETE", GROUP, None);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_followed_again() {
+    let [east, west] = clusters(["east", "west"]);
+    follow_strictly(&east, &west);
+    create(&east, "shop-b");
+    becomes(true, || takes_write(&east, "shop-b"));
+    let warning = |method: &str, target: &str, body: Option<Value>| {
+        let response = east.client().send(&json_request(method, target, body.as_ref())).unwrap();
+        assert_eq!(response.status, 200, "{}", response.text());
+        response.header("warning").is_some_and(|warning| warning.contains("acknowledged without [west]"))
+    };
+    let promote = |index: &str| west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": [index]})));
+    promote("shop-a");
+    assert!(warning("PUT", "/shop-a/_alias/app", None));
+    assert!(warning("PUT", "/shop-a/_settings", Some(json!({"index.refresh_interval": "7s"}))));
+    assert!(!warning("PUT", "/shop-b/_alias/other", None));
+
+    put(&west, "/_plugins/_replication/shop-a/_start", &json!({"leader_alias": "leader", "leader_index": "shop-a"}));
+    becomes(true, || takes_write(&east, "shop-a"));
+    assert!(!warning("PUT", "/shop-a/_alias/again", None));
+    promote("shop-b");
+    assert!(warning("DELETE", "/shop-b", None));
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn the_doctor_reports_an_alias_that_the_leader_has_moved_away_from_a_promoted_member() {
+    let [east, west] = clusters(["east", "west"]);
+    follow_strictly(&east, &west);
+    east.must(200, "PUT", "/shop-a/_alias/app", None);
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
+    create(&east, "shop-b");
+    assert!(findings(&west, "split_alias").is_empty());
+
+    let actions = json!([{"add": {"index": "shop-b", "alias": "app"}}, {"remove_index": {"index": "shop-a"}}]);
+    east.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
+    assert_eq!([written_to(&east, "app"), written_to(&west, "app")], ["shop-b", "shop-a"]);
+    let found = findings(&west, "split_alias");
+    assert!(found[0]["message"].to_string().contains("[app] is on [shop-a]"), "{found:?}");
+    west.must(200, "DELETE", "/shop-a/_alias/app", None);
+    assert!(findings(&west, "split_alias").is_empty());
 }

@@ -51,8 +51,9 @@ async fn keep_comparing(services: CcrServices, alias: String) {
     }
 }
 
+/// Exchanges reports over the connection `alias`.
 #[tandem_common::boxed]
-async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
+pub(crate) async fn compare(services: &CcrServices, alias: &str) -> Result<()> {
     let state = services.cluster.state();
     let may_lead =
         !state.promotions.splits.is_empty() || state.indices.values().any(|index| state.is_leader_index(index) && !index.is_branch());

@@ -106,6 +106,8 @@ impl ClusterService {
                 continue;
             }
             wait.for_copies(&change.before).await?;
+            let now = self.state();
+            wait.warn_of(members.iter().find(|(_, index)| was_promoted(&now, group, index)).map(|(_, index)| index.name.as_str()));
         }
         Ok(())
     }
@@ -141,6 +143,12 @@ fn own_limit(before: &ClusterState, group: &Group, members: &[(&ClusterState, &I
     let limits: Option<Vec<Duration>> =
         members.iter().map(|(state, index)| state.alone_after(index, &group.peer.uuid)).chain(overwritten).collect();
     limits?.into_iter().max().or(group.options.alone_after.limit)
+}
+
+/// Whether the follower of an index was promoted alone, and so takes none of its changes. It reports that before it confirms one.
+fn was_promoted(state: &ClusterState, group: &Group, index: &IndexMetadata) -> bool {
+    let splits = state.promotions.splits_with(&group.peer).filter(|(_, split)| !split.is_promoted_here);
+    splits.filter_map(|(_, split)| split.indices()).any(|(here, _)| here.uuid == index.uuid)
 }
 
 fn may_be_heir(state: &ClusterState, group: &Group) -> bool {
@@ -222,12 +230,10 @@ impl Wait<'_> {
     }
 
     fn warn(&self) {
-        self.context.warnings.extend(
-            self.names
-                .first()
-                .copied()
-                .or(self.definitions)
-                .map(|name| format!("[{name}] acknowledged without [{}]", self.group.peer.name)),
-        );
+        self.warn_of(self.names.first().copied().or(self.definitions));
+    }
+
+    fn warn_of(&self, name: Option<&str>) {
+        self.context.warnings.extend(name.map(|name| format!("[{name}] acknowledged without [{}]", self.group.peer.name)));
     }
 }

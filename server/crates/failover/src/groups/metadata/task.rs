@@ -4,7 +4,7 @@ use super::super::{moment_task, submit};
 use super::awaited::{give_up_absent, has_outsider};
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderIndex, LeaderState, known, watch};
-use crate::{standby, synchronous};
+use crate::{standby, synchronous, two_leaders};
 use std::time::Duration;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
@@ -14,6 +14,7 @@ use tandem_state::command::groups::{GroupCommand, PauseGroup, TakeMetadata, Take
 use tandem_state::definitions::Kind;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::AUTOMATIC;
+use tandem_state::promotions::NamedIndex;
 use tandem_state::{ClusterState, resolve};
 
 const ACTION: Action = Action("internal:replication/group/metadata");
@@ -147,6 +148,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     }
     let is_unfollowed =
         |leader: &str| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
+    report_promoted(services, group, there).await;
     let now = services.cluster.state();
     let is_promoted = |index: &LeaderIndex| {
         group.promoted.contains(&index.uuid) && now.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != index.uuid)
@@ -164,6 +166,23 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         is_deferred: plan.standby.is_deferred || has_outsider(&now, group, there),
         awaits_other_copy,
     })
+}
+
+/// Tells the leader of a synchronous group which members are promoted, so that it warns of their changes once they are confirmed. The
+/// other members do not wait for a leader that refuses to listen.
+#[tandem_common::boxed]
+async fn report_promoted(services: &CcrServices, group: &Group, there: &LeaderState) {
+    let state = services.cluster.state();
+    let mut formers =
+        state.promotions.splits_with(&group.peer).filter(|(_, split)| split.is_promoted_here).filter_map(|(_, split)| split.indices());
+    let is_of_group =
+        |former: &NamedIndex| group.promoted.contains(&former.uuid) || there.indices.iter().any(|index| index.uuid == former.uuid);
+    if group.options.synchronous
+        && formers.any(|(_, former)| is_of_group(former))
+        && let Err(error) = two_leaders::compare(services, &group.rule.leader_alias).await
+    {
+        log::debug!(group = group.name, %error, "promoted members were not reported");
+    }
 }
 
 /// The planted bug `AliasesOneByOne`.
