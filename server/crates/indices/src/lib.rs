@@ -239,10 +239,8 @@ impl IndicesService {
     /// # Errors
     /// As [`Self::primary`].
     pub async fn primary_for_writes(&self, context: &Context, index: &IndexMetadata, shard: u32) -> Result<Arc<IndexShard>> {
-        let awaits_promotion = |key: &ShardKey| {
-            matches!(self.active(key), Some((_, Role::Follower, _)))
-                && !self.cluster.state().replications.get(&index.name).is_some_and(|entry| entry.follows(index))
-        };
+        let awaits_promotion =
+            |key: &ShardKey| matches!(self.active(key), Some((_, Role::Follower, _))) && self.cluster.state().is_leader_index(index);
         self.primary_unless(context, index, shard, &awaits_promotion).await
     }
 
