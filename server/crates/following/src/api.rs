@@ -201,12 +201,10 @@ pub async fn finish_stop(
     follower: &IndexMetadata,
 ) -> Result<()> {
     planted!(LeaseLeftBehind, return wait_open(services, context, after, follower).await);
-    let is_reachable = release_leases(services, before, entry, follower).await;
+    let released = release_leases(services, before, entry, follower, (0..follower.number_of_shards()).collect()).await;
     let opened = wait_open(services, context, after, follower).await;
-    if is_reachable {
-        // A primary that had not yet seen the stop may have reacquired its lease.
-        release_leases(services, before, entry, follower).await;
-    }
+    // A primary that had not yet seen the stop may have reacquired its lease.
+    release_leases(services, before, entry, follower, released).await;
     opened
 }
 
@@ -240,10 +238,16 @@ async fn is_open(services: &CcrServices, context: &Context, uuid: &IndexUuid, nu
     false
 }
 
-/// Tries to release the retention leases on the leader. Returns whether all were released.
-async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &ReplicationEntry, follower: &IndexMetadata) -> bool {
-    let Ok(remote) = services.remotes.get(state, &entry.leader_alias) else { return false };
-    let released = (0..follower.number_of_shards()).map(async |number| {
+/// Tries to release the retention leases of these shards on the leader. Returns the shards whose leases were released.
+async fn release_leases(
+    services: &CcrServices,
+    state: &ClusterState,
+    entry: &ReplicationEntry,
+    follower: &IndexMetadata,
+    shards: Vec<u32>,
+) -> Vec<u32> {
+    let Ok(remote) = services.remotes.get(state, &entry.leader_alias) else { return Vec::new() };
+    let calls = shards.iter().copied().map(async |number| {
         let (lease_id, _) = lease_of(state, follower, number);
         let request = wire::RemoveLeaseRequest { shard: Some(shard_ref(entry, number)), lease_id };
         let mut retries = 1..RELEASE_ATTEMPTS;
@@ -253,12 +257,14 @@ async fn release_leases(services: &CcrServices, state: &ClusterState, entry: &Re
         let response = clock::timeout(RELEASE_LIMIT, release).await;
         response.unwrap_or_else(|| Err(Error::Timeout { reason: format!("[{}] does not answer", entry.leader_alias) }))
     });
-    let mut all = true;
-    for error in tandem_common::join_all(released).await.into_iter().filter_map(Result::err) {
-        log::warn!(index = follower.name, %error, "a retention lease stays on the leader until it expires");
-        all = false;
+    let (outcomes, mut released) = (tandem_common::join_all(calls).await, Vec::new());
+    for (number, outcome) in shards.into_iter().zip(outcomes) {
+        match outcome {
+            Ok(_) => released.push(number),
+            Err(error) => log::warn!(index = follower.name, %error, "a retention lease stays on the leader until it expires"),
+        }
     }
-    all
+    released
 }
 
 /// Pauses replication. `reason` is shown in the status. Works without the leader.
@@ -327,7 +333,7 @@ pub async fn release_replaced(services: &CcrServices, (before, after): (&Cluster
     let Some((old, new)) = before.replications.get(index).zip(after.replications.get(index)) else { return };
     let is_replaced = old.follower_uuid != new.follower_uuid && old.leader_uuid == new.leader_uuid && !old.has_own_history();
     if let Some(follower) = before.index_by_uuid(&old.follower_uuid).filter(|_| is_replaced) {
-        release_leases(services, before, old, follower).await;
+        release_leases(services, before, old, follower, (0..follower.number_of_shards()).collect()).await;
     }
 }
 
