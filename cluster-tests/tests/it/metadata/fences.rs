@@ -277,6 +277,7 @@ fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_f
     becomes(true, || takes_write(&east, "shop-a"));
     assert!(!warning("PUT", "/shop-a/_alias/again", None));
     promote("shop-b");
+    assert!(warning("PUT", "/shop-b/_mapping", Some(json!({"properties": {"address": {"type": "ip"}}}))));
     assert!(warning("DELETE", "/shop-b", None));
 }
 

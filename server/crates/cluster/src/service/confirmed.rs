@@ -107,7 +107,11 @@ impl ClusterService {
             }
             wait.for_copies(&change.before).await?;
             let now = self.state();
-            wait.warn_of(members.iter().find(|(_, index)| was_promoted(&now, group, index)).map(|(_, index)| index.name.as_str()));
+            // A deletion ends the split.
+            let is_promoted = |index: &&IndexMetadata| {
+                was_promoted(&now, group, index) || (now.live_index(&index.uuid).is_none() && was_promoted(&change.before, group, index))
+            };
+            wait.warn_of(members.iter().map(|(_, index)| *index).find(is_promoted).map(|index| index.name.as_str()));
         }
         Ok(())
     }
@@ -148,7 +152,9 @@ fn own_limit(before: &ClusterState, group: &Group, members: &[(&ClusterState, &I
 /// Whether the follower of an index was promoted alone, and so takes none of its changes. It reports that before it confirms one.
 fn was_promoted(state: &ClusterState, group: &Group, index: &IndexMetadata) -> bool {
     let splits = state.promotions.splits_with(&group.peer).filter(|(_, split)| !split.is_promoted_here);
-    splits.filter_map(|(_, split)| split.indices()).any(|(here, _)| here.uuid == index.uuid)
+    splits
+        .filter_map(|(_, split)| split.indices())
+        .any(|(here, there)| here.uuid == index.uuid && group.rule.follower_of(&index.name).as_ref() == Some(&there.name))
 }
 
 fn may_be_heir(state: &ClusterState, group: &Group) -> bool {
