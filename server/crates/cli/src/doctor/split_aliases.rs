@@ -4,7 +4,7 @@ use super::facts::Facts;
 use super::{Report, Severity};
 use crate::answer::{entries, items, text};
 use crate::api::Api;
-use crate::replication::{Group, Overview};
+use crate::replication::{Group, Overview, recorded};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::Result;
@@ -24,15 +24,12 @@ pub(super) async fn find(api: &Api, overview: &Overview) -> Result<Vec<SplitAlia
     if followed.is_empty() {
         return Ok(Vec::new());
     }
-    let history = match api.get("/_plugins/_replication/_promotions").await {
-        // An earlier release records none.
-        Err(error) if matches!(error.status(), 400 | 404 | 405) => return Ok(Vec::new()),
-        history => history?,
-    };
+    let history = recorded(api, "promotions").await?;
     let is_follower = |index: &str| overview.followers.iter().any(|follower| follower.index == index);
     let mut found = Vec::new();
     for group in followed {
-        let records = items(&history["promotions"]).iter().filter(|record| record["group"] == group.name);
+        // Newest first. Other causes promote the whole group, which ends the earlier promotions of its members.
+        let records = history.iter().filter(|record| record["group"] == group.name).take_while(|record| record["cause"] == "promote");
         let promoted: BTreeSet<&str> =
             records.flat_map(|record| items(&record["indices"])).map(text).filter(|index| !is_follower(index)).collect();
         if !promoted.is_empty() {
@@ -69,7 +66,7 @@ fn write_index<'a>(holders: &[(&'a str, Option<bool>)]) -> Option<&'a str> {
 
 pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
     for SplitAlias { alias, promoted, member } in &facts.split_aliases {
-        let message = format!("the alias [{alias}] is on [{promoted}], which was promoted alone, and on [{member}], which still follows");
+        let message = format!("the alias [{alias}] is on [{promoted}], which was promoted, and on [{member}], which still follows");
         report
             .add(Severity::Warning, "split_alias", message)
             .advise(&format!("Both clusters may take writes for it, and the leader gets none of those to [{promoted}]."))
