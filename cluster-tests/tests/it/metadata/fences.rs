@@ -259,24 +259,32 @@ fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_
 #[ignore = "long: scripts/check.sh runs it"]
 fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_followed_again() {
     let [east, west] = clusters(["east", "west"]);
-    follow_strictly(&east, &west);
-    create(&east, "shop-b");
-    becomes(true, || takes_write(&east, "shop-b"));
+    put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
+    let mut group = definition(&east, &west);
+    (group["synchronous"], group["follower_index_pattern"]) = (json!(true), json!("copy-{{leader_index}}"));
+    for index in ["shop-a", "shop-b"] {
+        create(&east, index);
+    }
+    put(&west, GROUP, &group);
+    for node in [&east, &west] {
+        becomes("complete", || get(node, &format!("{GROUP}/_status"))["tandem"]["synchronous"]["state"].take());
+    }
     let warning = |method: &str, target: &str, body: Option<Value>| {
         let response = east.client().send(&json_request(method, target, body.as_ref())).unwrap();
         assert_eq!(response.status, 200, "{}", response.text());
         response.header("warning").is_some_and(|warning| warning.contains("acknowledged without [west]"))
     };
     let promote = |index: &str| west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": [index]})));
-    promote("shop-a");
+    promote("copy-shop-a");
     assert!(warning("PUT", "/shop-a/_alias/app", None));
     assert!(warning("PUT", "/shop-a/_settings", Some(json!({"index.refresh_interval": "7s"}))));
     assert!(!warning("PUT", "/shop-b/_alias/other", None));
 
-    put(&west, "/_plugins/_replication/shop-a/_start", &json!({"leader_alias": "leader", "leader_index": "shop-a"}));
+    put(&west, "/_plugins/_replication/copy-shop-a/_start", &json!({"leader_alias": "leader", "leader_index": "shop-a"}));
     becomes(true, || takes_write(&east, "shop-a"));
     assert!(!warning("PUT", "/shop-a/_alias/again", None));
-    promote("shop-b");
+    promote("copy-shop-b");
+    assert!(warning("POST", "/other/_rollover/shop-c", Some(json!({"settings": {"number_of_replicas": 0}}))));
     assert!(warning("PUT", "/shop-b/_mapping", Some(json!({"properties": {"address": {"type": "ip"}}}))));
     assert!(warning("DELETE", "/shop-b", None));
 }

@@ -8,6 +8,7 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::{Context, Error, Result, planted, units};
 use tandem_state::command::groups::GroupCommand;
+use tandem_state::command::streams::StreamCommand;
 use tandem_state::command::{Command, changed_by};
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, IndexMetadata};
@@ -27,6 +28,8 @@ pub(super) struct Change {
     before: Arc<ClusterState>,
     /// The indices that it changes.
     names: Vec<String>,
+    /// The index from which it rolls an alias over.
+    rolled_over: Option<String>,
     /// Names the definitions that it changes, if a standby takes them.
     definitions: Option<String>,
 }
@@ -48,7 +51,30 @@ impl Change {
         let expanded = |name: String| before.data_streams.get(&name).map_or(vec![name], |stream| stream.indices.clone());
         let names: Vec<String> = named.into_iter().flat_map(expanded).collect();
         let definitions = command.carried_definitions(&before);
-        (!names.is_empty() || definitions.is_some()).then_some(Change { before, names, definitions })
+        let rolled_over = match command {
+            Command::Stream(command) => match &**command {
+                StreamCommand::Rollover(rollover) => before.index_by_uuid(&rollover.old),
+                _ => None,
+            },
+            _ => None,
+        };
+        let rolled_over = rolled_over.map(|index| index.name.clone());
+        (!names.is_empty() || definitions.is_some()).then_some(Change { before, names, rolled_over, definitions })
+    }
+
+    /// Returns a changed index whose follower was promoted alone, and so does not take the change. `now` has the confirmation, and the
+    /// follower reports its promotions before that.
+    fn untaken(&self, now: &ClusterState, group: &Group) -> Option<&str> {
+        let is_promoted = |name: &&String| match now.indices.get(*name) {
+            Some(index) => was_promoted(now, group, index),
+            // A deletion ends the split, perhaps before the confirmation.
+            None => self
+                .before
+                .indices
+                .get(*name)
+                .is_some_and(|index| [now, &self.before].iter().any(|state| was_promoted(state, group, index))),
+        };
+        self.names.iter().chain(&self.rolled_over).find(is_promoted).map(String::as_str)
     }
 
     /// Returns the indices of a group that the change is about, each with the last state that has it.
@@ -67,7 +93,7 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn wait_until_confirmed(&self, context: &Context, names: Vec<String>) -> Result<()> {
         let state = self.state();
-        self.wait_for_follower(context, &Change { before: Arc::clone(&state), names, definitions: None }, &state).await
+        self.wait_for_follower(context, &Change { before: Arc::clone(&state), names, rolled_over: None, definitions: None }, &state).await
     }
 
     /// As [`Self::wait_until_confirmed`], for the definitions that a standby takes. `what` names them.
@@ -77,7 +103,7 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn wait_for_standby(&self, context: &Context, what: &str) -> Result<()> {
         let state = self.state();
-        let change = Change { before: Arc::clone(&state), names: Vec::new(), definitions: Some(what.to_owned()) };
+        let change = Change { before: Arc::clone(&state), names: Vec::new(), rolled_over: None, definitions: Some(what.to_owned()) };
         self.wait_for_follower(context, &change, &state).await
     }
 
@@ -106,12 +132,7 @@ impl ClusterService {
                 continue;
             }
             wait.for_copies(&change.before).await?;
-            let now = self.state();
-            // A deletion ends the split.
-            let is_promoted = |index: &&IndexMetadata| {
-                was_promoted(&now, group, index) || (now.live_index(&index.uuid).is_none() && was_promoted(&change.before, group, index))
-            };
-            wait.warn_of(members.iter().map(|(_, index)| *index).find(is_promoted).map(|index| index.name.as_str()));
+            wait.warn_of(change.untaken(&self.state(), group));
         }
         Ok(())
     }
@@ -149,12 +170,13 @@ fn own_limit(before: &ClusterState, group: &Group, members: &[(&ClusterState, &I
     limits?.into_iter().max().or(group.options.alone_after.limit)
 }
 
-/// Whether the follower of an index was promoted alone, and so takes none of its changes. It reports that before it confirms one.
+/// Whether the group's follower of an index was promoted. Another copy in that cluster does not count.
 fn was_promoted(state: &ClusterState, group: &Group, index: &IndexMetadata) -> bool {
+    let part = state.synchronous.parts_of(&index.uuid).find(|(key, _)| **key == group.peer.uuid);
+    let member = part.map(|(_, part)| part.follower.index_uuid.as_str()).filter(|uuid| !uuid.is_empty());
     let splits = state.promotions.splits_with(&group.peer).filter(|(_, split)| !split.is_promoted_here);
-    splits
-        .filter_map(|(_, split)| split.indices())
-        .any(|(here, there)| here.uuid == index.uuid && group.rule.follower_of(&index.name).as_ref() == Some(&there.name))
+    let mut pairs = splits.filter_map(|(_, split)| split.indices());
+    group.covers(index) && pairs.any(|(here, there)| here.uuid == index.uuid && member.is_none_or(|uuid| uuid == there.uuid.as_str()))
 }
 
 fn may_be_heir(state: &ClusterState, group: &Group) -> bool {
