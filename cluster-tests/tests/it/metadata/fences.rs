@@ -291,19 +291,29 @@ fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_f
 
 #[test]
 #[ignore = "long: scripts/check.sh runs it"]
-fn the_doctor_reports_an_alias_that_the_leader_has_moved_away_from_a_promoted_member() {
+fn readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_member() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
-    east.must(200, "PUT", "/shop-a/_alias/app", None);
-    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
     create(&east, "shop-b");
-    assert!(findings(&west, "split_alias").is_empty());
+    put(&east, "/shop-a/_alias/rolled", &json!({"is_write_index": true}));
+    for target in ["/shop-a/_alias/moved", "/shop-a,shop-b/_alias/read"] {
+        east.must(200, "PUT", target, None);
+    }
+    west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({"indices": ["shop-a"]})));
+    let named = || {
+        let readiness = get(&west, &format!("{GROUP}/_readiness")).to_string();
+        ["rolled", "moved", "read"].map(|alias| readiness.contains(&format!("the alias [{alias}]")))
+    };
+    assert_eq!(named(), [false; 3]);
+    east.must(200, "POST", "/rolled/_rollover/shop-c", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    assert_eq!(named(), [true, false, false]);
 
-    let actions = json!([{"add": {"index": "shop-b", "alias": "app"}}, {"remove_index": {"index": "shop-a"}}]);
+    east.must(200, "DELETE", "/shop-b/_alias/read", None);
+    let actions = json!([{"add": {"index": "shop-b", "alias": "moved"}}, {"remove_index": {"index": "shop-a"}}]);
     east.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
-    assert_eq!([written_to(&east, "app"), written_to(&west, "app")], ["shop-b", "shop-a"]);
-    let found = findings(&west, "split_alias");
-    assert!(found[0]["message"].to_string().contains("[app] is on [shop-a]"), "{found:?}");
-    west.must(200, "DELETE", "/shop-a/_alias/app", None);
-    assert!(findings(&west, "split_alias").is_empty());
+    assert_eq!([written_to(&east, "moved"), written_to(&west, "moved")], ["shop-b", "shop-a"]);
+    assert_eq!(named(), [true, true, false]);
+    assert!(json!(findings(&west, "not_ready")).to_string().contains("the alias [moved]"));
+    west.must(200, "DELETE", "/shop-a/_alias/moved,rolled", None);
+    assert_eq!(named(), [false; 3]);
 }

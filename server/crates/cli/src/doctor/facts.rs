@@ -3,7 +3,6 @@
 
 use super::copy_to::{self, Unfilled};
 use super::set_aside::{self, SetAside};
-use super::split_aliases::{self, SplitAlias};
 use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
 use crate::archive;
@@ -56,7 +55,6 @@ pub(super) struct Facts {
     pub(super) archive_restores: Value,
     pub(super) unfilled: Vec<Unfilled>,
     pub(super) set_aside: Vec<SetAside>,
-    pub(super) split_aliases: Vec<SplitAlias>,
     /// The requests that failed, with their errors.
     pub(super) missing: Map<String, Value>,
 }
@@ -135,8 +133,6 @@ impl Facts {
         }
         self.unfilled = copy_to::find(api).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
         self.set_aside = set_aside::find(api).await.map_err(|error| self.note("documents set aside", &error)).unwrap_or_default();
-        let split_aliases = split_aliases::find(api, &self.replication).await;
-        self.split_aliases = split_aliases.map_err(|error| self.note("aliases of promoted members", &error)).unwrap_or_default();
         if matches!(text(&self.health["status"]), "red" | "yellow") {
             self.explain(api).await;
         }

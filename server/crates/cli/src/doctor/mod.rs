@@ -14,7 +14,6 @@ mod replication;
 mod served;
 mod set_aside;
 mod shards;
-mod split_aliases;
 mod two_leaders;
 
 pub use served::{Diagnosis, diagnose};
@@ -141,7 +140,6 @@ fn examine(api: &Api, facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     copy_to::check(facts, &mut report);
     set_aside::check(facts, &mut report);
     two_leaders::check(facts, &mut report);
-    split_aliases::check(facts, &mut report);
     old_tokens::check(facts, &mut report);
     replication::check(facts, lag_max, &mut report);
     regions::check(facts, &mut report);

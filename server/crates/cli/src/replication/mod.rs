@@ -24,7 +24,7 @@ mod watch;
 pub(crate) use follower::Follower;
 pub(crate) use group::Group;
 pub(crate) use overview::Overview;
-pub(crate) use promotions::{TwoLeaders, recorded};
+pub(crate) use promotions::TwoLeaders;
 pub(crate) use readiness::{ask_readiness, last_known, of_standby, only_in_standby, readiness_lines, subjects};
 
 use super::answer::{items, text};

@@ -29,7 +29,7 @@ impl Overview {
     pub(crate) async fn of(api: &Api, patterns: &[String]) -> Result<Self> {
         let path = format!("{API}/_followers");
         let (followers, followed, groups, splits) =
-            tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)), Box::pin(promotions::recorded(api, "splits")));
+            tokio::join!(Follower::all(api), api.get(&path), Box::pin(Group::all(api)), Box::pin(promotions::splits(api)));
         // The built-in role of a follower cluster has no permission for the leader-side API.
         let followed = followed.or_else(|error| if error.status() == 403 { Ok(Value::Null) } else { Err(error) })?;
         let is_meant = |index: &str| patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, index));

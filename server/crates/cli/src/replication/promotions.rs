@@ -47,11 +47,11 @@ impl<'a> TwoLeaders<'a> {
     }
 }
 
-/// Returns a list of `_promotions`: `promotions` or `splits`. It is empty for a user who may not ask, or in a release that keeps none.
-pub(crate) async fn recorded(api: &Api, list: &str) -> Result<Vec<Value>> {
-    match api.get(&format!("{API}/_promotions?filter_path={list}")).await {
+/// Returns the `splits` of `_promotions`. There are none for a user who may not ask, or in a release that keeps none.
+pub(super) async fn splits(api: &Api) -> Result<Vec<Value>> {
+    match api.get(&format!("{API}/_promotions?filter_path=splits")).await {
         Err(error) if matches!(error.status(), 400 | 403..=405) => Ok(Vec::new()),
-        response => Ok(items(&response?[list]).to_vec()),
+        response => Ok(items(&response?["splits"]).to_vec()),
     }
 }
 

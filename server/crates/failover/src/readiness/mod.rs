@@ -9,6 +9,7 @@ mod left_out;
 mod members;
 mod missing;
 mod placement;
+mod split_aliases;
 mod standby;
 pub mod trials;
 
@@ -307,6 +308,9 @@ async fn check_group(
         findings.add_definitions(survey, &|kind, name| kept.has(kind, name));
     }
     findings.add_lacks(&state, group);
+    for reason in split_aliases::of_group(&state, group, listed).into_iter().take(NAMED_MAX) {
+        findings.add("not_followed", reason);
+    }
     findings.add_group_filters(&state, group, &kept);
     findings.add_left_out(&state, group, listed, &roles::shown(services, context));
     findings.add_trials(services, context, Some(group), source).await;
