@@ -50,6 +50,8 @@ fn health(facts: &Facts, report: &mut Report<'_>) {
     let mut alike: BTreeMap<(&str, String), Alike<'_>> = BTreeMap::new();
     for (index, health) in entries(&facts.health["indices"]).filter(|(_, health)| health["status"] != "green") {
         let explanation = facts.explanations.iter().find(|explanation| explanation["index"] == index);
+        // While a primary is being recovered, only its replicas are unassigned.
+        let explanation = explanation.filter(|explanation| health["status"] != "red" || explanation["primary"] != false);
         let why = match explanation {
             Some(explanation) => obstacle(explanation).0,
             None if number(&health["initializing_shards"]) > 0 => "a copy is being recovered".to_owned(),
