@@ -66,13 +66,9 @@ impl Change {
     /// follower reports its promotions before that.
     fn untaken(&self, now: &ClusterState, group: &Group) -> Option<&str> {
         let is_promoted = |name: &&String| match now.indices.get(*name) {
-            Some(index) => was_promoted(now, group, index),
+            Some(index) => was_promoted(&[now], group, index),
             // A deletion ends the split, perhaps before the confirmation.
-            None => self
-                .before
-                .indices
-                .get(*name)
-                .is_some_and(|index| [now, &self.before].iter().any(|state| was_promoted(state, group, index))),
+            None => self.before.indices.get(*name).is_some_and(|index| was_promoted(&[&self.before, now], group, index)),
         };
         self.names.iter().chain(&self.rolled_over).find(is_promoted).map(String::as_str)
     }
@@ -114,11 +110,12 @@ impl ClusterService {
             let Some(part) = group.awaited_metadata() else { continue };
             let members = change.members(after, group);
             let definitions = change.definitions.as_deref().filter(|_| group.options.standby);
-            if members.is_empty() && definitions.is_none() {
-                continue;
-            }
             let wait =
                 Wait { cluster: self, context, group, definitions, names: members.iter().map(|(_, index)| index.name.as_str()).collect() };
+            if members.is_empty() && definitions.is_none() {
+                wait.warn_of(change.untaken(after, group));
+                continue;
+            }
             let is_confirmed = |now: &ClusterState| {
                 let confirmed = now.groups.get(&group.name).and_then(|group| group.confirmed.as_ref());
                 confirmed.is_some_and(|now| now.confirmed >= part.changed && !wait.names.iter().any(|name| now.unfollowed.contains(*name)))
@@ -170,12 +167,12 @@ fn own_limit(before: &ClusterState, group: &Group, members: &[(&ClusterState, &I
     limits?.into_iter().max().or(group.options.alone_after.limit)
 }
 
-/// Whether the group's follower of an index was promoted. Another copy in that cluster does not count.
-fn was_promoted(state: &ClusterState, group: &Group, index: &IndexMetadata) -> bool {
-    let part = state.synchronous.parts_of(&index.uuid).find(|(key, _)| **key == group.peer.uuid);
+/// Whether one of the states knows that the group's follower of an index was promoted. Another copy in that cluster does not count.
+fn was_promoted(states: &[&ClusterState], group: &Group, index: &IndexMetadata) -> bool {
+    let part = states.iter().flat_map(|state| state.synchronous.parts_of(&index.uuid)).find(|(key, _)| **key == group.peer.uuid);
     let member = part.map(|(_, part)| part.follower.index_uuid.as_str()).filter(|uuid| !uuid.is_empty());
-    let splits = state.promotions.splits_with(&group.peer).filter(|(_, split)| !split.is_promoted_here);
-    let mut pairs = splits.filter_map(|(_, split)| split.indices());
+    let splits = states.iter().flat_map(|state| state.promotions.splits_with(&group.peer));
+    let mut pairs = splits.filter(|(_, split)| !split.is_promoted_here).filter_map(|(_, split)| split.indices());
     group.covers(index) && pairs.any(|(here, there)| here.uuid == index.uuid && member.is_none_or(|uuid| uuid == there.uuid.as_str()))
 }
 
