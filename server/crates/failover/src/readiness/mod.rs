@@ -296,11 +296,12 @@ async fn check_group(
         survey.as_ref().ok().and_then(|survey| expect_cluster(alias, survey, BTreeSet::from([group.peer.uuid.as_str()])).err()).map(Err);
     let survey = other.as_ref().unwrap_or(survey);
     let listed = survey.as_ref().map(|survey| survey.indices.as_slice()).unwrap_or_default();
-    let (members, part, takeover) = tokio::join!(
+    let (mut members, part, takeover) = tokio::join!(
         Members::of_group(services, &state, group, listed, source),
         synchronous::group_status(services, context, group),
         lead::takeover(services, context, &group.name)
     );
+    members.add_split_aliases(&state, group, listed);
     let mut findings = Findings::of(alias, survey, members, lag_max, &|_| true);
     findings.cluster_name.clone_from(&group.peer.name);
     let kept = Needed::by(&state, group);
@@ -308,9 +309,6 @@ async fn check_group(
         findings.add_definitions(survey, &|kind, name| kept.has(kind, name));
     }
     findings.add_lacks(&state, group);
-    for reason in split_aliases::of_group(&state, group, listed).into_iter().take(NAMED_MAX) {
-        findings.add("not_followed", reason);
-    }
     findings.add_group_filters(&state, group, &kept);
     findings.add_left_out(&state, group, listed, &roles::shown(services, context));
     findings.add_trials(services, context, Some(group), source).await;
