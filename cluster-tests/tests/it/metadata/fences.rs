@@ -305,7 +305,7 @@ fn readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_membe
         ["rolled", "moved", "read"].map(|alias| readiness.contains(&format!("the alias [{alias}]")))
     };
     assert_eq!(named(), [false; 3]);
-    east.must(200, "POST", "/rolled/_rollover/shop-c", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    east.must(200, "POST", "/rolled/_rollover/outside", Some(&json!({"settings": {"number_of_replicas": 0}})));
     assert_eq!(named(), [true, false, false]);
 
     east.must(200, "DELETE", "/shop-b/_alias/read", None);

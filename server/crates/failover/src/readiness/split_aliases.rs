@@ -1,6 +1,6 @@
 //! The aliases that write to a member that was promoted alone, while the leader writes to another index through them.
 
-use super::members::{self, Members};
+use super::members::Members;
 use std::collections::BTreeSet;
 use tandem_proto::history::WatchedIndex;
 use tandem_state::groups::Group;
@@ -17,11 +17,10 @@ impl Members {
         for index in names.into_iter().filter_map(|name| state.indices.get(name)).filter(|index| state.is_leader_index(index)) {
             let is_written = |alias: &&String| index_names::write_index(state, alias).is_ok_and(|written| written.uuid == index.uuid);
             for alias in index.aliases.keys().filter(is_written) {
-                let Some(there) = write_index(listed, alias).filter(|there| is_other_member(state, group, there, &index.name, alias))
-                else {
+                let Some(there) = write_index(listed, alias).filter(|there| is_other_index(state, group, there, &index.name, alias)) else {
                     continue;
                 };
-                let why = format!("takes the writes to the alias [{alias}], which go to [{}] on the leader", there.name);
+                let why = format!("takes the writes to the alias [{alias}], which go to [{}] on the leader (remove it here)", there.name);
                 let known = self.not_followed.entry(index.name.clone()).or_insert_with(|| "was promoted".into());
                 *known = format!("{why}, and {known}");
             }
@@ -36,9 +35,9 @@ fn write_index<'a>(listed: &'a [WatchedIndex], alias: &String) -> Option<&'a Wat
     holders.iter().find(|index| holders.len() == 1 || index.write_aliases.contains(alias)).copied()
 }
 
-/// Whether `there` belongs to the group, is not the old leader of `promoted`, and does not have the write flag of `alias` turned off.
-fn is_other_member(state: &ClusterState, group: &Group, there: &WatchedIndex, promoted: &str, alias: &str) -> bool {
-    let Some(follower) = group.rule.follower_of(&there.name).filter(|_| members::is_covered(group, there)) else { return false };
+/// Whether `there` is not the old leader of `promoted`, and does not have the write flag of `alias` turned off.
+fn is_other_index(state: &ClusterState, group: &Group, there: &WatchedIndex, promoted: &str, alias: &str) -> bool {
+    let Some(follower) = group.rule.follower_of(&there.name) else { return true };
     let taken = state.indices.get(&follower).and_then(|index| index.aliases.get(alias));
     follower != promoted && taken.is_none_or(|taken| taken.is_write_index != Some(false) || taken.writes_when_promoted)
 }
