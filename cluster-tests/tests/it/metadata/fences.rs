@@ -314,6 +314,12 @@ fn readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_membe
     assert_eq!([written_to(&east, "moved"), written_to(&west, "moved")], ["shop-b", "shop-a"]);
     assert_eq!(named(), [true, true, false]);
     assert!(json!(findings(&west, "not_ready")).to_string().contains("the alias [moved]"));
-    west.must(200, "DELETE", "/shop-a/_alias/moved,rolled", None);
+    for alias in ["rolled", "moved"] {
+        west.must(200, "POST", &format!("/{alias}/_rollover/own-{alias}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
+    }
+    assert_eq!(named(), [true, true, false]);
+    east.must(200, "PUT", "/read", None);
+    assert_eq!(named(), [true; 3]);
+    west.must(200, "DELETE", "/shop-a", None);
     assert_eq!(named(), [false; 3]);
 }
