@@ -1,45 +1,47 @@
 //! The aliases of a member that was promoted alone, through which this cluster and the leader write to different indices.
 
 use super::members::Members;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_proto::history::WatchedIndex;
 use tandem_state::groups::Group;
 use tandem_state::promotions::Cause;
-use tandem_state::{ClusterState, IndexMetadata, index_names};
+use tandem_state::{ClusterState, index_names};
 
 impl Members {
     /// Adds the promoted members with such an alias. `listed` are the leader's indices. Pure.
     pub(super) fn add_split_aliases(&mut self, state: &ClusterState, group: &Group, listed: &[WatchedIndex]) {
         // The group forgets a promoted member when its leader index is deleted; the record does not. Other causes promote all members.
-        let records = state.promotions.history.iter().rev().filter(|record| record.group.as_ref() == Some(&group.name));
-        let names: BTreeSet<&String> =
-            records.take_while(|record| record.occasion.cause == Cause::Promote).flat_map(|record| &record.indices).collect();
-        for index in names.into_iter().filter_map(|name| state.indices.get(name)).filter(|index| state.is_leader_index(index)) {
-            let aliases: BTreeSet<&String> = index.aliases.keys().chain(index.rollover_info.keys()).collect();
-            for alias in aliases {
-                let Some((here, there)) = written_here(state, listed, index, alias).zip(written_there(state, group, listed, alias)) else {
-                    continue;
-                };
-                // The old leader of the member is reported as an index without a follower.
-                if group.rule.follower_of(there).as_deref() != Some(here) {
-                    let why = format!("has the alias [{alias}] writing to [{here}] here and to [{there}] on the leader (remove it here)");
+        let records = state.promotions.history.iter().filter(|record| record.group.as_ref() == Some(&group.name));
+        let records =
+            records.rev().take_while(|record| record.occasion.cause == Cause::Promote && record.leader_cluster == group.peer.uuid);
+        let mut promoted = BTreeMap::<&str, i64>::new();
+        for record in records {
+            for name in &record.indices {
+                promoted.entry(name).or_insert(record.at_millis);
+            }
+        }
+        // Regions that follow each other are meant to have a write index each.
+        let is_mutual = listed.iter().any(|there| there.leader_cluster == state.cluster_uuid);
+        for (name, since) in &promoted {
+            let Some(index) = state.indices.get(*name).filter(|index| state.is_leader_index(index)) else { continue };
+            let rolled_over: BTreeSet<&String> =
+                index.rollover_info.iter().filter(|(_, info)| info.time >= *since).map(|(alias, _)| alias).collect();
+            for alias in index.aliases.keys().chain(rolled_over.iter().copied()).collect::<BTreeSet<_>>() {
+                let here = index_names::write_index(state, alias).ok().filter(|here| state.is_leader_index(here));
+                let here = here.map(|here| here.name.as_str()).filter(|here| here == name || rolled_over.contains(alias) || !is_mutual);
+                let Some((here, there)) = here.zip(written_there(state, group, listed, alias)) else { continue };
+                // The old leader of a promoted member is reported as an index without a follower.
+                if !promoted.contains_key(here) || group.rule.follower_of(there).as_deref() != Some(here) {
+                    let why = format!("the alias [{alias}] writes to [{there}] on the leader, so remove it from [{here}] here");
                     let known = self.not_followed.entry(index.name.clone()).or_insert_with(|| "was promoted".into());
-                    *known = format!("{why}, and {known}");
+                    *known = format!("{known}; {why}");
                 }
             }
         }
     }
 }
 
-/// Returns the index that takes the writes to an alias of `promoted` in this cluster.
-fn written_here<'a>(state: &'a ClusterState, listed: &[WatchedIndex], promoted: &IndexMetadata, alias: &str) -> Option<&'a str> {
-    let index = index_names::write_index(state, alias).ok().filter(|index| state.is_leader_index(index))?;
-    // Regions that follow each other are meant to have a write index each.
-    let is_mutual = || listed.iter().any(|there| there.leader_cluster == state.cluster_uuid);
-    (index.uuid == promoted.uuid || promoted.rollover_info.contains_key(alias) || !is_mutual()).then_some(index.name.as_str())
-}
-
-/// Returns the index that takes them on the leader: the one of that name, the one with the write flag, or the only one with the alias.
+/// Returns the index that takes the leader's writes to `alias`: the one of that name, the one with the write flag, or the only one with it.
 fn written_there<'a>(state: &ClusterState, group: &Group, listed: &'a [WatchedIndex], alias: &String) -> Option<&'a str> {
     let own = listed.iter().filter(|index| index.leader_cluster.is_empty());
     let holders: Vec<&WatchedIndex> = own.filter(|index| index.name == *alias || index.aliases.contains(alias)).collect();
