@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Injects faults into a cluster under load (four tests of ten rounds), then plants one bug after another and expects the checkers to find
+# Injects faults into a cluster under load (four tests of 12 rounds), then plants one bug after another and expects the checkers to find
 # it. Does the same for a leader and a follower cluster, and for two regions and a witness, also against a plain cluster. Takes over an
 # hour, and needs an otherwise idle machine.
 #

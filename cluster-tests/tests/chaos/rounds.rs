@@ -9,14 +9,18 @@ use tandem_cluster_tests::chaos::{self, Options, Until};
 
 /// The number of tests.
 const PARTS: usize = 4;
-/// The rounds of each test, and the minimum work for a meaningful run.
-const ROUNDS: usize = 10;
+/// How often a test injects each of its faults.
+const TURNS: usize = 2;
+/// The minimum work for a meaningful run.
 const WRITES_MIN: u64 = 25_000;
 const SUCCESS_PERCENT_MIN: u64 = 50;
 
 fn keeps_its_promises(part: usize) {
-    let mut options = Options::new(&format!("chaos-{part}"), part as u64, Until::Rounds(ROUNDS));
-    options.faults = Fault::ALL.into_iter().skip(part).step_by(PARTS).collect();
+    // Most other faults depose the primary only by chance, and a run without failovers proves nothing.
+    let others = Fault::ALL.into_iter().skip(part).step_by(PARTS).filter(|fault| *fault != Fault::KillPrimary);
+    let faults: Vec<Fault> = std::iter::once(Fault::KillPrimary).chain(others).collect();
+    let mut options = Options::new(&format!("chaos-{part}"), part as u64, Until::Rounds(TURNS * faults.len()));
+    options.faults = faults;
     options.calm = Duration::from_millis(300);
     options.fault = (Duration::from_millis(600), Duration::from_millis(2_000));
     options.load.bulk = 260;
