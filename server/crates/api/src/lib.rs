@@ -1,0 +1,13 @@
+//! The responses that the server writes and its command line reads.
+//!
+//! - *What it is*: one type for each response about replication and the archive. It holds data, and decides nothing.
+//! - *Types to know*: [`protection::ProtectionStatus`], [`problem::Problem`].
+//! - **Invariants**: a field that a release has offered stays. A field that the release before lacks is an `Option`.
+//! - *How it fails*: a response without a required field cannot be read, which is an error and never an empty value.
+//! - *How it is tested*: by the tests of the command line against real nodes.
+
+pub mod problem;
+pub mod protection;
+
+/// A field that is `null` where an `Option` would be left out.
+pub type Nullable<T> = Option<T>;

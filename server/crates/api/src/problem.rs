@@ -1,0 +1,55 @@
+//! Something that is wrong, with its remedy.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tandem_macros::response;
+
+/// Something that is wrong, or that cannot be checked.
+#[response]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[schemars(rename = "ProtectionProblem")]
+pub struct Problem {
+    /// A stable name for scripts. `tandem doctor` shows it as the `check`.
+    pub kind: String,
+    pub severity: Severity,
+    /// The name of the cluster that has found it.
+    pub cluster: String,
+    pub message: String,
+    pub remedy: Remedy,
+}
+
+/// What a problem means for the data, mildest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "ProblemSeverity")]
+pub enum Severity {
+    /// It is worth knowing, and changes no state.
+    Note,
+    /// The data are safe, but a failover would need a person, or something would not work after it.
+    Warning,
+    /// Evidence is missing or too old.
+    Unknown,
+    /// Data would be lost with one cluster, or no cluster takes writes.
+    Critical,
+}
+
+/// What to do about a problem.
+#[response]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Remedy {
+    pub advice: String,
+    /// The commands that apply the advice, in order. There are none if the cure lies outside Tandem, or is to wait.
+    pub commands: Vec<RemedyCommand>,
+}
+
+/// A command of a remedy.
+#[response]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct RemedyCommand {
+    /// The command line, quoted for a shell, without connection options.
+    pub command: String,
+    /// The name of the cluster to run it at. Absent if either cluster of the pair will do.
+    pub cluster: Option<String>,
+    /// What it destroys or risks. Such a command asks before it acts.
+    pub cost: Option<String>,
+}
