@@ -2,7 +2,7 @@
 //!
 //! Code compares the level of a cluster or a node with one of these, never with a number. A released value never changes.
 
-/// The lowest level of a node or cluster that this release works with: that of the release before.
+/// The lowest level of a node or cluster that this release works with.
 pub const OLDEST_PEER: u32 = 10;
 
 /// Returns the reason for refusing a node or cluster below [`OLDEST_PEER`], with the way out.
@@ -36,7 +36,7 @@ pub const FIELD_LENGTH_RULE: u32 = 7;
 /// Notification channels.
 pub const NOTIFICATIONS: u32 = 8;
 
-// What waits for the last node of an upgrade from the release before.
+// What waits for the last node of a rolling upgrade.
 
 /// Field names that tantivy does not take as they are, or that the index uses itself.
 pub const FIELD_NAMES: u32 = 11;
@@ -94,3 +94,12 @@ pub const REMOTE_RESOLVE: u32 = 11;
 pub const ARCHIVE: u32 = 11;
 /// A primary can be asked to refresh every copy that it counts as in sync.
 pub const REFRESH_IN_SYNC: u32 = 11;
+
+/// The clusters of a pair exchange their assessments, and the record of a promotion has its cost.
+pub const PROTECTION_STATUS: u32 = 12;
+/// A command that lifts a write fence is refused unless it states the cause.
+pub const FENCE_GUARD: u32 = 12;
+/// Maintenance windows, and the calls by which either cluster fails over, switches over or removes a pair.
+pub const PAIR_OPERATIONS: u32 = 12;
+/// Every retired index keeps its aliases for a restore.
+pub const RETIRED_ALIASES: u32 = 12;

@@ -225,6 +225,22 @@ bugs! {
     PromotedBeforeSweep,
     /// A follower reads through the default search pipeline of the leader index.
     SearchPipelineApplied,
+
+    // The model checker of the failover crate plants these, by thread.
+    /// A restored or resized index that the follower does not follow yet can be weakened like any other.
+    NewIndexFenceUnguarded,
+    /// The fences of restored and resized indices end when any other member stops being in sync.
+    FencesClearedTogether,
+    /// A follower deletes its group although it has promoted a member.
+    GroupDeletedAfterPromotion,
+    /// A restore ends the wait of a strict index for its follower.
+    RestoreEndsWait,
+    /// A follower lets its leader fall back to asynchronous replication although it has promoted a member.
+    FallbackAfterPromotion,
+    /// The assessment forgets a promoted member once its leader index is deleted, and so misses a split alias.
+    SplitAliasUnnoticed,
+    /// The assessment takes a follower's cached sync state for proof, also while the leader is silent.
+    CachedSyncStateTrusted,
 }
 
 /// Runs a statement if a bug is planted: `planted!(LeaseIgnored, return Ok(()))`. A bug that is planted by folder also takes the path that
