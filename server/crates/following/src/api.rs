@@ -157,7 +157,7 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
         return retired::restore(services, context, id, None).await.map(drop);
     }
     // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
-    if entry_of(&state, index)?.state != ReplicationState::Failed && services.failover.check_promote(&state, index).is_ok() {
+    if !entry_of(&state, index)?.has_failed() && services.failover.check_promote(&state, index).is_ok() {
         refuse_member(&state, context, index, "_promote")?;
     }
     services.failover.check_stop(services, context, index).await?;
@@ -350,7 +350,7 @@ pub async fn plan_resume(
 ) -> Result<Option<ResumeReplication>> {
     resolve::refuse_read_only(state)?;
     let entry = entry_of(state, index)?;
-    if entry.state != ReplicationState::Paused {
+    if !entry.is_paused() {
         return Err(Error::AlreadyExists { reason: format!("Replication on Index {index} is already running") });
     }
     roles::require_changes(services, entry.roles.as_ref(), index)?;

@@ -253,7 +253,7 @@ fn name_taken(index: &str) -> String {
 /// Returns why the cluster state rules out the operation for an index. Pure.
 fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
     let entry = state.replications.get(index);
-    if let Some(group) = state.group_of_follower(index).filter(|_| entry.is_some_and(|entry| entry.state != ReplicationState::Failed)) {
+    if let Some(group) = state.group_of_follower(index).filter(|_| entry.is_some_and(|entry| !entry.has_failed())) {
         let instead = match verb {
             Verb::Start => "_status",
             Verb::Stop => "_promote",
@@ -262,7 +262,7 @@ fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
         };
         return Some(api::member_refusal(index, &group.name, instead).to_string());
     }
-    match (verb, entry.map(|entry| entry.state)) {
+    match (verb, entry.map(|entry| entry.plugin_state())) {
         (Verb::Start, None | Some(ReplicationState::Failed)) => None,
         (Verb::Start, Some(_)) => Some(name_taken(index)),
         (_, None) => Some(format!("No replication in progress for index:{index}")),

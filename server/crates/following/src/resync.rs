@@ -18,7 +18,7 @@ use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
 use tandem_state::pause_cause::{PauseCause, RESTORED};
 use tandem_state::snapshots::RESTORED_HISTORY_PREFIX;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, ReplicationState, UseRoles};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
 
 /// How long comparing the history of one shard may take.
 const COMPARE_LIMIT: Duration = Duration::from_secs(10);
@@ -181,7 +181,7 @@ pub(crate) async fn is_restored(
 
 /// Whether a follower has paused itself for a restore. The leader's metadata no longer shows one after a promotion.
 pub fn has_seen_restore(entry: &ReplicationEntry) -> bool {
-    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderRestored
+    entry.pause_cause() == Some(PauseCause::LeaderRestored)
 }
 
 /// Returns the error for resuming, without force, the follower of a restored leader.

@@ -344,7 +344,7 @@ pub async fn stats_by_follower(services: &CcrServices, context: &Context) -> BTr
 /// Derives the state of each follower index, and separates the statistics of syncing indices from the rest. Pure.
 fn derive_states(state: &ClusterState, stats: BTreeMap<String, FollowerStats>) -> FollowerStatsResponse {
     let stands = |(name, entry): (&String, &Arc<ReplicationEntry>)| {
-        let stands = match entry.state {
+        let stands = match entry.plugin_state() {
             ReplicationState::Running if stats.contains_key(name) => FollowerState::Syncing,
             ReplicationState::Running => FollowerState::Bootstrapping,
             ReplicationState::Paused => FollowerState::Paused,

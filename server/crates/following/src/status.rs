@@ -47,7 +47,7 @@ pub async fn progress(services: &CcrServices, context: &Context, index: &str) ->
         details.unplaced = unplaced::copies(&state, follower, clock::wall_millis());
     }
     if !entry.is_running() {
-        return ReplicationStatus { status: entry.state.into(), details: Some(details) };
+        return ReplicationStatus { status: entry.plugin_state().into(), details: Some(details) };
     }
     let Some(follower) = state.indices.get(index).filter(|found| entry.follows(found)) else { return ReplicationStatus::default() };
     let is_copying = services.source_of(entry).add_shards(services, context, follower, &mut details).await;

@@ -24,8 +24,9 @@ fn followers(state: &ClusterState, name: &str) -> Vec<String> {
 
 /// Like [`followers`], for those in one state. If none is, it returns the newest, so that the call fails as it does for one index.
 fn followers_in(state: &ClusterState, name: &str, is_wanted: impl Fn(ReplicationState) -> bool) -> Vec<String> {
-    let (wanted, others): (Vec<String>, Vec<String>) =
-        followers(state, name).into_iter().partition(|index| state.replications.get(index).is_some_and(|entry| is_wanted(entry.state)));
+    let (wanted, others): (Vec<String>, Vec<String>) = followers(state, name)
+        .into_iter()
+        .partition(|index| state.replications.get(index).is_some_and(|entry| is_wanted(entry.plugin_state())));
     if wanted.is_empty() { others.into_iter().take(1).collect() } else { wanted }
 }
 

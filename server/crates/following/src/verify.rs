@@ -20,7 +20,7 @@ use tandem_indices::history::digests;
 use tandem_proto::history as wire;
 use tandem_shard::IndexShard;
 use tandem_shard::delta::Digest;
-use tandem_state::{ClusterState, ReplicationState};
+use tandem_state::ClusterState;
 
 /// The timeout for the follower to reach the leader's checkpoint.
 const LEVEL_LIMIT: Duration = Duration::from_secs(30);
@@ -58,7 +58,7 @@ pub async fn verify_in_time(services: &CcrServices, context: &Context, index: &s
 
 /// Adds the pause of a follower to a timeout. A paused follower is not refused at once, because one that is level can be verified.
 fn name_pause(state: &ClusterState, index: &str, error: Error) -> Error {
-    let paused = state.replications.get(index).filter(|entry| entry.state == ReplicationState::Paused);
+    let paused = state.replications.get(index).filter(|entry| entry.is_paused());
     let (Error::Timeout { reason }, Some(entry)) = (&error, paused) else { return error };
     let target = state.group_of_follower(index).map_or_else(|| index.to_owned(), |group| format!("_group/{}", group.name));
     Error::Timeout {

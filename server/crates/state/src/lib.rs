@@ -57,6 +57,7 @@ pub mod synchronous;
 mod templates;
 mod token_rule;
 pub mod trust;
+pub mod view;
 pub mod workload;
 pub mod write_aliases;
 

@@ -16,7 +16,7 @@ pub struct ReplicationEntry {
     /// Increases with each start, stop, pause and resume. Work begun under an older epoch is abandoned.
     pub epoch: u64,
     /// Running, paused or failed.
-    pub state: ReplicationState,
+    pub(crate) state: ReplicationState,
     /// The reason for `state`.
     pub reason: String,
     /// When replication stopped running, in epoch milliseconds; `None` while it runs.

@@ -16,21 +16,21 @@ use tandem_common::{IndexUuid, pattern};
 #[serde(default)]
 pub struct Synchronous {
     /// By leader index, then by the name or UUID of the follower cluster.
-    pub parts: BTreeMap<IndexUuid, BTreeMap<String, FollowerPart>>,
+    pub(crate) parts: BTreeMap<IndexUuid, BTreeMap<String, FollowerPart>>,
     /// The epoch of the last change of a part.
-    pub epoch: u64,
+    pub(crate) epoch: u64,
     /// The synchronous auto-follow rules of follower clusters, by `cluster uuid:name`.
     pub rules: BTreeMap<String, SynchronousRule>,
     /// The state that the leaders last reported for the follower indices of this cluster.
-    pub noted: BTreeMap<IndexUuid, NotedPart>,
+    pub(crate) noted: BTreeMap<IndexUuid, NotedPart>,
     /// The resized and restored indices of synchronous groups that the follower has yet to copy, and that have taken no write. The
     /// follower has all acknowledged writes without them, so it stays an heir.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub unwritten: BTreeSet<IndexUuid>,
+    pub(crate) unwritten: BTreeSet<IndexUuid>,
     /// As `unwritten`, whether or not the follower is an heir. Such an index waits for no copy, so if it is strict, it takes its first
     /// write only when the follower follows it.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub fenced: BTreeSet<IndexUuid>,
+    pub(crate) fenced: BTreeSet<IndexUuid>,
 }
 
 /// Records whether the writes of one index wait for one follower cluster.
@@ -94,11 +94,11 @@ pub struct SynchronousRule {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotedPart {
     /// The state on the leader.
-    pub state: PartState,
+    pub(crate) state: PartState,
     /// When it began, by the leader's clock, in epoch milliseconds.
     pub since_millis: i64,
     /// Whether this cluster has begun to abandon its copy, so that the leader may have stopped waiting for it.
-    pub is_given_up: bool,
+    pub(crate) is_given_up: bool,
 }
 
 impl Synchronous {
@@ -106,6 +106,24 @@ impl Synchronous {
     pub(crate) fn unmark(&mut self, index: &IndexUuid) {
         self.unwritten.remove(index);
         self.fenced.remove(index);
+    }
+}
+
+impl NotedPart {
+    /// Returns what a leader has reported.
+    pub fn new(state: PartState, since_millis: i64) -> Self {
+        Self { state, since_millis, is_given_up: false }
+    }
+
+    /// Returns the same for a copy that this cluster is about to abandon.
+    #[must_use]
+    pub fn abandoned(self) -> Self {
+        Self { is_given_up: true, ..self }
+    }
+
+    /// Whether the leader's writes wait for the follower.
+    pub fn is_awaited(self) -> bool {
+        self.state.holds_writes() && !self.is_given_up
     }
 }
 
@@ -155,6 +173,16 @@ impl Synchronous {
     /// Returns the parts of an index with their keys.
     pub fn parts_of<'a>(&'a self, index: &IndexUuid) -> impl Iterator<Item = (&'a String, &'a FollowerPart)> + use<'a> {
         self.parts.get(index).into_iter().flatten()
+    }
+
+    /// Returns the part of an index with this key.
+    pub fn part(&self, index: &IndexUuid, key: &str) -> Option<&FollowerPart> {
+        self.parts.get(index)?.get(key)
+    }
+
+    /// Whether an index has a synchronous follower, in any state.
+    pub fn has_parts(&self, index: &IndexUuid) -> bool {
+        self.parts.contains_key(index)
     }
 
     /// Returns the part that a follower index has, or is about to get.

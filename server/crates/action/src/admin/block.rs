@@ -47,7 +47,12 @@ pub async fn add(services: &Services, context: &Context, indices: IndexNames, bl
     }
     let mut changes = Settings::new();
     changes.set(setting.key, "true");
-    let update = UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing: false };
+    let update = UpdateIndexSettings {
+        uuids: found.iter().map(|index| index.uuid.clone()).collect(),
+        changes,
+        preserve_existing: false,
+        release: None,
+    };
     let state = services.cluster.submit(context, Command::UpdateIndexSettings(update)).await?;
     let mut outcomes = Vec::new();
     for index in &found {

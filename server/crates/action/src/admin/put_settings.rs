@@ -78,7 +78,7 @@ pub fn check(
         }
     }
     context.warnings.extend(warnings(&changes));
-    Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing })
+    Ok(UpdateIndexSettings { uuids: found.iter().map(|index| index.uuid.clone()).collect(), changes, preserve_existing, release: None })
 }
 
 /// Replaces each pattern that is set to `null` with the dynamic settings that it matches, and drops the removals of archived settings.

@@ -72,7 +72,9 @@ async fn release_blocks(cluster: &ClusterService, context: &Context, disks: &BTr
     let uuids: Vec<_> = relieved.map(|index| index.uuid.clone()).collect();
     if !uuids.is_empty() {
         let changes = Settings::from_json(&serde_json::json!({BLOCKS_READ_ONLY_ALLOW_DELETE.key: null}))?;
-        cluster.submit(context, Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false })).await?;
+        cluster
+            .submit(context, Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None }))
+            .await?;
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::EVENT_CHANNELS;
 use tandem_common::{Action, Context, units, wording};
-use tandem_state::{ClusterState, ReplicationState};
+use tandem_state::ClusterState;
 
 const ACTION: Action = Action("internal:notifications/event");
 /// How many indices the text of one event names. Chats limit the size of a message.
@@ -77,8 +77,8 @@ pub fn start(services: &Services) {
 /// Returns the events of replication between two states. Indices with the same fate share one. Pure.
 fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     let (mut paused, mut opened) = (BTreeMap::<&str, Vec<&str>>::new(), Vec::new());
-    for (name, entry) in after.replications.iter().filter(|(_, entry)| entry.state != ReplicationState::Running) {
-        if before.replications.get(name).is_none_or(|old| old.state == ReplicationState::Running) {
+    for (name, entry) in after.replications.iter().filter(|(_, entry)| !entry.is_running()) {
+        if before.replications.get(name).is_none_or(|old| old.is_running()) {
             paused.entry(&entry.reason).or_default().push(name);
         }
     }
@@ -93,7 +93,7 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     }
     let mut events = Vec::new();
     for (reason, indices) in paused {
-        let has_failed = indices.iter().all(|name| after.replications.get(*name).is_some_and(|one| one.state == ReplicationState::Failed));
+        let has_failed = indices.iter().all(|name| after.replications.get(*name).is_some_and(|one| one.has_failed()));
         let (title, state) = if has_failed { ("A follower has failed", "has failed") } else { ("A follower is paused", "is paused") };
         let text = format!("Replication of {} {state}: {reason}", listed(&indices));
         events.push(Event { kind: "follower_paused", title, text, details: json!({"indices": indices, "reason": reason}) });

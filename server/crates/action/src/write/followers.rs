@@ -10,7 +10,6 @@ use tandem_indices::history::confirmations::{Awaited, Link, ShardFollowers};
 use tandem_shard::IndexShard;
 use tandem_state::command::Command;
 use tandem_state::command::synchronous::SynchronousCommand;
-use tandem_state::groups::MetadataPart;
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// How long requests wait for a disconnected follower. After that they are rejected at once. It covers a failover on either side.
@@ -62,8 +61,8 @@ impl<'a> FollowerWait<'a> {
     pub(super) fn of_write(services: &'a Services, context: &'a Context, shard: &Arc<IndexShard>) -> Option<Self> {
         let (state, uuid) = (services.cluster.state(), &shard.shard_id().index_uuid);
         let applies = !context.followers.writes.is_empty()
-            || state.synchronous.parts.contains_key(uuid)
-            || state.synchronous.fenced.contains(uuid)
+            || state.synchronous.has_parts(uuid)
+            || state.awaits_first_write(uuid)
             || state.index_by_uuid(uuid).is_some_and(|index| !state.synchronous_followers(index).is_empty());
         applies.then(|| Self::new(services, context, shard))
     }
@@ -89,7 +88,7 @@ impl<'a> FollowerWait<'a> {
         self.until(&look).await?.map_or(Ok(()), |name| Err(unwritten(self.disconnected(&name))))?;
         // This makes the cluster manager tell the voters that the follower is no heir. The acknowledgement waits for that.
         let index = &self.shard.shard_id().index_uuid;
-        if self.services.cluster.state().synchronous.fenced.contains(index) {
+        if self.services.cluster.state().awaits_first_write(index) {
             self.known_to_follower().await?;
             let command = Command::Synchronous(Box::new(SynchronousCommand::FirstWrite(index.clone())));
             self.services.cluster.submit(self.context, command).await?;
@@ -103,13 +102,9 @@ impl<'a> FollowerWait<'a> {
     /// # Errors
     /// `unavailable_shards_exception` if it does not confirm the group's metadata, or does not follow the index.
     async fn known_to_follower(&self) -> Result<()> {
-        // Later changes may never pause.
         let version = self.services.cluster.state().version;
         let look = |view: &View<'_>| -> Result<Step> {
-            let group =
-                view.state.group_of_leader(view.index).filter(|group| view.state.alone_after(view.index, &group.peer.uuid).is_none());
-            let is_behind = |part: &MetadataPart| !part.follows(&view.index.name, version);
-            let Some(group) = group.filter(|group| group.awaited_metadata().is_some_and(is_behind)) else { return Ok(Step::Done) };
+            let Some(group) = view.state.first_write_blocker(view.index, version) else { return Ok(Step::Done) };
             if clock::now().saturating_duration_since(self.began) >= CREATION_WAIT {
                 return Err(Error::NothingWritten { reason: self.disconnected(&group.peer.name) });
             }
@@ -160,10 +155,10 @@ impl<'a> FollowerWait<'a> {
         const UNSAFE: &str = "; what the read found is not known to be replicated";
         self.commit(seq_no);
         let look = |view: &View<'_>| -> Result<Step> {
-            let (wanted, parts) = (view.state.synchronous_followers(view.index), view.state.synchronous.parts.get(&view.index.uuid));
-            let new = wanted.keys().filter(|key| parts.is_none_or(|parts| !parts.contains_key(*key)));
+            let wanted = view.state.synchronous_followers(view.index);
+            let new = wanted.keys().filter(|key| view.state.synchronous.part(&view.index.uuid, key).is_none());
             let mut needed: Vec<Awaited<'_>> = new.map(|key| Awaited::Cluster(key)).collect();
-            needed.extend(parts.into_iter().flatten().map(|(key, part)| Awaited::Part(key, part)));
+            needed.extend(view.state.synchronous.parts_of(&view.index.uuid).map(|(key, part)| Awaited::Part(key, part)));
             if needed.is_empty() {
                 needed.push(Awaited::Any);
             }
@@ -212,7 +207,7 @@ impl<'a> FollowerWait<'a> {
     /// It has been disconnected for too long.
     fn is_missing(&self, awaited: Awaited<'_>, view: &View<'_>) -> Result<bool, String> {
         let is_new = matches!(awaited, Awaited::Part(_, part) if part.state.holds_writes() && part.follower.index_uuid.is_empty());
-        let limit = if is_new || view.state.synchronous.fenced.contains(&view.index.uuid) { CREATION_WAIT } else { RECONNECT_WAIT };
+        let limit = if is_new || view.state.awaits_first_write(&view.index.uuid) { CREATION_WAIT } else { RECONNECT_WAIT };
         match self.followers.missed_for(awaited, view.links, self.began) {
             Some(missed) if missed >= limit => Err(self.disconnected(awaited.name())),
             missed => Ok(missed.is_some()),

@@ -31,7 +31,7 @@ pub(super) fn stale_copies(state: &ClusterState, migration: &Migration) -> Vec<A
 fn update(work: &Work<'_>, names: &[String], changes: Settings) -> UpdateIndexSettings {
     let state = work.services.cluster.state();
     let uuids = names.iter().filter_map(|name| state.indices.get(name)).map(|index| index.uuid.clone()).collect();
-    UpdateIndexSettings { uuids, changes, preserve_existing: false }
+    UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None }
 }
 
 /// Blocks writes. Those that were admitted before may still be under way.

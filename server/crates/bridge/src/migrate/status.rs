@@ -11,8 +11,8 @@ use tandem_common::env::clock;
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_security::access;
+use tandem_state::IndexState;
 use tandem_state::migration::{Migration, Phase};
-use tandem_state::{IndexState, ReplicationState};
 
 /// How long the shards have to answer.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
@@ -98,7 +98,7 @@ async fn of_index(services: &CcrServices, context: &Context, migration: &Migrati
         return if is_deleted { IndexStatus { state: "deleted", ..status } } else { status };
     };
     if let Some(entry) = state.replications.get(&name) {
-        if entry.state != ReplicationState::Running {
+        if !entry.is_running() {
             return IndexStatus { state: "paused", reason: Some(entry.reason.clone()), ..status };
         }
         match follower::known_progress(services, context, &name).await {

@@ -117,11 +117,13 @@ impl ClusterService {
                 continue;
             }
             let is_confirmed = |now: &ClusterState| {
-                let confirmed = now.groups.get(&group.name).and_then(|group| group.confirmed.as_ref());
-                confirmed.is_some_and(|now| now.confirmed >= part.changed && !wait.names.iter().any(|name| now.unfollowed.contains(*name)))
+                let confirmed = now.groups.get(&group.name).and_then(|group| group.awaited_metadata());
+                confirmed.is_some_and(|now| {
+                    now.has_confirmed(part.last_change()) && !wait.names.iter().any(|name| now.refused_indices().contains(*name))
+                })
             };
             let patience = patience(&change.before, after, group, &members)
-                .map(|limit| if part.is_awaited { after.waited_for_follower(group).shorten(limit) } else { Duration::ZERO });
+                .map(|limit| if part.is_awaited() { after.waited_for_follower(group).shorten(limit) } else { Duration::ZERO });
             if !wait.until(patience, &is_confirmed).await? {
                 self.submit(context, Command::Group(Box::new(GroupCommand::MetadataAlone(group.name.clone())))).await?;
                 wait.until(None, &|now| is_confirmed(now) || !may_be_heir(now, group)).await?;
@@ -149,7 +151,11 @@ fn patience(before: &ClusterState, after: &ClusterState, group: &Group, members:
         own = group.options.alone_after.limit.and_then(|_| own_limit(before, group, members));
     }
     if deciding.is_empty() {
-        return group.awaited_metadata().is_none_or(|part| !part.is_awaited).then_some(Duration::ZERO).or(group.options.alone_after.limit);
+        return group
+            .awaited_metadata()
+            .is_none_or(|part| !part.is_awaited())
+            .then_some(Duration::ZERO)
+            .or(group.options.alone_after.limit);
     }
     deciding.retain(|member| holds_writes(member) == Some(true) || member.0.is_unwritten(group, member.1));
     let limits: Option<Vec<Duration>> = deciding.iter().map(|(state, index)| state.alone_after(index, &group.peer.uuid)).collect();
@@ -245,8 +251,8 @@ impl Wait<'_> {
 
     fn unconfirmed(&self, state: &ClusterState) -> Error {
         let (group, follower, timeout) = (&self.group.name, &self.group.peer.name, units::format_time(self.context.timeout));
-        let part = state.groups.get(group).and_then(|group| group.confirmed.as_ref());
-        let why = match self.names.iter().find(|name| part.is_some_and(|part| part.unfollowed.contains(**name))) {
+        let part = state.groups.get(group).and_then(|group| group.awaited_metadata());
+        let why = match self.names.iter().find(|name| part.is_some_and(|part| part.refused_indices().contains(**name))) {
             Some(name) => format!("cannot take the change of [{name}], for the reason in its status of replication group [{group}]"),
             None => format!("did not confirm the change of replication group [{group}] within [{timeout}]"),
         };

@@ -10,6 +10,8 @@ use tandem_common::{Context, Error, Result, feature_level, log};
 use tandem_following::rules::{self, RuleRequest};
 use tandem_following::{CcrServices, Source, overrides, roles};
 use tandem_proto::region::TakeMomentResponse;
+use tandem_state::command::Command;
+use tandem_state::command::FenceRelease;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::{FollowRule, resolve};
@@ -173,7 +175,7 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     let name = rule.name.clone();
     // The leader learns from the group's options, not from its rule, that it has to wait.
     let rule = FollowRule { name: Group::rule_name(&name), synchronous: false, saved_objects: options.standby, ..rule };
-    Ok(Group { name, rule: Arc::new(rule), options, ..Group::default() })
+    Ok(Group::new(name, rule, options))
 }
 
 /// Refuses the options that need the cooperation of a leader that takes no part in groups.
@@ -242,16 +244,12 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
     require_whole(services, context, &state, group, UPDATE)?;
     resolve::refuse_read_only(&state)?;
     state.check_group_deletable(group)?;
+    let deletion =
+        GroupCommand::Delete(DeleteGroup { group: name.to_owned(), release: accept_data_loss.then_some(FenceRelease::DataLossAccepted) });
     if group.options.synchronous && accept_data_loss {
         log::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the consent of the other cluster");
     } else if group.options.synchronous && group.is_followed() {
-        if state.has_promoted_member(group) {
-            return Err(Error::illegal_argument(format!(
-                "a member of replication group [{name}] was promoted, and cluster [{}] would take writes for it again; bring it back with \
-                 _start, delete it, or set [accept_data_loss=true]",
-                group.peer.name
-            )));
-        }
+        Command::Group(Box::new(deletion.clone())).check_fences(&state)?;
         tell(services, context, group, Purpose::Withdraw).await?;
     } else if group.options.synchronous {
         return Err(Error::illegal_argument(format!(
@@ -260,7 +258,7 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
             group.peer.name
         )));
     }
-    submit(services, context, GroupCommand::Delete(DeleteGroup { group: name.to_owned() })).await?;
+    submit(services, context, deletion).await?;
     if group.is_followed()
         && !matches!(clock::timeout(WITHDRAW_LIMIT, tell(services, context, group, Purpose::Withdraw)).await, Some(Ok(_)))
     {
@@ -289,7 +287,8 @@ mod tests {
 
     #[test]
     fn the_cluster_that_was_promoted_last_does_not_follow_the_other() {
-        let led = Group { side: Side::Leader, promotions: 1, ..Group::default() };
+        let mut led = Group::default().on_side(Side::Leader);
+        led.promotions = 1;
         let leader = |promotions| TakeMomentResponse { promotions, ..TakeMomentResponse::default() };
         assert!(check_direction(Some(&led), &led, &leader(0)).is_err());
         assert_eq!(check_direction(Some(&led), &led, &leader(2)), Ok(()));

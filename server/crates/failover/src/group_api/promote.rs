@@ -6,8 +6,8 @@ use crate::{late_writes, lead, synchronous};
 use tandem_common::{Context, Result};
 use tandem_following::CcrServices;
 use tandem_following::promote::Promoted;
+use tandem_state::ClusterState;
 use tandem_state::groups::Group;
-use tandem_state::{ClusterState, ReplicationState};
 
 /// Promotes a group, or some of its members. Works without the leader.
 ///
@@ -55,6 +55,6 @@ fn doubt_of_synchronous(state: &ClusterState, group: &Group) -> Option<&'static 
     if state.seat(&group.name).is_some_and(|seat| seat.record().is_automatic() && !seat.record().heirs.contains(seat.me)) {
         return Some("this cluster may lack acknowledged writes: the voters do not count it as an heir");
     }
-    let is_paused = group.is_paused() || state.followers_of(group).iter().any(|(_, entry)| entry.state == ReplicationState::Paused);
+    let is_paused = group.is_paused() || state.followers_of(group).iter().any(|(_, entry)| entry.is_paused());
     is_paused.then_some(synchronous::PAUSED_DOUBT)
 }

@@ -82,7 +82,9 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     progress.age = age(&group, Some(&progress));
     progress.not_followed.retain(|follower, _| !indices.iter().any(|(member, _)| member == follower));
     progress.not_followed.extend(blocked_successors(&services.cluster.state(), &group));
-    progress.not_followed.extend(group.unfollowed.iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
+    progress
+        .not_followed
+        .extend(group.follow_errors().iter().map(|(name, reason)| (name.clone(), Error::illegal_argument(reason.clone()))));
     progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
     let retired = tandem_following::retired::list(services, context, Some(name)).await;
     let awaits_moment = group.moments.common.is_none() && leader_takes_part(services, &group);
@@ -99,7 +101,7 @@ fn unplaced_primary(index: &ReplicationStatus) -> Option<Error> {
 fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error)> {
     let blocked = |position: &Arc<IndexPosition>| {
         let name = group.rule.follower_of(&position.name)?;
-        state.replications.get(&name).filter(|entry| group.deleted.contains(&entry.leader_uuid))?;
+        state.replications.get(&name).filter(|entry| group.has_lost(&entry.leader_uuid))?;
         let reason = format!(
             "index [{name}] follows an index that was deleted and made anew; _resume it with [force_resume] to take over the new one"
         );

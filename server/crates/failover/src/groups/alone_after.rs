@@ -14,6 +14,8 @@ use tandem_common::{Action, Context, Error, Result, Subject, feature_level, log}
 use tandem_following::CcrServices;
 use tandem_proto::region::TakeMomentResponse;
 use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::FenceRelease;
 use tandem_state::command::groups::{GroupCommand, SetAloneAfter};
 use tandem_state::groups::{AloneAfter, Group};
 
@@ -43,28 +45,28 @@ pub async fn set_alone_after(
         return Err(Error::illegal_argument(format!("replication group [{name}] is not synchronous, so no write waits for its follower")));
     }
     let stored = group.options.alone_after;
-    group.options.alone_after = if group.is_followed() {
+    let mut release = accept_data_loss.then_some(FenceRelease::DataLossAccepted);
+    if group.is_followed() {
         let leader = tell(services, context, &group, Purpose::Check).await?;
         require_leader_level(&leader)?;
-        let latest = stored.or_later(read(&leader.alone_after)?);
-        if limit.is_some() && !accept_data_loss {
-            refuse_promoted(&state, name, latest)?;
-        }
-        with_limit(latest, limit)
+        take(services, name, &leader.alone_after).await?;
+        group.options.alone_after = with_limit(stored.or_later(read(&leader.alone_after)?), limit);
+        Command::Group(Box::new(command(name, group.options.alone_after, release))).check_fences(&services.cluster.state())?;
     } else {
-        if limit.is_some() && stored.limit.is_none() {
-            synchronous::settings::check_weaker_group(services, context, &state, &group, accept_data_loss).await?;
-        }
         // An equal limit is dated too, because the follower may have another that has not arrived.
-        stored.changed_to(limit, clock::wall_millis())
-    };
+        group.options.alone_after = stored.changed_to(limit, clock::wall_millis());
+        if limit.is_some() && stored.limit.is_none() {
+            let change = Command::Group(Box::new(command(name, group.options.alone_after, None)));
+            release = Some(synchronous::settings::release_group(services, context, &group, &change, accept_data_loss).await?);
+        }
+    }
     log::info!(group = name, ?limit, "setting alone_after of a replication group");
-    publish(services, context, command(name, group.options.alone_after)).await?;
+    publish(services, context, command(name, group.options.alone_after, release)).await?;
     if group.is_followed() {
         return tell(services, context, &group, Purpose::Announce).await.map(drop);
     }
-    let changed = services.cluster.state().group(name)?.awaited_metadata().map_or(0, |part| part.changed);
-    let has_it = |now: &ClusterState| now.groups.get(name)?.awaited_metadata().filter(|part| part.confirmed >= changed).map(drop);
+    let changed = services.cluster.state().group(name)?.awaited_metadata().map_or(0, |part| part.last_change());
+    let has_it = |now: &ClusterState| now.groups.get(name)?.awaited_metadata().filter(|part| part.has_confirmed(changed)).map(drop);
     let waiting = Context::with_timeout(Subject::Node, ACTION, if accept_data_loss { Duration::ZERO } else { CONFIRM_WAIT });
     if services.cluster.wait_for(&waiting, has_it).await.is_none() {
         context.warnings.extend([format!("[{}] has not confirmed [alone_after] yet; it takes it at its next contact", group.peer.name)]);
@@ -72,8 +74,8 @@ pub async fn set_alone_after(
     Ok(())
 }
 
-fn command(group: &str, alone_after: AloneAfter) -> GroupCommand {
-    GroupCommand::SetAloneAfter(SetAloneAfter { group: group.to_owned(), alone_after })
+fn command(group: &str, alone_after: AloneAfter, release: Option<FenceRelease>) -> GroupCommand {
+    GroupCommand::SetAloneAfter(SetAloneAfter { group: group.to_owned(), alone_after, release })
 }
 
 fn require_leader_level(leader: &TakeMomentResponse) -> Result<()> {
@@ -82,17 +84,6 @@ fn require_leader_level(leader: &TakeMomentResponse) -> Result<()> {
         return Ok(());
     }
     Err(Error::illegal_argument(format!("{FEATURE} needs feature level [{needed}] in cluster [{name}]; upgrade it")))
-}
-
-/// On the follower: refuses a limit for a strict group while a member is promoted, because its leader index would take writes again.
-fn refuse_promoted(state: &ClusterState, name: &str, latest: AloneAfter) -> Result<()> {
-    let group = state.followed_group(name).ok().filter(|group| group.options.synchronous && latest.limit.is_none());
-    let Some(group) = group.filter(|group| state.has_promoted_member(group)) else { return Ok(()) };
-    Err(Error::illegal_argument(format!(
-        "a member of replication group [{name}] was promoted, and cluster [{}] would take writes for it again; bring it back with _start, \
-         delete it, or send _alone_after with [accept_data_loss=true]",
-        group.peer.name
-    )))
 }
 
 /// Returns the value with this limit that replaces `latest`, the later one of both clusters. An equal limit is no change.
@@ -122,10 +113,10 @@ pub(crate) async fn of_definition(
     let name = &group.name;
     let stored = state.groups.get(name).map(|stored| stored.options.alone_after).unwrap_or_default();
     let latest = stored.or_later(read(&leader.alone_after)?);
+    take(services, name, &leader.alone_after).await?;
     let Some(wish) = wish.filter(|wish| wish.limit != latest.limit) else { return Ok(latest) };
     // An edit of another field sends back the outdated limit that it has read here. That looks the same as a wish to undo the change.
     if wish.limit == stored.limit && group.options.synchronous && state.followed_group(name).is_ok() {
-        take(services, name, &leader.alone_after).await?;
         return Err(Error::illegal_argument(format!(
             "[alone_after] of replication group [{name}] was changed in cluster [{}], and this cluster has only now taken it; read the \
              group again, and repeat the request",
@@ -135,9 +126,12 @@ pub(crate) async fn of_definition(
     if wish.limit.is_some() {
         state.require_feature_level(feature_level::GROUP_ALONE_AFTER, FEATURE)?;
         require_leader_level(leader)?;
-        refuse_promoted(state, name, latest)?;
     }
-    Ok(with_limit(latest, wish.limit))
+    let wanted = with_limit(latest, wish.limit);
+    if state.followed_group(name).is_ok() {
+        Command::Group(Box::new(command(name, wanted, None))).check_fences(&services.cluster.state())?;
+    }
+    Ok(wanted)
 }
 
 /// On the leader: returns its value for the follower of `asked`, whose cluster has this feature level.
@@ -153,7 +147,7 @@ pub(super) async fn take_from_follower(services: &CcrServices, context: &Context
     let Some(own) = own.map(|own| own.options.alone_after) else { return Ok(()) };
     let sent = asked.options.alone_after;
     if state.feature_level >= feature_level::GROUP_ALONE_AFTER && own.or_later(sent) != own {
-        submit(services, context, command(&asked.name, sent)).await?;
+        submit(services, context, command(&asked.name, sent, Some(FenceRelease::PeerDecided))).await?;
     }
     Ok(())
 }
@@ -164,7 +158,7 @@ pub(super) async fn take(services: &CcrServices, name: &str, offered: &[u8]) -> 
     let Ok(own) = state.followed_group(name).map(|group| group.options.alone_after) else { return Ok(()) };
     let offered = read(offered)?;
     if own.or_later(offered) != own {
-        submit(services, &Context::background(ACTION), command(name, offered)).await?;
+        submit(services, &Context::background(ACTION), command(name, offered, Some(FenceRelease::PeerDecided))).await?;
     }
     Ok(())
 }

@@ -14,8 +14,8 @@ use tandem_following::promote::{Promoted, is_draining, observe};
 use tandem_following::rule_progress::Attempt;
 use tandem_following::{CcrServices, names};
 use tandem_proto::history as wire;
+use tandem_state::ClusterState;
 use tandem_state::groups::{Group, IndexPosition};
-use tandem_state::{ClusterState, ReplicationState};
 
 /// The timeout for asking the leader which indices it has. A leader that is down must not hold up a promotion.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
@@ -155,7 +155,7 @@ async fn against_listing(round: Round<'_>, listed: &Listed) -> Option<Observed> 
 fn not_started(state: &ClusterState, group: &Group, there: &wire::WatchIndicesResponse) -> Vec<String> {
     let members = state.followers_of(group);
     let is_done = |uuid: IndexUuid| {
-        group.promoted.contains(&uuid) || state.lifecycle.was_deleted(&uuid) || members.iter().any(|(_, entry)| entry.leader_uuid == uuid)
+        group.has_promoted(&uuid) || state.lifecycle.was_deleted(&uuid) || members.iter().any(|(_, entry)| entry.leader_uuid == uuid)
     };
     let wanted = there.indices.iter().filter(|index| names::is_visible(index) && group.rule.follower_of(&index.name).is_some());
     wanted.filter(|index| !is_done(IndexUuid(index.uuid.clone()))).map(|index| index.name.clone()).collect()
@@ -209,8 +209,7 @@ fn has_metadata(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> b
     let has = |(leader, position): (&IndexUuid, &IndexPosition)| {
         let Some((name, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *leader) else { return true };
         let is_whole = state.indices.get(*name).is_some_and(|index| is_copied(entry, index));
-        entry.state != ReplicationState::Running
-            || (is_whole && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
+        !entry.is_running() || (is_whole && (group.may_hold_back() || has_versions(entry.taken_over, position.versions)))
     };
     moment.indices.iter().all(has)
 }
@@ -219,7 +218,7 @@ fn has_metadata(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> b
 fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
     let members = state.followers_of(group);
     if group.takes_metadata() {
-        return group.unfollowed.keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
+        return group.follow_errors().keys().filter(|name| !members.iter().any(|(member, _)| member == name)).cloned().collect();
     }
     // Nothing has been taken from this leader yet.
     without_member(state, group, moment)
@@ -227,6 +226,6 @@ fn unfollowed(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec
 
 fn without_member(state: &ClusterState, group: &Group, moment: &LeaderMoment) -> Vec<String> {
     let members = state.followers_of(group);
-    let is_followed = |leader: &IndexUuid| group.promoted.contains(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
+    let is_followed = |leader: &IndexUuid| group.has_promoted(leader) || members.iter().any(|(_, entry)| entry.leader_uuid == *leader);
     moment.indices.iter().filter(|(leader, _)| !is_followed(leader)).map(|(_, position)| position.name.clone()).collect()
 }

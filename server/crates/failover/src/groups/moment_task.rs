@@ -161,7 +161,7 @@ async fn round(services: &CcrServices, context: &Context, state: &ClusterState, 
     let open: Vec<&Moment> = above.chain(&new).collect();
     let confirmed = if open.is_empty() { common::Confirmed::new() } else { common::confirmed(services, context, state, group).await };
     let is_exempt =
-        |leader: &IndexUuid| !confirmed.contains_key(leader) && (group.promoted.contains(leader) || state.lifecycle.was_deleted(leader));
+        |leader: &IndexUuid| !confirmed.contains_key(leader) && (group.has_promoted(leader) || state.lifecycle.was_deleted(leader));
     let reached = common::reached(&open, &confirmed, &is_exempt);
     note.common = reached.common;
     let newest = note.after + u64::from(new.is_some());

@@ -156,7 +156,8 @@ pub(crate) async fn drain_and_open(
     let mut not_promoted = left_out(&planned);
     if request.target.is_none() {
         let is_new = |name: &&String| !planned.before.replications.contains_key(*name);
-        let known = planned.before.groups.get(name).filter(|_| planned.command.whole).into_iter().flat_map(|group| group.unfollowed.keys());
+        let known =
+            planned.before.groups.get(name).filter(|_| planned.command.whole).into_iter().flat_map(|group| group.follow_errors().keys());
         let unfollowed: BTreeSet<String> = known.filter(is_new).cloned().chain(unfollowed).collect();
         not_promoted.extend(unfollowed.into_iter().map(|leader| (leader, "the leader has it, and it was not followed")));
     }

@@ -77,5 +77,7 @@ pub(crate) async fn try_following(
 fn turned_around(led: &Group, leader_alias: &str, roles: Option<UseRoles>) -> Group {
     let roles = led.rule.roles.clone().or(roles);
     let rule = FollowRule { leader_alias: leader_alias.to_owned(), roles, ..FollowRule::clone(&led.rule) };
-    Group { side: Side::Follower, rule: Arc::new(rule), ..Group::clone(led) }
+    let mut group = led.on_side(Side::Follower);
+    group.rule = Arc::new(rule);
+    group
 }

@@ -9,7 +9,7 @@ use tandem_following::{CcrServices, api, lineage};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
 use tandem_state::command::{ResumeReplication, WantedDeltas};
 use tandem_state::retired::RetiredReason;
-use tandem_state::{ClusterState, ReplicationState, resolve};
+use tandem_state::{ClusterState, resolve};
 
 /// For how many members a resume is planned at once.
 const AT_ONCE: usize = 16;
@@ -45,7 +45,7 @@ pub async fn resume(services: &CcrServices, context: &Context, name: &str, force
     require_whole(services, context, &state, group, context.action.0)?;
     resolve::refuse_read_only(&state)?;
     let mut paused = state.followers_of(group);
-    paused.retain(|(_, entry)| entry.state == ReplicationState::Paused);
+    paused.retain(|(_, entry)| entry.is_paused());
     if paused.is_empty() && !group.is_paused() {
         return Err(Error::AlreadyExists { reason: format!("replication group [{name}] is already running") });
     }

@@ -12,6 +12,7 @@ use tandem_common::env::clock;
 use tandem_common::poll_until;
 use tandem_following::CcrServices;
 use tandem_state::groups::Group;
+use tandem_state::view::SyncState;
 use tandem_state::{ClusterState, IndexMetadata, IndexState};
 
 /// The timeout of a request to another node.
@@ -35,14 +36,14 @@ pub(super) fn unfitness(state: &ClusterState, group: &Group) -> Option<String> {
         // An index with no shard that has ever started has confirmed no writes, so an heir does not need it. Nor does it need one whose
         // first copy is under way: before that takes a write, the leader tells the voters.
         let index = state.index_by_uuid(&entry.follower_uuid).filter(|index| index.shards.iter().any(|shard| !shard.in_sync.is_empty()))?;
-        if !state.can_be_promoted(index) && !state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.state.holds_writes()) {
+        if !state.can_be_promoted(index) && !state.cached_sync(name).is_some_and(|sync| sync.is_awaited) {
             return None;
         }
         let problem = if !entry.is_running() {
             "is paused"
         } else if entry.is_resyncing() {
             "is being resynced"
-        } else if state.synchronous.noted.get(&index.uuid).is_some_and(|noted| noted.is_given_up) {
+        } else if state.sync_state(name) == Some(SyncState::Abandoned) {
             "is about to be copied anew"
         } else if !state.can_be_promoted(index)
             || active_primaries(state, index).zip(&index.shards).any(|(is_active, shard)| !is_active && !shard.in_sync.is_empty())

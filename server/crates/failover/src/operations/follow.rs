@@ -3,7 +3,7 @@
 use super::Attempt;
 use crate::group_api::{self, GroupRequest};
 use crate::peers::calls::CALL_LIMIT;
-use crate::{lead, peers, readiness, synchronous};
+use crate::{lead, peers, readiness};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
@@ -176,7 +176,7 @@ fn resynced(state: &ClusterState, operation: &Operation) -> BTreeMap<String, Vec
 pub(super) fn protect(cluster: &ClusterService, operation: &Operation) -> Result<Attempt> {
     let state = cluster.state();
     let group = state.followed_group(operation.scope.group().ok_or_else(|| Error::internal("only groups are synchronous"))?)?;
-    if let Some(index) = synchronous::incomplete_followers(&state, group).first().filter(|_| group.options.synchronous) {
+    if let Some(index) = state.members_out_of_sync(group).first().filter(|_| group.options.synchronous) {
         return Ok(Attempt::Waiting(format!("the leader's writes do not wait for [{index}] yet")));
     }
     Ok(match state.seat(&group.name).filter(|seat| group.options.synchronous && !seat.record().heirs.contains(seat.me)) {

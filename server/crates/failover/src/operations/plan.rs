@@ -299,7 +299,12 @@ mod tests {
     #[test]
     fn a_cluster_follows_only_one_that_was_promoted_after_it() {
         let peer = |uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() };
-        let group = |side, of: &str, promotions| Group { side, peer: peer(of), promotions, ..Group::default() };
+        let group = |side, of: &str, promotions| {
+            let mut group = Group::default().on_side(side);
+            group.peer = peer(of);
+            group.promotions = promotions;
+            group
+        };
         let decide = |own: Option<Group>, leader: Option<&str>, promotions| {
             let view = GroupView { leader: leader.map(peer), bound_to: None, promotions, definition: None };
             rejoin_steps("me", own.as_ref(), "shop", ("w", &peer("west")), &view).ok()

@@ -207,13 +207,12 @@ pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller
 #[cfg(test)]
 mod tests {
     use super::*;
-    use tandem_state::groups::Side;
 
     #[test]
     fn a_follower_is_replaced_only_if_no_connection_may_lead_to_it() {
         let peer = |uuid: &str, name: &str| Peer { uuid: uuid.into(), name: name.into() };
         let (old, new, renamed) = (peer("1", "west"), peer("2", "west"), peer("3", "south"));
-        let group = Group { side: Side::Leader, peer: old.clone(), ..Group::default() };
+        let group = Group::default().for_leader(old.clone());
         let mut state = ClusterState::default();
         state.persistent.set(MAY_HOLD_WRITES.key, "west,south");
         let doubts =

@@ -3,7 +3,6 @@
 use super::{GROUP, Links, Request, Share, WithoutStandby};
 use crate::group_api::{self, GroupRequest};
 use crate::peers::calls::{self, Credentials, Replace, Replacement};
-use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::units::format_time;
@@ -31,7 +30,7 @@ const NAMED_MAX: usize = 10;
 /// Returns a new group, without its leader and its witness.
 pub(super) fn whole_cluster() -> Group {
     let rule = FollowRule { pattern: "*".to_owned(), saved_objects: true, ..FollowRule::default() };
-    Group { name: GROUP.to_owned(), rule: Arc::new(rule), options: protecting(GroupOptions::default()), ..Group::default() }
+    Group::new(GROUP.to_owned(), rule, protecting(GroupOptions::default()))
 }
 
 fn protecting(options: GroupOptions) -> GroupOptions {

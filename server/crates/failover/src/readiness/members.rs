@@ -64,7 +64,7 @@ impl Members {
         for index in listed.iter().filter(|index| is_covered(group, index) && index.leader_cluster != state.cluster_uuid) {
             if !followed.contains(index.uuid.as_str()) {
                 let name = group.rule.follower_of(&index.name).unwrap_or_else(|| index.name.clone());
-                let is_promoted = state.indices.contains_key(&name) && group.promoted.iter().any(|leader| leader.as_str() == index.uuid);
+                let is_promoted = state.indices.contains_key(&name) && group.has_promoted(&tandem_common::IndexUuid(index.uuid.clone()));
                 let why =
                     if is_promoted { "has no follower: it was promoted; send _start to it, or delete it" } else { "has no follower yet" };
                 members.not_followed.insert(name, why.into());
@@ -152,7 +152,7 @@ fn without_room(state: &ClusterState, entry: &ReplicationEntry) -> Option<String
 }
 
 fn halted(entry: &ReplicationEntry) -> Option<String> {
-    match entry.state {
+    match entry.plugin_state() {
         ReplicationState::Running => None,
         ReplicationState::Paused => Some(format!("is paused: {}", entry.reason)),
         ReplicationState::Failed => Some(format!("has failed: {}", entry.reason)),

@@ -26,7 +26,7 @@ fn obstacle(group: &Group, index: &IndexMetadata, entry: &ReplicationEntry) -> O
     } else if !index.all_shards_have_started() || entry.is_resyncing() || index.is_held() {
         Some("is being copied".to_owned())
     } else {
-        group.unfollowed.get(&index.name).map(|why| format!("cannot be followed: {why}"))
+        group.follow_errors().get(&index.name).map(|why| format!("cannot be followed: {why}"))
     }
 }
 
@@ -86,7 +86,7 @@ fn why_missing(state: &ClusterState, group: &Group, name: &str, leader: &IndexUu
     let entry = state.replications.get(name).filter(|entry| entry.leader_uuid == *leader);
     match entry.zip(state.indices.get(name)) {
         Some((entry, index)) if index.all_shards_have_started() && !entry.is_resyncing() => obstacle(group, index, entry),
-        _ => group.unfollowed.get(name).map(|why| format!("cannot be followed: {why}")),
+        _ => group.follow_errors().get(name).map(|why| format!("cannot be followed: {why}")),
     }
 }
 

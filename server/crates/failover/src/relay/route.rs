@@ -5,7 +5,6 @@
 
 use super::calls::{self, Call, Reply};
 use super::{Kind, Purpose, Request, Response, Role, catch_up, serve};
-use crate::synchronous::is_in_step;
 use std::time::Duration;
 use tandem_action::admin::broadcast::FORCE_MERGE_LIMIT;
 use tandem_action::write::forward::CLIENT_PATIENCE;
@@ -17,6 +16,7 @@ use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
+use tandem_state::view::SyncState;
 
 /// The pause between two looks for the leader.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -59,7 +59,10 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
 /// Whether a standby can answer a read as its leader would. An index that it lacks may only be late. Pure.
 fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose) -> bool {
     let (members, _) = purpose.resolve(state, group);
-    let is_current = |index: &str| !group.options.synchronous || (!group.is_paused() && is_in_step(state, index));
+    let has_caught_up =
+        |index: &str| state.replications.get(index).is_some_and(|entry| entry.contact.own == state.incarnations.current().id);
+    let is_current =
+        |index: &str| !group.options.synchronous || (state.sync_state(index) == Some(SyncState::InSync) && has_caught_up(index));
     // A name with date math only seems to be missing.
     let has_all = purpose.missing(state).iter().all(|name| name.starts_with('<'));
     has_all && !members.is_empty() && members.iter().all(|index| catch_up::has_all_copies(state, index) && is_current(&index.name))

@@ -13,8 +13,9 @@ use tandem_indices::history::stream::part_from_wire;
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 use tandem_state::command::synchronous::{NotePart, SynchronousCommand};
-use tandem_state::synchronous::{NotedPart, PartState};
-use tandem_state::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
+use tandem_state::synchronous::NotedPart;
+use tandem_state::view::{StaleCause, SyncState};
+use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
 use tokio::sync::watch;
 
 /// How long a change on the leader may take.
@@ -28,40 +29,31 @@ pub(crate) const PAUSED_DOUBT: &str =
     "this cluster may lack acknowledged writes: replication is paused, and the leader may have gone on alone";
 
 /// Returns the replication entry of an index and its note, if it has one.
-pub(super) fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEntry, NotedPart)> {
+fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEntry, NotedPart)> {
     let entry = state.replications.get(index)?;
-    Some((&**entry, *state.synchronous.noted.get(&entry.follower_uuid)?))
-}
-
-/// Whether a follower has not caught up with its leader in this `incarnation` of its cluster, and no voters vouch for it. Its note may then
-/// be from an old copy of its disks. Pure.
-pub(super) fn is_unproven(state: &ClusterState, index: &str, incarnation: u64) -> bool {
-    state.replications.get(index).is_some_and(|entry| entry.contact.own != incarnation) && !has_voters(state, index)
-}
-
-fn has_voters(state: &ClusterState, index: &str) -> bool {
-    state.group_of_follower(index).and_then(|group| state.seat(&group.name)).is_some_and(|seat| seat.record().is_automatic())
+    Some((&**entry, state.last_sync_report(index)?))
 }
 
 /// Returns a warning for a member of a synchronous group that the leader has not called complete. Voters know better whether the cluster
 /// is an heir, also before a new index has its note. Pure.
 pub(crate) fn doubt_of_member(state: &ClusterState, index: &str) -> Option<&'static str> {
-    let is_synchronous = state.group_of_follower(index).is_some_and(|group| group.options.synchronous);
+    let is_synchronous =
+        state.group_of_follower(index).is_some_and(|group| group.options.synchronous && !state.has_automatic_failover(group));
     let has_leader_index = state.replications.get(index).is_some_and(|entry| !entry.is_marked_deleted());
-    let is_complete = noted(state, index).is_some_and(|(_, noted)| noted.state == PartState::Complete);
-    (is_synchronous && has_leader_index && !is_complete && !has_voters(state, index))
+    let is_complete = matches!(state.sync_state(index), Some(SyncState::InSync | SyncState::Stale(_)));
+    (is_synchronous && has_leader_index && !is_complete)
         .then_some("this cluster may lack acknowledged writes: the leader has not counted this index as complete")
 }
 
 /// Returns why the note of a synchronous follower does not show that it has every acknowledged write. Pure.
 pub(crate) fn doubt(state: &ClusterState, index: &str, incarnation: u64) -> Option<&'static str> {
     let Some((entry, _)) = noted(state, index) else { return doubt_of_member(state, index) };
-    if is_unproven(state, index, incarnation) {
+    if state.cached_sync_in(index, incarnation).is_some_and(|sync| sync.state == SyncState::Stale(StaleCause::Restarted)) {
         return Some(
             "this cluster may lack acknowledged writes if it runs on an old copy of its data: it has not caught up since it started",
         );
     }
-    (entry.state == ReplicationState::Paused).then_some(PAUSED_DOUBT).or_else(|| doubt_of_member(state, index))
+    (entry.is_paused()).then_some(PAUSED_DOUBT).or_else(|| doubt_of_member(state, index))
 }
 
 /// Commits each state that the leader reports through `told`, for as long as the future is polled.
@@ -117,8 +109,8 @@ pub(crate) async fn check_stop(services: &CcrServices, _context: &Context, index
     let state = services.cluster.state();
     let Some((entry, noted)) = noted(&state, index) else { return Ok(()) };
     let is_awaited = match ask(services, &entry.leader_alias, about(entry, None), ASK_LIMIT).await {
-        Ok(part) => part.is_some_and(|part| part.state.holds_writes()),
-        Err(_) => noted.state.holds_writes() && !noted.is_given_up,
+        Ok(part) => part.is_some_and(NotedPart::is_awaited),
+        Err(_) => noted.is_awaited(),
     };
     if !is_awaited {
         return Ok(());
@@ -134,7 +126,7 @@ pub(crate) async fn check_stop(services: &CcrServices, _context: &Context, index
 /// # Errors
 /// The copy is about to be replaced by a new bootstrap.
 pub(crate) fn check_promote(state: &ClusterState, index: &str) -> Result<()> {
-    if noted(state, index).is_some_and(|(_, noted)| noted.is_given_up) {
+    if state.sync_state(index) == Some(SyncState::Abandoned) {
         return Err(Error::illegal_argument(format!(
             "index [{index}] was to be copied anew, so its leader may acknowledge writes without it; resume it, or open it with _stop"
         )));
@@ -150,7 +142,7 @@ pub(crate) fn check_promote(state: &ClusterState, index: &str) -> Result<()> {
 pub(crate) async fn give_up_copy(services: &CcrServices, context: &Context, index: &str) -> Result<()> {
     let state = services.cluster.state();
     let Some((entry, noted)) = noted(&state, index) else { return Ok(()) };
-    let note = NotePart { index: index.to_owned(), epoch: entry.epoch, noted: Some(NotedPart { is_given_up: true, ..noted }) };
+    let note = NotePart { index: index.to_owned(), epoch: entry.epoch, noted: Some(noted.abandoned()) };
     services.cluster.submit(context, command(SynchronousCommand::Note(note))).await?;
     ask(services, &entry.leader_alias, about(entry, Some(Change::GiveUp(true))), CHANGE_LIMIT).await.map(drop)
 }

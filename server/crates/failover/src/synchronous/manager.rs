@@ -10,6 +10,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, IndexUuid, Result, log};
 use tandem_following::CcrServices;
+use tandem_state::command::FenceRelease;
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::groups::Waited;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
@@ -77,7 +78,7 @@ async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: F
 
 /// Returns the current and the desired state of the part `key`.
 pub(super) fn case<'a>(state: &'a ClusterState, index: &IndexMetadata, key: &'a str, wanted: Option<FollowerIndex>) -> Case<'a> {
-    let part = state.synchronous.parts.get(&index.uuid).and_then(|parts| parts.get(key));
+    let part = state.synchronous.part(&index.uuid, key);
     Case { key, part, wanted, alone_after: state.alone_after(index, key), shards: index.shards.len() }
 }
 
@@ -107,7 +108,7 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
     let mut changes = Vec::new();
     let mut before = std::mem::take(awaited);
     // One index may be alone while the follower is there. It is away if it has not confirmed the metadata either.
-    let away = state.groups.values().filter(|group| group.awaited_metadata().is_some_and(|part| !part.is_awaited));
+    let away = state.groups.values().filter(|group| group.awaited_metadata().is_some_and(|part| !part.is_awaited()));
     let waited: BTreeMap<&String, Waited> = away.map(|group| (&group.name, state.waited_for_follower(group))).collect();
     for (index, key, wanted) in parts {
         let mut case = case(state, index, &key, wanted);
@@ -131,7 +132,9 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
         if changes.len() < CHANGES_MAX {
             log(index, &key, case.part, next.as_ref().map(|(next, _)| *next));
             let epoch = case.part.map(|part| part.epoch);
-            changes.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch, next });
+            // An in-sync follower is removed only when it has answered.
+            let release = next.is_none().then_some(FenceRelease::FollowerAnswered);
+            changes.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch, next, release });
         }
     }
     if !changes.is_empty() {

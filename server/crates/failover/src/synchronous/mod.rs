@@ -23,7 +23,7 @@ pub(crate) use proof::has_caught_up;
 pub use serve::answer_follower;
 pub(crate) use serve::check_group;
 pub use status::{GroupSynchronous, PartStatus};
-pub(crate) use status::{group_status, incomplete_followers, is_in_step, is_peer_connected, noted_state, parts, status_of};
+pub(crate) use status::{group_status, is_peer_connected, noted_state, parts, status_of};
 
 use tandem_common::Action;
 use tandem_state::command::Command;

@@ -18,7 +18,7 @@ const ROUND_PAUSE: Duration = Duration::from_millis(100);
 #[tandem_common::boxed]
 pub(crate) async fn has_caught_up(services: &CcrServices, state: &ClusterState, group: &str) -> bool {
     let Some(group) = state.groups.get(group) else { return false };
-    if group.awaited_metadata().is_some_and(|part| part.confirmed < part.changed) {
+    if group.awaited_metadata().is_some_and(|part| !part.has_confirmed(part.last_change())) {
         return false;
     }
     let members = state.members_of(group);

@@ -12,6 +12,7 @@ use tandem_indices::history::guard::{CHANGES, Follower};
 use tandem_indices::history::stream::part_to_wire;
 use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
+use tandem_state::command::FenceRelease;
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::groups::Group;
 use tandem_state::synchronous::{FollowerIndex, PartState, SynchronousRule};
@@ -98,8 +99,7 @@ async fn delete_rule(cluster: &ClusterService, context: &Context, cluster_uuid: 
     }
     cluster.submit(context, command(SynchronousCommand::DeleteRule(key))).await?;
     let is_released = |state: &ClusterState| {
-        let held = state.synchronous.parts.iter().filter(|(_, parts)| parts.contains_key(cluster_uuid));
-        let mut indices = held.filter_map(|(uuid, _)| state.index_by_uuid(uuid));
+        let mut indices = state.indices.values().filter(|index| state.synchronous.part(&index.uuid, cluster_uuid).is_some());
         indices.all(|index| state.synchronous_followers(index).contains_key(cluster_uuid)).then_some(())
     };
     cluster.wait_for(&Context::with_timeout(Subject::Node, context.action, RELEASE_WAIT), is_released).await;
@@ -119,6 +119,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
                 cluster: key.clone(),
                 epoch: Some(part.epoch),
                 next: Some((PartState::Joining, part.follower.clone())),
+                release: Some(FenceRelease::PeerDecided),
             })
             .collect();
         if changes.is_empty() {

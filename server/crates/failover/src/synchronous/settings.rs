@@ -1,13 +1,12 @@
-//! Guards the changes of index settings and group options that weaken a strict synchronous index.
+//! Gathers the evidence for a change of index settings or group options that lifts a write fence.
 //!
-//! An index is strict if neither it nor its group has an `alone_after`. It cannot acknowledge writes once its follower is promoted, so the
-//! two clusters never both acknowledge writes. Removing the follower or setting `alone_after` ends that guarantee. Such a change therefore
-//! needs proof that the follower is still following, or `accept_data_loss`.
+//! A strict index cannot acknowledge writes once its follower is promoted, so the two clusters never both acknowledge writes. Removing the
+//! follower or setting `alone_after` ends that guarantee. The state refuses such a change without a [`FenceRelease`]: proof that the
+//! follower still follows, or `accept_data_loss`.
 
 use super::command;
 use super::manager::case;
 use super::requests::{Goal, reports};
-use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::admin::{Acknowledged, put_settings};
@@ -15,14 +14,15 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{ALONE_AFTER, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
-use tandem_state::command::UpdateIndexSettings;
 use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
+use tandem_state::command::{Command, FenceRelease, UpdateIndexSettings};
 use tandem_state::groups::Group;
-use tandem_state::synchronous::{FollowerPart, PartState};
+use tandem_state::synchronous::PartState;
+use tandem_state::view::{FenceKind, WriteFence};
 use tandem_state::{ClusterState, IndexMetadata};
 
-/// How long a follower has to confirm that it follows a fenced index.
-const FOLLOW_WAIT: Duration = Duration::from_secs(3);
+/// How long a follower has to confirm that it follows a restored or resized index.
+const FOLLOW_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Commits a checked update of index settings.
 ///
@@ -32,23 +32,17 @@ const FOLLOW_WAIT: Duration = Duration::from_secs(3);
 pub async fn update(
     services: &CcrServices,
     context: &Context,
-    update: UpdateIndexSettings,
+    mut update: UpdateIndexSettings,
     accept_data_loss: bool,
 ) -> Result<Acknowledged> {
-    let names_followers = changes(&update, SYNCHRONOUS_FOLLOWERS.key);
-    if !names_followers && !changes(&update, ALONE_AFTER.key) {
+    if !changes(&update, SYNCHRONOUS_FOLLOWERS.key) && !changes(&update, ALONE_AFTER.key) {
         return put_settings::commit(services, context, update).await;
     }
     let state = services.cluster.read_index(context).await?;
-    require_answers(services, context, &state, weakened(&state, &update), accept_data_loss).await?;
-    let goes_alone = |index: &&Arc<IndexMetadata>| {
-        state.group_of_leader(index).is_some_and(|group| state.alone_after(&updated(index, &update), &group.peer.uuid).is_some())
-    };
-    let indices = update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)).filter(goes_alone).collect();
-    require_followed(services, context, &state, indices, accept_data_loss).await?;
-    let uuids = update.uuids.clone();
-    let acknowledged = put_settings::commit(services, context, update).await?;
-    let removals = if names_followers { removals(&state, &services.cluster.state(), &uuids) } else { Vec::new() };
+    let lifted = lifted_by_update(&state, &update)?;
+    update.release = Some(release(services, context, &state, &lifted, accept_data_loss).await?);
+    let acknowledged = put_settings::commit(services, context, update.clone()).await?;
+    let removals = removals(&state, &services.cluster.state(), &update);
     if removals.is_empty() {
         Ok(acknowledged)
     } else {
@@ -56,88 +50,97 @@ pub async fn update(
     }
 }
 
-/// Checks that the leader of a strict group may give it an `alone_after`.
+/// Returns the fences that an update lifts, together with the removal of the followers that it no longer names. Pure.
+pub(crate) fn lifted_by_update(state: &ClusterState, update: &UpdateIndexSettings) -> Result<Vec<WriteFence>> {
+    let updated = Command::UpdateIndexSettings(update.clone()).preview(state)?;
+    let after = command(SynchronousCommand::SetFollowerParts(removals(state, &updated, update))).preview(&updated)?;
+    Ok(state.fences_lifted_in(&after))
+}
+
+/// Returns the cause with which the leader of a strict group may give it a time limit by `change`.
 ///
 /// # Errors
 /// Nothing shows that its follower still follows, and `accept_data_loss` is not set.
-pub(crate) async fn check_weaker_group(
+pub(crate) async fn release_group(
     services: &CcrServices,
     context: &Context,
-    state: &ClusterState,
     group: &Group,
+    change: &Command,
     accept_data_loss: bool,
-) -> Result<()> {
-    // An index with its own setting keeps that, but shows as well as any other whether the follower still follows.
-    let (peer, mut asked) = (&group.peer, Vec::new());
-    for index in state.members_of(group) {
-        let parts = state.synchronous.parts_of(&index.uuid).filter(|(key, _)| **key == peer.uuid || **key == peer.name);
-        asked.extend(parts.filter(|(_, part)| part.state == PartState::Complete).map(|(key, part)| (&**index, key.as_str(), part)));
+) -> Result<FenceRelease> {
+    let state = services.cluster.state();
+    let mut fences = state.fences_lifted_in(&change.preview(&state)?);
+    // The limit also holds for changes of metadata. An index with a setting of its own shows as well as any whether the follower follows.
+    if fences.is_empty() {
+        for index in state.members_of(group) {
+            for (key, part) in state.synchronous.parts_of(&index.uuid) {
+                if part.state == PartState::Complete && part.follower.cluster_uuid == group.peer.uuid {
+                    fences.push(WriteFence { index: index.uuid.clone(), cluster: key.clone(), kind: FenceKind::InSyncFollower });
+                }
+            }
+        }
     }
-    if asked.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited) && !accept_data_loss {
+    if fences.is_empty() && group.awaited_metadata().is_some_and(|part| part.is_awaited()) && !accept_data_loss {
         return Err(Error::illegal_argument(format!(
             "replication group [{}] has no index that shows whether [{}] was promoted; send the request there, or repeat it with \
              [accept_data_loss=true]",
-            group.name, peer.name
+            group.name, group.peer.name
         )));
     }
-    require_answers(services, context, state, asked, accept_data_loss).await?;
-    require_followed(services, context, state, state.members_of(group), accept_data_loss).await
+    release(services, context, &state, &fences, accept_data_loss).await
 }
 
-/// Requires that the follower of its group follows each of `indices` that is fenced, unless `accept_data_loss` is set. No complete part
-/// speaks for such an index.
-async fn require_followed(
+/// Requires that the follower behind each fence shows that it still follows, unless `accept_data_loss` is set.
+async fn release(
     services: &CcrServices,
     context: &Context,
     state: &ClusterState,
-    indices: Vec<&Arc<IndexMetadata>>,
+    fences: &[WriteFence],
     accept_data_loss: bool,
-) -> Result<()> {
-    for index in indices {
-        let Some(group) = state.group_of_leader(index).filter(|group| state.is_fenced(group, index)) else { continue };
-        let (name, follower) = (&index.name, &group.peer.name);
-        if accept_data_loss {
-            log::warn!(index = name, follower, "a synchronous index is weakened with accept_data_loss");
-            continue;
+) -> Result<FenceRelease> {
+    let fences: Vec<_> = fences.iter().filter_map(|fence| Some((fence, state.index_by_uuid(&fence.index)?))).collect();
+    if accept_data_loss {
+        for (fence, index) in fences {
+            log::warn!(index = index.name, follower = follower_name(state, fence), "a synchronous index is weakened with accept_data_loss");
         }
-        let follows = |now: &ClusterState| {
-            let metadata = now.groups.get(&group.name).and_then(|group| group.awaited_metadata());
-            metadata.is_none_or(|metadata| metadata.follows(name, state.version)).then_some(())
-        };
-        if clock::timeout(FOLLOW_WAIT, services.cluster.wait_for(context, follows)).await.flatten().is_none() {
-            return Err(Error::illegal_argument(format!(
-                "the synchronous follower [{follower}] has not caught up with the restored or resized index [{name}], and may have been \
-                 promoted; to acknowledge writes without it, repeat the request with [accept_data_loss=true]"
-            )));
-        }
+        return Ok(FenceRelease::DataLossAccepted);
     }
-    Ok(())
-}
-
-/// Requires that each of these followers shows that it still follows, unless `accept_data_loss` is set.
-async fn require_answers(
-    services: &CcrServices,
-    context: &Context,
-    state: &ClusterState,
-    weakened: Vec<(&IndexMetadata, &str, &FollowerPart)>,
-    accept_data_loss: bool,
-) -> Result<()> {
-    let mut goals: Vec<(IndexUuid, Goal)> = weakened.iter().map(|(index, ..)| (index.uuid.clone(), Goal::Answer)).collect();
+    let in_sync = fences.iter().filter(|(fence, _)| fence.kind == FenceKind::InSyncFollower);
+    let mut goals: Vec<(IndexUuid, Goal)> = in_sync.map(|(fence, _)| (fence.index.clone(), Goal::Answer)).collect();
     goals.dedup();
-    goals.retain(|_| !accept_data_loss);
     let reports = reports(services, context, state, &goals).await;
-    for (index, key, part) in weakened {
-        let (name, follower) = (&index.name, part.shown(key));
-        if accept_data_loss {
-            log::warn!(index = name, follower, "a synchronous index is weakened with accept_data_loss");
-        } else if !case(state, index, key, None).has_answered(part, reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default()) {
-            return Err(Error::illegal_argument(format!(
-                "the synchronous follower [{follower}] of index [{name}] does not answer, and may have been promoted; \
-                 to acknowledge writes without it, repeat the request with [accept_data_loss=true]"
-            )));
-        }
+    for (fence, index) in fences {
+        let case = case(state, index, &fence.cluster, None);
+        let reports = reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default();
+        let failure = match fence.kind {
+            FenceKind::InSyncFollower if !case.part.is_some_and(|part| case.has_answered(part, reports)) => {
+                format!("of index [{}] does not answer", index.name)
+            }
+            FenceKind::NewIndex if !is_followed_soon(services, context, index, state.version).await => {
+                format!("has not caught up with the restored or resized index [{}]", index.name)
+            }
+            // No release lifts the fence of the lease.
+            FenceKind::InSyncFollower | FenceKind::NewIndex | FenceKind::Lease => continue,
+        };
+        return Err(Error::illegal_argument(format!(
+            "the synchronous follower [{}] {failure}, and may have been promoted; to acknowledge writes without it, repeat the request \
+             with [accept_data_loss=true]",
+            follower_name(state, fence)
+        )));
     }
-    Ok(())
+    Ok(FenceRelease::FollowerAnswered)
+}
+
+async fn is_followed_soon(services: &CcrServices, context: &Context, index: &IndexMetadata, version: u64) -> bool {
+    let is_followed = |now: &ClusterState| now.first_write_blocker(index, version).is_none().then_some(());
+    clock::timeout(FOLLOW_TIMEOUT, services.cluster.wait_for(context, is_followed)).await.flatten().is_some()
+}
+
+fn follower_name<'a>(state: &'a ClusterState, fence: &'a WriteFence) -> &'a str {
+    match state.groups.values().find(|group| group.peer.uuid == fence.cluster) {
+        Some(group) => &group.peer.name,
+        None => state.synchronous.part(&fence.index, &fence.cluster).map_or(&fence.cluster, |part| part.shown(&fence.cluster)),
+    }
 }
 
 /// Whether an update sets or removes a setting.
@@ -145,39 +148,18 @@ fn changes(update: &UpdateIndexSettings, key: &str) -> bool {
     update.changes.iter().any(|(changed, _)| changed == key)
 }
 
-/// Returns an index as it would be after an update.
-fn updated(index: &IndexMetadata, update: &UpdateIndexSettings) -> IndexMetadata {
-    let mut after = index.clone();
-    let applied = update.changes.iter().filter(|(key, _)| !update.preserve_existing || index.settings.get(key).is_none());
-    Arc::make_mut(&mut after.settings).apply(&applied.map(|(key, value)| (key.to_owned(), value.clone())).collect());
-    after
-}
-
-/// Returns the complete followers of strict indices that an update would remove, or allow the leader to continue without. Pure.
-fn weakened<'a>(state: &'a ClusterState, update: &UpdateIndexSettings) -> Vec<(&'a IndexMetadata, &'a str, &'a FollowerPart)> {
-    let mut weakened = Vec::new();
-    for index in update.uuids.iter().filter_map(|uuid| state.index_by_uuid(uuid)) {
-        let after = updated(index, update);
-        let wanted = state.synchronous_followers(&after);
-        let is_removed = |key: &str| changes(update, SYNCHRONOUS_FOLLOWERS.key) && !wanted.contains_key(key);
-        for (key, part) in state.synchronous.parts_of(&index.uuid) {
-            let was_strict = part.state == PartState::Complete && state.alone_after(index, key).is_none();
-            if was_strict && (state.alone_after(&after, key).is_some() || is_removed(key)) {
-                weakened.push((&**index, key.as_str(), part));
-            }
-        }
-    }
-    weakened
-}
-
-/// Returns a removal for each follower that is no longer configured `after` the update. If its part has changed since `before`, when the
-/// follower was asked, the command skips it and leaves it to the cluster manager.
-fn removals(before: &ClusterState, after: &ClusterState, uuids: &[IndexUuid]) -> Vec<SetFollowerPart> {
+/// Returns a removal for each follower that is no longer configured `after` the update. If its sync state has changed since `before`, when
+/// the follower was asked, the command skips it and leaves it to the cluster manager.
+fn removals(before: &ClusterState, after: &ClusterState, update: &UpdateIndexSettings) -> Vec<SetFollowerPart> {
     let mut removals = Vec::new();
-    for index in uuids.iter().filter_map(|uuid| after.index_by_uuid(uuid)) {
+    if !changes(update, SYNCHRONOUS_FOLLOWERS.key) {
+        return removals;
+    }
+    for index in update.uuids.iter().filter_map(|uuid| after.index_by_uuid(uuid)) {
         let wanted = after.synchronous_followers(index);
         for (key, part) in before.synchronous.parts_of(&index.uuid).filter(|(key, _)| !wanted.contains_key(*key)) {
-            removals.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch: Some(part.epoch), next: None });
+            let epoch = Some(part.epoch);
+            removals.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch, next: None, release: update.release });
         }
     }
     removals

@@ -1,6 +1,5 @@
 //! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
 
-use super::follower::{is_unproven, noted};
 use super::requests::{Goal, reports};
 use crate::peers;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,8 +11,8 @@ use tandem_following::CcrServices;
 use tandem_following::sections::{SynchronousState, SynchronousStatus};
 use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
-use tandem_state::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState};
-use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
+use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// The synchronous state of a follower cluster for one index, as the leader sees it.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -64,22 +63,15 @@ pub(crate) async fn parts(
     indices: &[Arc<IndexMetadata>],
 ) -> BTreeMap<IndexUuid, Vec<PartStatus>> {
     let state = services.cluster.state();
-    let goals: Vec<(IndexUuid, Goal)> = indices
-        .iter()
-        .filter(|index| state.synchronous.parts.contains_key(&index.uuid))
-        .map(|index| (index.uuid.clone(), Goal::Look))
-        .collect();
+    let goals: Vec<(IndexUuid, Goal)> =
+        indices.iter().filter(|index| state.synchronous.has_parts(&index.uuid)).map(|index| (index.uuid.clone(), Goal::Look)).collect();
     let reports = reports(services, context, &state, &goals).await;
     let mut found: BTreeMap<IndexUuid, Vec<PartStatus>> = BTreeMap::new();
     for index in indices {
         for (key, part) in state.synchronous.parts_of(&index.uuid) {
             let alone_after = state.alone_after(index, key);
             let mut status = PartStatus { key: key.clone(), part: part.clone(), alone_after, is_connected: true, ..PartStatus::default() };
-            // Such a part is about the copy that a restore has replaced.
-            let group = state.group_of_leader(index).filter(|group| group.peer.uuid == part.follower.cluster_uuid);
-            if part.state == PartState::Complete && group.is_some_and(|group| state.is_fenced(group, index)) {
-                status.part.state = PartState::Awaited;
-            }
+            status.part.state = state.follower_sync_state(index, part);
             for report in reports.get(&index.uuid).into_iter().flatten() {
                 let confirmed = report.links.iter().filter(|link| status.is_of(&link.follower)).map(|link| link.confirmed.0).max();
                 let is_connected = report.links.iter().any(|link| link.is_connected && status.is_of(&link.follower));
@@ -97,22 +89,7 @@ pub(crate) async fn parts(
 
 /// Returns the part of a follower index as of its last contact with the leader, if it has one.
 pub(crate) fn noted_state(state: &ClusterState, index: &str) -> Option<SynchronousState> {
-    noted(state, index).map(|(_, noted)| SynchronousState::new(known_state(state, index, noted), Some(noted.since_millis)))
-}
-
-/// Returns what a follower can claim on the strength of its note. Pure.
-fn known_state(state: &ClusterState, index: &str, noted: NotedPart) -> PartState {
-    let is_stale = noted.state == PartState::Complete && is_unproven(state, index, state.incarnations.current().id);
-    if noted.is_given_up || is_stale { PartState::Joining } else { noted.state }
-}
-
-/// Whether a follower runs, has caught up since its cluster started, and was last told that it has every acknowledged write. Pure.
-pub(crate) fn is_in_step(state: &ClusterState, index: &str) -> bool {
-    noted(state, index).is_some_and(|(entry, noted)| {
-        entry.is_running()
-            && entry.contact.own == state.incarnations.current().id
-            && known_state(state, index, noted) == PartState::Complete
-    })
+    state.cached_sync(index).map(|sync| SynchronousState::new(sync.state.shown(), Some(sync.since_millis)))
 }
 
 /// Returns `tandem.synchronous` of a follower index.
@@ -123,18 +100,6 @@ pub(crate) async fn status_of(services: &CcrServices, context: &Context, index: 
     let stats = primary_stats(services, context, &state, vec![index.uuid.clone()]).await;
     let confirmed = |shard| Some((shard, stats.get(&(index.uuid.clone(), shard))?.stats.confirmed()));
     Some(SynchronousStatus { noted, confirmed: (0..index.number_of_shards()).filter_map(confirmed).collect() })
-}
-
-/// Returns the indices of a followed group that may lack acknowledged writes, those without a follower among them. What a follower has
-/// noted counts only while it runs and needs no resync: otherwise it would not hear that the leader has gone on alone. Pure.
-pub(crate) fn incomplete_followers(state: &ClusterState, group: &Group) -> BTreeSet<String> {
-    let is_complete = |name: &str, entry: &ReplicationEntry| {
-        entry.is_running()
-            && !entry.is_resyncing()
-            && noted(state, name).is_some_and(|(_, noted)| known_state(state, name, noted) == PartState::Complete)
-    };
-    let members = state.followers_of(group).into_iter().filter(|(name, entry)| !is_complete(name, entry) && !entry.is_marked_deleted());
-    members.map(|(name, _)| name.clone()).chain(state.unfollowed_indices(group).into_keys()).collect()
 }
 
 /// Whether the follower of a led group is connected to a primary.
@@ -155,8 +120,8 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
     let led = if group.is_followed() { BTreeMap::new() } else { parts(services, context, &members).await };
     let peer = FollowerIndex { cluster_uuid: group.peer.uuid.clone(), cluster_name: group.peer.name.clone(), ..FollowerIndex::default() };
     let led_part = |index: &IndexMetadata| led.get(&index.uuid)?.iter().find(|status| peer.is_in(&status.key)).cloned();
-    let part = |index: &IndexMetadata| match noted(&state, &index.name) {
-        Some((_, noted)) => Some((noted.state, noted.since_millis)).filter(|_| !noted.is_given_up),
+    let part = |index: &IndexMetadata| match state.cached_sync(&index.name) {
+        Some(sync) => Some((sync.state.shown(), sync.since_millis)),
         None => led_part(index).map(|status| (status.part.state, status.part.since_millis)),
     };
     let each: Vec<(&str, Option<(PartState, i64)>)> = members.iter().map(|index| (index.name.as_str(), part(index))).collect();
@@ -165,7 +130,7 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
     }
     let is_in = |part: &Option<(PartState, i64)>, state| part.is_some_and(|(is, _)| is == state);
     let mut incomplete: BTreeSet<String> = match group.is_followed() {
-        true => incomplete_followers(&state, group),
+        true => state.members_out_of_sync(group),
         false => each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| (*name).to_owned()).collect(),
     };
     let is_connected = members.iter().filter_map(|index| led_part(index)).all(|status| status.is_connected);
@@ -174,7 +139,7 @@ pub(crate) async fn group_status(services: &CcrServices, context: &Context, grou
         incomplete.extend(members.iter().map(|index| index.name.clone()));
     }
     let metadata = group.awaited_metadata();
-    incomplete.extend(metadata.iter().flat_map(|part| part.unfollowed.iter().cloned()));
+    incomplete.extend(metadata.iter().flat_map(|part| part.refused_indices().iter().cloned()));
     let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
         true => PartState::Alone,
         false if incomplete.is_empty() && metadata.is_none_or(|part| part.is_complete()) => PartState::Complete,

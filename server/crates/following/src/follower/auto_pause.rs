@@ -58,7 +58,7 @@ fn pause(index: &str, entry: &ReplicationEntry, cause: Cause<'_>) -> Command {
 
 /// Whether a follower has paused itself because its leader index was not found.
 pub(super) fn has_lost_leader(entry: &ReplicationEntry) -> bool {
-    entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) == PauseCause::LeaderMissing
+    entry.pause_cause() == Some(PauseCause::LeaderMissing)
 }
 
 async fn drop_aliases(cluster: &ClusterService, entry: &ReplicationEntry) {

@@ -107,7 +107,7 @@ fn wanted<'a>(services: &CcrServices, state: &'a ClusterState) -> BTreeMap<TaskK
             want(None);
         }
         // Check the index state: a closed index also has active copies during a recovery.
-        let has_leader = entry.taken.as_ref().is_none_or(|taken| !taken.is_deleted);
+        let has_leader = !entry.is_marked_deleted();
         for shard in (0..index.number_of_shards()).filter(|_| has_leader && state.is_replicable(index)) {
             if services.indices.active(&(index.uuid.clone(), shard)).is_some_and(|(_, role, _)| role == Role::Follower) {
                 want(Some(shard));

@@ -125,9 +125,7 @@ impl ShardTask {
 
     /// Whether writes on the leader wait for this index, as far as this cluster knows.
     fn is_awaited(&self) -> bool {
-        let state = self.services.cluster.state();
-        let noted = self.entry().and_then(|entry| state.synchronous.noted.get(&entry.follower_uuid).copied());
-        noted.is_some_and(|noted| noted.state.holds_writes())
+        self.entry().is_some() && self.services.cluster.state().cached_sync(&self.index).is_some_and(|sync| sync.is_awaited)
     }
 
     /// Fails if this index has no room, and the leader's writes are yet to wait for it.

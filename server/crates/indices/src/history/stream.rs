@@ -294,5 +294,5 @@ pub fn part_to_wire(part: &FollowerPart) -> wire::SynchronousPart {
 /// Parses the synchronous state from its wire message. An unknown state from a later release is treated as one in which writes wait.
 pub fn part_from_wire(part: wire::SynchronousPart) -> NotedPart {
     let state = STATES.get(part.state as usize).copied().unwrap_or(PartState::Awaited);
-    NotedPart { state, since_millis: part.since_millis, is_given_up: false }
+    NotedPart::new(state, part.since_millis)
 }

@@ -4,7 +4,7 @@ use crate::framework::typed::{Named, Nullable, response};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tandem_common::NodeId;
-use tandem_state::{ClusterState, PersistentTask, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, PersistentTask, ReplicationEntry};
 
 /// `replication_metadata`: the state and leader alias of each follower index.
 #[response]
@@ -21,8 +21,10 @@ struct ReplicationDetailsJson {
 
 impl ReplicationMetadataJson {
     pub(crate) fn of(state: &ClusterState) -> Self {
-        let details =
-            |entry: &ReplicationEntry| ReplicationDetailsJson { state: entry.state.as_str(), connection_name: entry.leader_alias.clone() };
+        let details = |entry: &ReplicationEntry| ReplicationDetailsJson {
+            state: entry.plugin_state().as_str(),
+            connection_name: entry.leader_alias.clone(),
+        };
         Self { replication_details: state.replications.iter().map(|(index, entry)| (index.clone(), details(entry))).collect() }
     }
 }
@@ -37,7 +39,7 @@ pub(crate) struct PersistentTasksJson {
 
 impl PersistentTasksJson {
     pub(crate) fn of(state: &ClusterState, manager: Option<&NodeId>) -> Self {
-        let running = state.replications.iter().filter(|(_, entry)| entry.state == ReplicationState::Running);
+        let running = state.replications.iter().filter(|(_, entry)| entry.is_running());
         let mut tasks: Vec<PersistentTaskJson> = running.flat_map(|(index, entry)| of_index(state, index, entry)).collect();
         tasks.extend(state.follow_rules.iter().filter(|(_, rule)| !rule.paused).map(|(key, rule)| {
             let params = TaskParamsJson::Rule { leader_cluster: rule.leader_alias.clone(), pattern_name: rule.name.clone() };

@@ -402,11 +402,11 @@ fn the_number_of_copies_in_the_cluster_is_limited() {
     create(&mut state, "i", 1, 1);
     let mut settings = Settings::new();
     settings.set("index.number_of_replicas", "3");
-    let changes = UpdateIndexSettings { uuids: vec![IndexUuid("i".into())], changes: settings, preserve_existing: false };
+    let changes = UpdateIndexSettings { uuids: vec![IndexUuid("i".into())], changes: settings, preserve_existing: false, release: None };
     assert!(apply(&mut state, Command::UpdateIndexSettings(changes)).is_ok(), "as many as fit");
     let mut settings = Settings::new();
     settings.set("index.number_of_replicas", "4");
-    let changes = UpdateIndexSettings { uuids: vec![IndexUuid("i".into())], changes: settings, preserve_existing: false };
+    let changes = UpdateIndexSettings { uuids: vec![IndexUuid("i".into())], changes: settings, preserve_existing: false, release: None };
     assert_eq!(
         apply(&mut state, Command::UpdateIndexSettings(changes)).unwrap_err().to_string(),
         "Validation Failed: 1: this action would add [1] total shards, but this cluster currently has [4]/[4] maximum shards open;"
@@ -426,7 +426,7 @@ fn removing_replicas_does_not_cancel_a_primary_relocation() {
     reroute(&mut state, RerouteCommand::Move { index: "i".into(), shard: 0, from_node: from, to_node: free.into() }).unwrap();
     let mut settings = Settings::new();
     settings.set("index.number_of_replicas", "0");
-    let changes = UpdateIndexSettings { uuids: vec![IndexUuid("i".into())], changes: settings, preserve_existing: false };
+    let changes = UpdateIndexSettings { uuids: vec![IndexUuid("i".into())], changes: settings, preserve_existing: false, release: None };
     apply(&mut state, Command::UpdateIndexSettings(changes)).unwrap();
     check(&state);
     settle(&mut state);

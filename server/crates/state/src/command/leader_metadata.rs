@@ -36,7 +36,7 @@ pub(super) fn take_settings(state: &mut ClusterState, facts: Option<&mut Facts>,
     if entry.taken_over.settings != leader.settings_version {
         Arc::make_mut(entry).taken_over.settings = leader.settings_version;
     }
-    let mut update = UpdateIndexSettings { uuids: vec![index.uuid.clone()], changes, preserve_existing: false };
+    let mut update = UpdateIndexSettings { uuids: vec![index.uuid.clone()], changes, preserve_existing: false, release: None };
     if update.changes.is_empty() || facts.is_some_and(|facts| update.apply(state, facts).is_ok()) {
         return;
     }

@@ -16,6 +16,7 @@ pub mod delay;
 mod delete_index;
 mod disks;
 mod feature_level;
+mod fence_guard;
 pub mod groups;
 mod identity;
 mod index_state;
@@ -64,6 +65,7 @@ pub use chunk::Chunk;
 pub use create_index::CreateIndex;
 pub use delete_index::DeleteIndex;
 pub use disks::UpdateDisks;
+pub use fence_guard::FenceRelease;
 pub use identity::{take_identity, without_connections};
 pub use index_state::SetIndexState;
 pub use migration::{ChangeMigration, ChangePush};
@@ -290,7 +292,7 @@ impl Command {
         let definitions = standby::definitions_before(state, self);
         let removals = standby::alias_removals(state, self);
         let notes = standby::notes_of(state, self);
-        rehearsals::dispatch_beside_branches(self, state, facts)?;
+        fence_guard::guarded(self, state, |state| rehearsals::dispatch_beside_branches(self, state, facts))?;
         if let Some(before) = definitions {
             standby::keep_deleted(state, facts, &before, false);
         }

@@ -42,5 +42,5 @@ pub(super) fn apply_now(
     if changes.is_empty() {
         return Ok(());
     }
-    UpdateIndexSettings { uuids: vec![index.uuid.clone()], changes, preserve_existing: false }.apply(state, facts)
+    UpdateIndexSettings { uuids: vec![index.uuid.clone()], changes, preserve_existing: false, release: None }.apply(state, facts)
 }

@@ -227,7 +227,8 @@ impl SyncFollower {
         if self.changes.is_empty() {
             return Ok(());
         }
-        UpdateIndexSettings { uuids: vec![uuid], changes: self.changes.clone(), preserve_existing: false }.apply(state, facts)
+        UpdateIndexSettings { uuids: vec![uuid], changes: self.changes.clone(), preserve_existing: false, release: None }
+            .apply(state, facts)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
+use crate::command::FenceRelease;
 use crate::{ClusterState, IndexMetadata, IndexState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -34,6 +35,9 @@ pub struct UpdateIndexSettings {
     pub changes: Settings,
     /// Whether to keep values that are already set.
     pub preserve_existing: bool,
+    /// Why it may lift a write fence. Nodes below feature level 12 do not read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<FenceRelease>,
 }
 
 impl UpdateClusterSettings {

@@ -14,16 +14,16 @@ use tandem_common::HistoryId;
 #[serde(default)]
 pub struct MetadataPart {
     /// The last version that changed the group's metadata.
-    pub changed: u64,
+    pub(crate) changed: u64,
     /// The newest version that the follower has committed.
-    pub confirmed: u64,
+    pub(crate) confirmed: u64,
     /// The indices of that version that it could not take.
-    pub unfollowed: BTreeSet<String>,
+    pub(crate) unfollowed: BTreeSet<String>,
     /// Whether no change has been acknowledged without the follower since it last had all of them.
-    pub is_awaited: bool,
+    pub(crate) is_awaited: bool,
     /// Whether it keeps the sources of an index until it has copied that index. Releases below feature level 11 do not.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub keeps_sources: bool,
+    pub(crate) keeps_sources: bool,
 }
 
 /// On the follower: the metadata that a member has from its leader index.
@@ -36,7 +36,7 @@ pub struct TakenMetadata {
     /// Whether the leader has waited for this index from its first write on, so that a shard without a copy has no acknowledged write.
     pub opens_empty: bool,
     /// Whether the leader index is gone. Only a delayed member and the source of a replacement outlive it.
-    pub is_deleted: bool,
+    pub(crate) is_deleted: bool,
     /// The aliases of the leader index, while a replacement gives the member others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aliases_due: Option<BTreeMap<String, AliasMetadata>>,
@@ -58,6 +58,26 @@ impl MetadataPart {
     /// Whether the follower has every acknowledged change of every index.
     pub fn is_complete(&self) -> bool {
         self.is_awaited && self.unfollowed.is_empty()
+    }
+
+    /// Whether changes of metadata wait for the follower.
+    pub fn is_awaited(&self) -> bool {
+        self.is_awaited
+    }
+
+    /// Returns the version that the follower has to confirm.
+    pub fn last_change(&self) -> u64 {
+        self.changed
+    }
+
+    /// Whether the follower has committed the metadata of `version`.
+    pub fn has_confirmed(&self, version: u64) -> bool {
+        self.confirmed >= version
+    }
+
+    /// Returns the indices whose metadata the follower could not apply.
+    pub fn refused_indices(&self) -> &BTreeSet<String> {
+        &self.unfollowed
     }
 
     /// Whether the follower has the changes up to `version`, and follows the index `name`.

@@ -35,7 +35,7 @@ pub struct Group {
     /// The name, which is the same in the leader and the follower cluster.
     pub name: String,
     /// Whether this cluster follows or leads the group.
-    pub side: Side,
+    pub(crate) side: Side,
     /// Selects the member indices. `rule.paused` says whether the group is paused. On the leader, the patterns use local index names, and
     /// `leader_alias` is the connection to the other cluster, or empty if none is known.
     pub rule: Arc<FollowRule>,
@@ -52,16 +52,16 @@ pub struct Group {
     /// The moments that were taken on the leader. Only the follower stores them.
     pub moments: Moments,
     /// The deleted leader indices whose followers still exist. Those followers are no longer members.
-    pub deleted: BTreeSet<IndexUuid>,
+    pub(crate) deleted: BTreeSet<IndexUuid>,
     /// The leader indices whose followers were promoted without the rest of the group. The common checkpoint does not wait for them.
-    pub promoted: BTreeSet<IndexUuid>,
+    pub(crate) promoted: BTreeSet<IndexUuid>,
     /// How often the follower has taken the leader's metadata as a whole. It stays zero behind a REST leader, whose members the
     /// group's rule starts. A group that was stored at feature level 5 has zero until its leader first answers.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub metadata_serial: u64,
     /// On the follower: the leader's indices that it lacks, or whose metadata it could not take, by follower name, each with the reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub unfollowed: BTreeMap<String, String>,
+    pub(crate) unfollowed: BTreeMap<String, String>,
     /// On the follower: the leader's indices that are not complete here, and that replace others.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub replacements: Replacements,
@@ -70,7 +70,7 @@ pub struct Group {
     pub missing: BTreeMap<String, String>,
     /// On the leader: what the follower has confirmed of the metadata; `None` if it is not known to confirm any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub confirmed: Option<MetadataPart>,
+    pub(crate) confirmed: Option<MetadataPart>,
 }
 
 /// The role of a cluster in a group.
@@ -157,6 +157,17 @@ impl FailoverMode {
 }
 
 impl Group {
+    /// Returns a group to follow.
+    pub fn new(name: String, rule: FollowRule, options: GroupOptions) -> Self {
+        Self { name, rule: Arc::new(rule), options, ..Self::default() }
+    }
+
+    /// Returns this group in another role, to plan with. Only commands change the role of a stored one.
+    #[must_use]
+    pub fn on_side(&self, side: Side) -> Self {
+        Self { side, ..self.clone() }
+    }
+
     /// Returns the name of the rule of a group. No auto-follow rule can have it.
     pub fn rule_name(group: &str) -> String {
         format!("_group/{group}")
@@ -305,7 +316,7 @@ impl ClusterState {
     }
 
     /// Whether a member of a followed group was promoted alone, and does not follow again.
-    pub fn has_promoted_member(&self, group: &Group) -> bool {
+    pub(crate) fn has_promoted_member(&self, group: &Group) -> bool {
         group.promoted.iter().any(|leader| self.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != *leader))
     }
 

@@ -1,7 +1,7 @@
 //! Decides where the writes for an index go: to its own primaries, to another cluster, or nowhere.
 
 use tandem_common::{Error, IndexUuid, Result};
-use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, ReplicationState, ShardDelta, resolve};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardDelta, resolve};
 
 /// The maximum number of clusters that a write passes through, including the first and the leader.
 const PATH_MAX: usize = 4;
@@ -66,7 +66,7 @@ impl Target {
             uuid: entry.leader_uuid.clone(),
             promotions: group.promotions,
             is_delayed: group.is_delayed(),
-            is_running: entry.state == ReplicationState::Running,
+            is_running: entry.is_running(),
             is_copying: !is_started || entry.deltas.get(&shard).and_then(ShardDelta::wanted).is_some(),
         })
     }

@@ -51,7 +51,7 @@ pub(super) fn may_replace(state: &ClusterState, group: &Group, leader: &IndexUui
     // Below this level no cluster can be chosen.
     let needs_no_choice = state.feature_level < feature_level::INCARNATIONS;
     // Nothing else is left of a member that was promoted alone and deleted.
-    let was_promoted = group.promoted.contains(leader);
+    let was_promoted = group.has_promoted(leader);
     needs_no_choice || was_promoted || is_own(state, follower) || is_chosen(state, group)
 }
 

@@ -11,7 +11,7 @@ use tandem_state::delay::held_name;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::PauseCause;
 use tandem_state::retired::RetiredReason;
-use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// How long after a failed bootstrap the next one begins.
 const RETRY_MILLIS: i64 = 5_000;
@@ -67,7 +67,7 @@ pub(super) fn compare<'a>(
     let has_waited = |entry: &ReplicationEntry| entry.still_since_millis.is_some_and(|since| now_millis - since >= delay_millis);
     let mut followed = BTreeSet::new();
     for (name, entry) in state.replications.iter().filter(|(name, entry)| group.would_start(name, entry)) {
-        let index = state.index_by_uuid(&entry.follower_uuid).filter(|_| entry.state != ReplicationState::Failed);
+        let index = state.index_by_uuid(&entry.follower_uuid).filter(|_| !entry.has_failed());
         let is_same_cluster = entry.leader_cluster.is_empty() || entry.leader_cluster == group.peer.uuid;
         let mut remove = |reason| found.removed.push((entry.follower_uuid.clone(), reason));
         match (listed.get(&entry.leader_uuid), index) {
@@ -112,7 +112,7 @@ fn was_restored(entry: &ReplicationEntry, listed: &LeaderIndex) -> bool {
 impl<'a> Differences<'a> {
     fn member(&mut self, listed: &'a LeaderIndex, index: &'a IndexMetadata, entry: &'a ReplicationEntry) {
         let Some(leader) = &listed.metadata else { return };
-        if entry.state == ReplicationState::Paused && PauseCause::of(&entry.reason) != PauseCause::Lacking {
+        if entry.is_paused() && PauseCause::of(&entry.reason) != PauseCause::Lacking {
             self.unfollowed.insert(index.wanted_name().to_owned(), format!("its follower is paused: {}", entry.reason));
         } else {
             self.wanted.push(Wanted { listed, leader, name: index.wanted_name().to_owned(), here: Here::Member(index, entry) });
@@ -125,7 +125,7 @@ impl<'a> Differences<'a> {
         let present = state.indices.get(&name).filter(|index| !is_removed(index) && !index.is_branch());
         let entry = present.and_then(|index| state.replications.get(&name).filter(|entry| entry.follows(index)));
         // Once the promoted index is deleted, the group follows its leader index again. A new definition lacks the stored group's marks.
-        let is_promoted = present.is_some() && state.followed_group(&group.name).is_ok_and(|stored| stored.promoted.contains(&listed.uuid));
+        let is_promoted = present.is_some() && state.followed_group(&group.name).is_ok_and(|stored| stored.has_promoted(&listed.uuid));
         if is_promoted || listed.leader_cluster == state.cluster_uuid || state.lifecycle.was_deleted(&listed.uuid) {
             self.spared.extend(present.map(|index| index.uuid.clone()));
             return;

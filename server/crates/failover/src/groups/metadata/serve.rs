@@ -119,13 +119,13 @@ fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadat
     }
     prefixes.iter().for_each(|prefix| prefix.hash(&mut hasher));
     let own = state.groups.get(&group.name).filter(|own| own.peer.uuid == group.peer.uuid);
-    own.and_then(|own| own.awaited_metadata()).map(|part| part.changed).hash(&mut hasher);
+    own.and_then(|own| own.awaited_metadata()).map(|part| part.last_change()).hash(&mut hasher);
     hasher.finish().max(1)
 }
 
 /// Returns the UUID of the follower index that has every acknowledged write of `index`, and that further ones wait for.
 fn awaited<'a>(state: &'a ClusterState, group: &Group, index: &IndexMetadata) -> Option<&'a str> {
-    let part = state.synchronous.parts.get(&index.uuid)?.get(&group.peer.uuid)?;
+    let part = state.synchronous.part(&index.uuid, &group.peer.uuid)?;
     (part.state == PartState::Complete).then_some(part.follower.index_uuid.as_str())
 }
 

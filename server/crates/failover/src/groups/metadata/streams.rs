@@ -42,7 +42,7 @@ pub(super) fn strays(
     let backing = streams.iter().filter_map(|name| state.data_streams.get(*name)).flat_map(|stream| state.backing_indices(stream));
     let namesakes = new.iter().filter_map(|name| state.indices.get(*name));
     let on_leader: BTreeSet<String> = there.indices.iter().filter_map(|index| group.rule.follower_of(&index.name)).collect();
-    let local = Group { rule: Arc::new(group.local_rule()), ..Group::default() };
+    let local = Group::new(group.name.clone(), group.local_rule(), group.options.clone());
     let is_stray = |index: &&Arc<IndexMetadata>| {
         let is_settled = on_leader.contains(&index.name) || found.spared.contains(&index.uuid) || is_removed(&index.uuid);
         state.is_leader_index(index) && local.covers(index) && !is_settled

@@ -65,15 +65,10 @@ async fn pause(services: &CcrServices, name: &str, error: &Error) {
     _ = submit(services, &Context::with_timeout(Subject::Node, ACTION, ROUND_LIMIT), command).await;
 }
 
-/// Whether the plan for a group depends on something that the leader does not report as a change.
-fn is_unsettled(group: &Group) -> bool {
-    !(group.unfollowed.is_empty() && group.replacements.is_empty() && group.promoted.is_empty())
-}
-
 /// Confirms the previous response, waits for the next, and takes it.
 #[tandem_common::boxed]
 async fn round(services: &CcrServices, state: &ClusterState, group: &Group, cursor: &mut Cursor) -> Result<()> {
-    let wait = if is_unsettled(group) { RETRY_WAIT } else { POLL_WAIT };
+    let wait = if group.is_unsettled() { RETRY_WAIT } else { POLL_WAIT };
     let there = tokio::select! {
         biased;
         there = watch(services, state, group, cursor, wait) => there?,
@@ -94,7 +89,7 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
                 );
             }
         }
-        None if is_unsettled(group) || cursor.is_deferred || cursor.awaits_other_copy.is_some() => cursor.seen = 0,
+        None if group.is_unsettled() || cursor.is_deferred || cursor.awaits_other_copy.is_some() => cursor.seen = 0,
         None => {}
     }
     Ok(())
@@ -110,7 +105,7 @@ async fn members_change(cluster: &ClusterService, state: &ClusterState, group: &
         let now = states.borrow_and_update().clone();
         let before = before.get_or_insert_with(|| known(state, group));
         let has_copied = now.unfinished_replacements(group).len() < state.unfinished_replacements(group).len();
-        if has_copied || now.groups.get(&group.name).is_none_or(|same| same.deleted != group.deleted || known(&now, same) != *before) {
+        if has_copied || now.groups.get(&group.name).is_none_or(|same| !same.has_same_deletions(group) || known(&now, same) != *before) {
             return;
         }
     }
@@ -141,7 +136,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         resolve::refuse_read_only(&state)?;
         prepare(services, &state, group, &plan).await?;
         let after = submit(services, &context, GroupCommand::TakeMetadata(plan.command)).await?;
-        unfollowed.clone_from(&after.group(name)?.unfollowed);
+        unfollowed.clone_from(after.group(name)?.follow_errors());
     }
     if plan.is_partial {
         return Ok(Cursor::default());
@@ -151,7 +146,7 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     report_promoted(services, group, there).await;
     let now = services.cluster.state();
     let is_promoted = |index: &LeaderIndex| {
-        group.promoted.contains(&index.uuid) && now.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != index.uuid)
+        group.has_promoted(&index.uuid) && now.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != index.uuid)
     };
     // A restore ends the wait for a promoted member, so only this keeps its leader index from taking writes.
     let is_fenced = |index: &LeaderIndex| is_promoted(index) && index.metadata.as_ref().is_some_and(|one| one.is_restored());
@@ -175,8 +170,7 @@ async fn report_promoted(services: &CcrServices, group: &Group, there: &LeaderSt
     let state = services.cluster.state();
     let mut formers =
         state.promotions.splits_with(&group.peer).filter(|(_, split)| split.is_promoted_here).filter_map(|(_, split)| split.indices());
-    let is_of_group =
-        |former: &NamedIndex| group.promoted.contains(&former.uuid) || there.indices.iter().any(|index| index.uuid == former.uuid);
+    let is_of_group = |former: &NamedIndex| group.has_promoted(&former.uuid) || there.indices.iter().any(|index| index.uuid == former.uuid);
     if group.options.synchronous
         && formers.any(|(_, former)| is_of_group(former))
         && let Err(error) = two_leaders::compare(services, &group.rule.leader_alias).await
@@ -238,7 +232,8 @@ fn log(state: &ClusterState, command: &TakeMetadata) {
     for change in command.definitions.iter().filter(|change| change.kind != Kind::Member.name()) {
         log::info!(group, ?change, "taking a definition of the leader");
     }
-    let is_new = |index: &String, reason: &String| state.groups.get(group).is_some_and(|group| group.unfollowed.get(index) != Some(reason));
+    let is_new =
+        |index: &String, reason: &String| state.groups.get(group).is_some_and(|group| group.follow_errors().get(index) != Some(reason));
     for (index, reason) in command.unfollowed.iter().filter(|(index, reason)| is_new(index, reason)) {
         log::warn!(group, index, reason, "an index of the leader is not followed");
     }

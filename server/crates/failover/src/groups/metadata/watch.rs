@@ -14,7 +14,7 @@ use tandem_proto::region as wire;
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 use tandem_state::lineage::StatePosition;
-use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry, ReplicationState};
+use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
 /// The timeout of a call beyond its wait. The leader may need a quorum read and two commits.
 const CALL_LIMIT: Duration = Duration::from_secs(10);
@@ -72,11 +72,11 @@ impl LeaderIndex {
 /// Returns the digest of the metadata that each follower has, by leader index; zero if it needs the metadata whatever that is. Pure.
 pub(super) fn known(state: &ClusterState, group: &Group) -> BTreeMap<String, u64> {
     let digest = |entry: &ReplicationEntry| {
-        let exists = entry.state != ReplicationState::Failed && state.routing.contains_key(&entry.follower_uuid);
+        let exists = !entry.has_failed() && state.routing.contains_key(&entry.follower_uuid);
         // Settings version 0 asks for changed overrides to be applied. A delay does that by itself.
         let has_overrides = entry.taken_over.settings > 0 || group.may_hold_back();
         let is_kept = exists && !has_seen_restore(entry);
-        entry.taken.as_ref().filter(|taken| is_kept && has_overrides && !taken.is_deleted).map_or(0, |taken| taken.digest)
+        if is_kept && has_overrides && !entry.is_marked_deleted() { entry.taken.as_ref().map_or(0, |taken| taken.digest) } else { 0 }
     };
     let followers = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));
     followers.map(|(_, entry)| (entry.leader_uuid.to_string(), digest(entry))).collect()

@@ -133,7 +133,7 @@ pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
             && is_same(&one.settings, &other.settings)
             && routing.is_none_or(|(before, after)| is_same(before, after))
     };
-    let is_same_group = |one: &Group, other: &Group| one.epoch == other.epoch && one.side == other.side;
+    let is_same_group = |one: &Group, other: &Group| one.epoch == other.epoch && one.is_followed() == other.is_followed();
     tried.version == now.version
         || (tried.nodes == now.nodes
             && tried.disks == now.disks

@@ -237,7 +237,7 @@ impl<'a> Feed<'a> {
         let follower = wire::FollowerRef { index, index_uuid, ..wire::FollowerRef::default() };
         let mut begin = self.position();
         // Request an immediate response, so that a stale record of the synchronous state is corrected at once.
-        if self.part.borrow().is_none() && self.task.services.cluster.state().synchronous.noted.contains_key(&self.entry.follower_uuid) {
+        if self.part.borrow().is_none() && self.task.services.cluster.state().last_sync_report(&self.task.index).is_some() {
             begin.wait_millis = 0;
         }
         let incarnation = self.task.services.cluster.state().incarnations.current().id;

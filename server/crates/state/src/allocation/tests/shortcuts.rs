@@ -52,7 +52,7 @@ fn step(state: &mut ClusterState, dice: &mut Dice) {
         2..=4 => {
             let ((key, values), mut changes) = (dice.pick(&OF_INDEX), Settings::new());
             changes.set(key, dice.pick(&values));
-            Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false })
+            Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None })
         }
         5 => return leave(state, node),
         6 | 7 => return join(state, node),
@@ -121,7 +121,8 @@ fn an_index_is_rebalanced_by_the_allocation_whose_forced_move_makes_it_uneven() 
     }
     let (uuids, mut changes) = (vec![IndexUuid("x".into())], Settings::new());
     changes.set("index.routing.allocation.exclude._name", "a");
-    apply_at(&mut state, &Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false }), 0).unwrap();
+    apply_at(&mut state, &Command::UpdateIndexSettings(UpdateIndexSettings { uuids, changes, preserve_existing: false, release: None }), 0)
+        .unwrap();
     assert_eq!(RoutingNodes::of(&state).relocating, 0);
     assert!(start_one(&mut state));
     assert_eq!(RoutingNodes::of(&state).relocating, 2, "one copy goes from `a` to `b`, and another from there to `d`");

@@ -2,6 +2,7 @@
 
 use super::super::{Facts, FollowAgain, overrides, synchronous};
 use super::{TakeMetadata, TakeStep, member_names, raise_epochs, set_positions, stale, write_aliases};
+use crate::command::FenceRelease;
 use crate::groups::{Group, MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,9 @@ pub struct PutGroup {
 pub struct DeleteGroup {
     /// The group.
     pub group: String,
+    /// Why it may lift a write fence. Nodes below feature level 12 do not read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<FenceRelease>,
 }
 
 /// Stores on the leader a group that its follower has announced.
@@ -225,7 +229,9 @@ fn remove(state: &mut ClusterState, name: &str) {
     let Some(group) = state.groups.get(name).cloned() else { return };
     let members: Vec<IndexUuid> = state.members_of(&group).into_iter().map(|index| index.uuid.clone()).collect();
     state.groups.remove(name);
-    if !group.is_followed() {
+    // A wait that has outlived the option `synchronous` is that of a follower which has not answered, and may have been promoted.
+    let keeps_waits = !group.options.synchronous && state.feature_level >= feature_level::FENCE_GUARD;
+    if !group.is_followed() && !keeps_waits {
         synchronous::release(state, &members, &group.peer.uuid);
     }
 }

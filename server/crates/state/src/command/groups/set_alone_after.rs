@@ -1,6 +1,7 @@
 //! Sets the option `alone_after` of a group, on either side.
 
 use crate::ClusterState;
+use crate::command::FenceRelease;
 use crate::groups::AloneAfter;
 use serde::{Deserialize, Serialize};
 use tandem_common::Result;
@@ -12,6 +13,9 @@ pub struct SetAloneAfter {
     pub group: String,
     /// The value.
     pub alone_after: AloneAfter,
+    /// Why it may lift a write fence. Nodes below feature level 12 do not read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<FenceRelease>,
 }
 
 impl SetAloneAfter {

@@ -189,7 +189,7 @@ fn no_command_ends_a_delay_as_a_side_effect() {
     delayed.options.apply_delay = Duration::from_secs(60);
     put(&mut state, delayed).unwrap();
     assert!(put(&mut state, group("shop", "shop-a*")).is_err());
-    assert!(apply(&mut state, GroupCommand::Delete(DeleteGroup { group: "shop".into() })).is_err());
+    assert!(apply(&mut state, GroupCommand::Delete(DeleteGroup { group: "shop".into(), release: None })).is_err());
 }
 
 #[test]

@@ -5,10 +5,12 @@
 mod tests;
 
 use super::Facts;
+use crate::command::FenceRelease;
 use crate::synchronous::{FollowerIndex, FollowerPart, NotedPart, PartState, Synchronous, SynchronousRule};
 use crate::{ClusterState, IndexMetadata, IndexOrigin};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::planted;
 use tandem_common::{Error, IndexUuid, Result};
 
 /// The maximum number of synchronous rules that a cluster accepts from its followers.
@@ -42,6 +44,9 @@ pub struct SetFollowerPart {
     pub epoch: Option<u64>,
     /// The new state and follower; `None` removes the part.
     pub next: Option<(PartState, FollowerIndex)>,
+    /// Why it may lift a write fence. Nodes below feature level 12 do not read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<FenceRelease>,
 }
 
 /// Records on the follower whether the leader's writes wait for a follower index.
@@ -93,7 +98,10 @@ impl SetFollowerPart {
         let is_complete = |state: Option<PartState>| state == Some(PartState::Complete);
         match (is_complete(before.as_ref().map(|part| part.state)), is_complete(self.next.as_ref().map(|(next, _)| *next))) {
             // The follower may lose the source of any of them, unless it only gives up the copy that a restore has replaced.
-            (true, false) if !synchronous.unwritten.contains(&self.index) => synchronous.unwritten.clear(),
+            (true, false) if !synchronous.unwritten.contains(&self.index) => {
+                planted!(FencesClearedTogether, synchronous.fenced.clear());
+                synchronous.unwritten.clear();
+            }
             (false, true) if !is_third_cluster => synchronous.unmark(&self.index),
             _ => {}
         }
@@ -183,7 +191,8 @@ pub(in crate::command) fn index_filled(state: &mut ClusterState, before: &Cluste
     {
         return;
     }
-    let is_strict = state.alone_after(&index, &group.peer.uuid).is_none();
+    let mut is_strict = state.alone_after(&index, &group.peer.uuid).is_none();
+    planted!(RestoreEndsWait, is_strict = false);
     let synchronous = Arc::make_mut(&mut state.synchronous);
     synchronous.fenced.insert(index.uuid.clone());
     if !(is_complete && has_source) {

@@ -14,7 +14,7 @@ fn part(state: &ClusterState, index: &str) -> Option<FollowerPart> {
 
 fn set(state: &mut ClusterState, index: &str, epoch: Option<u64>, next: Option<PartState>) -> Option<PartState> {
     let next = next.map(|next| (next, FollowerIndex { cluster_uuid: "w".into(), ..FollowerIndex::default() }));
-    let change = SetFollowerPart { index: state.indices[index].uuid.clone(), cluster: "w".into(), epoch, next };
+    let change = SetFollowerPart { index: state.indices[index].uuid.clone(), cluster: "w".into(), epoch, next, release: None };
     run(state, SynchronousCommand::SetFollowerParts(vec![change]));
     part(state, index).map(|part| part.state)
 }
