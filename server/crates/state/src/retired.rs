@@ -27,7 +27,7 @@ pub struct Retired {
     /// Whether it counts as deleted, and is purged after a while.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub expires: bool,
-    /// The aliases that a deleted index had.
+    /// The aliases that it had. Below feature level 12, only those of a deleted index are kept.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub aliases: BTreeMap<String, AliasMetadata>,
     /// The leader indices that were being copied when an index outside a group was deleted. Any of them may replace it.

@@ -6,7 +6,7 @@ use crate::{ClusterState, IndexMetadata, IndexState, index_names};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{INDEX_HIDDEN, PROVIDED_NAME};
-use tandem_common::{Error, IndexUuid, PrimaryTerm, Result};
+use tandem_common::{Error, IndexUuid, PrimaryTerm, Result, feature_level};
 
 /// Makes a retired or deleted index a regular, open index.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -15,7 +15,7 @@ pub struct RestoreRetired {
     pub uuid: IndexUuid,
     /// The name that it gets. The submitter has validated it.
     pub name: String,
-    /// Whether a deleted index gets its aliases back.
+    /// Whether it gets its aliases back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_aliases: bool,
 }
@@ -29,8 +29,9 @@ impl RestoreRetired {
             if state.indices.contains_key(&name) || state.data_streams.contains_key(&name) {
                 continue;
             }
+            let was_write_index = alias.is_write_index == Some(true) && state.feature_level >= feature_level::RETIRED_ALIASES;
             // Another index may have become the write index meanwhile, by its flag or by being the only one.
-            if std::mem::take(&mut alias.writes_when_promoted) {
+            if std::mem::take(&mut alias.writes_when_promoted) || was_write_index {
                 let writes = |index: &&Arc<IndexMetadata>| {
                     index.aliases[&name].is_write_index != Some(false) || index.aliases[&name].writes_when_promoted
                 };
@@ -122,8 +123,9 @@ pub(super) fn retire(
     lifecycle.managed.remove(uuid);
     lifecycle.removed.insert(uuid.clone());
     let leader = entry.map(|entry| (entry.leader_alias.clone(), entry.leader_index.clone()));
+    let aliases = if state.feature_level >= feature_level::RETIRED_ALIASES { index.aliases.clone() } else { Default::default() };
     let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
-    let retired = Retired { index, group, reason, at_millis, leader, expires: false, aliases: Default::default(), awaits: Vec::new() };
+    let retired = Retired { index, group, reason, at_millis, leader, expires: false, aliases, awaits: Vec::new() };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())
 }
