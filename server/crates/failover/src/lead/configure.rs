@@ -6,9 +6,10 @@ use super::{background, commit, submit};
 use crate::peers;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
 use tandem_common::units::format_time;
-use tandem_common::{Context, Error, Result, ids, log, pattern};
+use tandem_common::{Context, Error, Result, feature_level, ids, log, pattern};
 use tandem_following::promote::PROMOTE;
 use tandem_following::{CcrServices, roles};
 use tandem_state::ClusterState;
@@ -139,7 +140,8 @@ pub(super) async fn as_holder(
     let group = state.group(name)?;
     // The follower may not know the newest terms, so disabling failover changes only the mode.
     let present = state.leads.record(name).filter(|_| terms.mode == Mode::Off);
-    let terms = present.map_or(terms, |record| Terms { mode: Mode::Off, ..record.terms.clone() });
+    let mut terms = present.map_or(terms, |record| Terms { mode: Mode::Off, ..record.terms.clone() });
+    terms.maintenance_until_millis = if terms.mode == Mode::Automatic { state.maintenance_until(name, clock::wall_millis()) } else { None };
     let id = match state.seat(name) {
         Some(seat) if seat.is_holder() => {
             Record { terms: terms.clone(), old_witness: None, ..seat.record().clone() }.check()?;
@@ -158,6 +160,18 @@ pub(super) async fn as_holder(
         _ => return Err(Error::illegal_argument(format!("cluster [{}] does not lead replication group [{name}]", state.cluster_name))),
     };
     log::info!(group = name, mode = terms.mode.as_str(), witness = terms.witness.name, "changing the failover of a replication group");
+    store_terms(services, context, name, id, terms, witness_alias).await.map(Some)
+}
+
+/// Asks this cluster's contender to put `terms` into the record `id`, and waits until a quorum has stored them.
+pub(super) async fn store_terms(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    id: String,
+    terms: Terms,
+    witness_alias: Option<String>,
+) -> Result<Arc<Record>> {
     submit(&services.cluster, context, LeadCommand { id: id.clone(), change: Change::Want(terms.clone()), witness_alias }).await?;
     let stored = |state: &ClusterState| {
         let record = &state.leads.votes.get(&id)?.record;
@@ -169,7 +183,7 @@ pub(super) async fn as_holder(
     };
     let waiting = background(CHANGE_LIMIT.min(context.remaining()));
     let late = || format!("a quorum of voters has not stored the failover of replication group [{name}] in time; it still may");
-    services.cluster.wait_for(&waiting, stored).await.map(Some).ok_or_else(|| Error::Timeout { reason: late() })
+    services.cluster.wait_for(&waiting, stored).await.ok_or_else(|| Error::Timeout { reason: late() })
 }
 
 /// Checks that this cluster agrees to share the lead with `other`, and reaches it and the witness. Returns the alias of the witness.
@@ -206,7 +220,12 @@ async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterStat
     check_consent(state, &group.peer)?;
     let remote = services.remotes.get(state, alias)?;
     let unreachable = |error: Error| Error::illegal_argument(format!("the witness [{alias}] cannot be reached: {error}"));
-    let witness = peers::identify(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
+    let (witness, witness_level) = peers::identify_with_level(services, &remote, CHECK_LIMIT).await.map_err(unreachable)?;
+    if witness_level < feature_level::PAIR_OPERATIONS && state.maintenance_until(&group.name, clock::wall_millis()).is_some() {
+        return Err(Error::illegal_argument(format!(
+            "the witness [{alias}] cannot store a maintenance window; upgrade it, or end the window"
+        )));
+    }
     if witness.uuid == state.cluster_uuid || witness.uuid == group.peer.uuid || group.peer.uuid == state.cluster_uuid {
         return Err(Error::illegal_argument("the leader, the follower and the witness of a group must be three different clusters"));
     }
@@ -219,6 +238,8 @@ async fn terms_of(services: &CcrServices, context: &Context, state: &ClusterStat
         max_loss: wish.max_loss,
         rejoin: wish.rejoin,
         roles: group.rule.roles.clone().or_else(|| record?.terms.roles.clone()),
+        // The holder fills it in.
+        maintenance_until_millis: None,
     };
     record.map_or(Ok(()), |record| check_lease(record, &terms))?;
     if !group.options.synchronous && terms.max_loss <= terms.binding() {

@@ -116,6 +116,7 @@ impl<'a> Task<'a> {
         let (services, group, record, now) = (self.services, self.group, seat.record(), clock::lease_now());
         self.situation.is_free = services.memory::<Voters>().is_free_for(self.term, seat.me, record);
         self.situation.hears_other = services.memory::<Voters>().hears_other(self.term, seat);
+        self.situation.is_in_maintenance = record.terms.maintenance_until(clock::wall_millis()).is_some();
         self.situation.lag = self.lag.map(|(asked, lag)| lag + now.saturating_duration_since(asked));
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));

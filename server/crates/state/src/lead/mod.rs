@@ -99,6 +99,11 @@ impl ClusterState {
         self.leads.seat(&self.cluster_uuid, group)
     }
 
+    /// Returns until when the automatic failover of a group is suspended, in epoch milliseconds; `None` outside a maintenance window.
+    pub fn maintenance_until(&self, group: &str, now_millis: i64) -> Option<i64> {
+        self.leads.record(group)?.terms.maintenance_until(now_millis)
+    }
+
     /// Whether writes to a group need the lead. A follower that only observes blocks nothing.
     pub fn enforces_lead(&self, seat: Seat<'_>) -> bool {
         let follows = || self.groups.get(&seat.record().group).is_some_and(|group| group.is_followed());

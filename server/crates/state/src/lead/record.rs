@@ -74,6 +74,9 @@ pub struct Terms {
     pub rejoin: bool,
     /// The roles that a former leader follows under.
     pub roles: Option<UseRoles>,
+    /// The end of the last maintenance window, in epoch milliseconds. It is set only while all voters have feature level 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance_until_millis: Option<i64>,
 }
 
 /// Whether the lead is enforced.
@@ -99,6 +102,11 @@ impl Mode {
 }
 
 impl Terms {
+    /// Returns the end of the maintenance window, if that is still ahead. Until then only an operator changes the leader.
+    pub fn maintenance_until(&self, now_millis: i64) -> Option<i64> {
+        self.maintenance_until_millis.filter(|until| now_millis < *until)
+    }
+
     /// The interval at which a contender calls each voter.
     pub fn heartbeat(&self) -> Duration {
         (self.lease / 6).min(Duration::from_secs(1))

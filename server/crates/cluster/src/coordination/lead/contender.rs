@@ -41,6 +41,8 @@ pub struct Situation {
     pub hears_other: bool,
     /// The version of the record under which the other contender was last seen to have caught up.
     pub compared: Option<Version>,
+    /// Whether the maintenance window of the stored record is active, by this cluster's wall clock.
+    pub is_in_maintenance: bool,
 }
 
 /// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
@@ -280,7 +282,7 @@ impl Contender {
             Some(propose(record, next))
         } else if lead.is_yielding {
             fence.or_else(|| Some(propose(record, self.signed(seat.me, Record { phase: Phase::Released, ..record.revised() }))))
-        } else if is_heir && record.is_automatic() && lasts(self.unfit_since, STALL_LIMIT, now) {
+        } else if is_heir && record.is_automatic() && !situation.is_in_maintenance && lasts(self.unfit_since, STALL_LIMIT, now) {
             Some(Step::Commit(Change::Yield(record.epoch)))
         } else if record.old_witness.is_some() {
             Some(propose(record, Record { old_witness: None, ..record.revised() }))
@@ -310,8 +312,10 @@ impl Contender {
             return;
         }
         let standing = Standing::of(seat, situation);
+        // A cluster that still has the leader indices may take the lead back, as after a switchover that was given up.
+        let is_suspended = situation.is_in_maintenance && situation.follows && matches!(standing, Standing::Heir | Standing::WithinMaxLoss);
         // A release can cross a change to `Observe`. The holder then has to take the lead back.
-        let stands = standing.may_stand() && (record.is_automatic() || seat.is_holder());
+        let stands = standing.may_stand() && !is_suspended && (record.is_automatic() || seat.is_holder());
         if stands && self.election.has_quorum(record, now) {
             match self.election.epoch() {
                 None if is_needed => self.election.begin(Some((self.highest_epoch + 1, now + record.terms.lease))),

@@ -42,7 +42,15 @@ impl Witness {
     /// East leads with a lease of 6 s, and the first incarnation of west is an heir.
     fn new() -> Self {
         let (peer, lease) = (|uuid: &str| Peer { uuid: uuid.into(), name: uuid.into() }, Duration::from_secs(6));
-        let terms = Terms { mode: Mode::Automatic, witness: peer("w"), lease, max_loss: Duration::ZERO, rejoin: true, roles: None };
+        let terms = Terms {
+            mode: Mode::Automatic,
+            witness: peer("w"),
+            lease,
+            max_loss: Duration::ZERO,
+            rejoin: true,
+            roles: None,
+            maintenance_until_millis: None,
+        };
         let mut record = Record { terms: terms.clone(), ..Record::first("id".into(), "shop".into(), peer("east"), peer("west"), terms) };
         record.heirs.insert("west".into());
         record.incarnations.insert("west".into(), Named { mark: Running::first("west").caller.presence.mark(), is_unproven: false });

@@ -14,7 +14,15 @@ fn peer(uuid: &str) -> Peer {
 /// East leads with a lease of 16 s, which binds a voter for 17 s.
 fn record() -> Record {
     let lease = Duration::from_secs(16);
-    let terms = Terms { mode: Mode::Automatic, witness: peer("w"), lease, max_loss: Duration::ZERO, rejoin: true, roles: None };
+    let terms = Terms {
+        mode: Mode::Automatic,
+        witness: peer("w"),
+        lease,
+        max_loss: Duration::ZERO,
+        rejoin: true,
+        roles: None,
+        maintenance_until_millis: None,
+    };
     Record { terms: terms.clone(), ..Record::first("id".into(), "shop".into(), peer("east"), peer("west"), terms) }
 }
 
@@ -151,4 +159,44 @@ fn a_full_witness_makes_room_only_by_dropping_a_failover_that_is_off() {
     assert!(!learn(VOTES_MAX, 0, Mode::Automatic));
     assert!(learn(5, 1, Mode::Off) && learn(VOTES_MAX, 0, Mode::Automatic));
     assert!(leads.votes.len() == VOTES_MAX && !leads.votes.contains_key("5"));
+}
+
+/// Returns the steps of a contender over a minute in which the standby is in sync and every voter grants every request.
+fn steps_with_willing_voters(me: &str, claim: &Change, situation: &Situation) -> Vec<Step> {
+    let record = Record { heirs: ["east".to_owned(), "west".to_owned()].into(), ..record() };
+    let mut leads = Leads::default();
+    leads.apply(me, "id", &Change::Join(Arc::new(record))).unwrap();
+    leads.apply(me, "id", claim).unwrap();
+    let granted = Reply { is_granted: true, ticket: 1, epoch: 1, newer: None, remarks: Remarks::default() };
+    let origin = clock::now();
+    let mut contender = Contender::default();
+    let mut steps = Vec::new();
+    for second in 0..60 {
+        let now = origin + Duration::from_secs(second);
+        for step in contender.poll(leads.seat(me, "shop").unwrap(), situation, now) {
+            if let Step::Send(request) = &step {
+                contender.hear(request, Some(&granted), now, now);
+            }
+            steps.push(step);
+        }
+    }
+    steps
+}
+
+#[test]
+fn during_maintenance_a_standby_stands_only_by_hand() {
+    for (is_in_maintenance, is_claimed, stands) in [(false, false, true), (true, false, false), (true, true, true)] {
+        let situation = Situation { follows: true, is_fit: true, is_free: true, is_in_maintenance, ..Situation::default() };
+        let steps = steps_with_willing_voters("west", &Change::Claim(is_claimed), &situation);
+        assert_eq!(steps.iter().any(|step| matches!(step, Step::Send(Request { ask: Ask::Vote(_), .. }))), stands, "{situation:?}");
+    }
+}
+
+#[test]
+fn during_maintenance_a_leader_without_primaries_does_not_yield() {
+    for is_in_maintenance in [false, true] {
+        let situation = Situation { is_complete: true, is_in_maintenance, ..Situation::default() };
+        let steps = steps_with_willing_voters("east", &Change::Claim(false), &situation);
+        assert_eq!(steps.contains(&Step::Commit(Change::Yield(1))), !is_in_maintenance);
+    }
 }

@@ -94,7 +94,15 @@ pub(super) struct World {
 }
 
 pub(super) fn terms(witness: usize, mode: Mode) -> Terms {
-    Terms { mode, witness: peer(witness), lease: Duration::from_millis(LEASE), max_loss: Duration::ZERO, rejoin: true, roles: None }
+    Terms {
+        mode,
+        witness: peer(witness),
+        lease: Duration::from_millis(LEASE),
+        max_loss: Duration::ZERO,
+        rejoin: true,
+        roles: None,
+        maintenance_until_millis: None,
+    }
 }
 
 fn peer(cluster: usize) -> Peer {
@@ -239,6 +247,7 @@ impl World {
             is_copy: cluster.contender.is_copy(seat),
             hears_other: cluster.voter.has_heard(seat.vote, seat.other()),
             compared: cluster.compared,
+            is_in_maintenance: false,
         };
         if let Ok(epoch) = seat.open_epoch() {
             let unasked = seat.needs_no_grants().then(|| Held { epoch, until: now + seat.record().terms.lease });
