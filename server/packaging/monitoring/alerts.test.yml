@@ -54,14 +54,10 @@ tests:
   - name: an archive that falls behind, loses its past, fails its check and then misses the next raises one alert each
     interval: 1m
     input_series:
-      - {series: 'tandem_archive_state{job="tandem-west",state="running"}', values: 1 0x20}
-      - {series: 'tandem_archive_state{job="tandem-west",state="failing"}', values: 0 1x20}
-      - {series: 'tandem_archive_restorable_age_seconds{job="tandem-west"}', values: 1+60x21}
-      - {series: 'tandem_archive_interval_seconds{job="tandem-west"}', values: 1x21}
-      - {series: 'tandem_archive_past_missing{job="tandem-west"}', values: 0 1x20}
-      - {series: 'tandem_archive_check_failed{job="tandem-west"}', values: 0 1x20}
-      - {series: 'tandem_archive_check_age_seconds{job="tandem-west"}', values: 3000+60x21}
-      - {series: 'tandem_archive_check_interval_seconds{job="tandem-west"}', values: 60x21}
+      - {series: 'tandem_archive_problem{job="tandem-west",kind="archive_behind",severity="critical"}', values: _ 1x20}
+      - {series: 'tandem_archive_problem{job="tandem-west",kind="archive_past_missing",severity="critical"}', values: _ 1x20}
+      - {series: 'tandem_archive_problem{job="tandem-west",kind="archive_check_failed",severity="critical"}', values: _ 1x20}
+      - {series: 'tandem_archive_problem{job="tandem-west",kind="archive_unchecked",severity="warning"}', values: _ 1x20}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 0m, exp_samples: []}
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -95,34 +95,34 @@ groups:
           summary: "{{ $labels.job }} cannot list {{ $labels.repository }}."
           action: "`POST /_snapshot/{{ $labels.repository }}/_verify` has the error."
       - alert: TandemArchiveBehind
-        expr: max by (job) (tandem_archive_restorable_age_seconds - 2 * tandem_archive_interval_seconds) > 60
+        expr: max by (job) (tandem_archive_problem{kind="archive_behind",severity="critical"}) == 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The archive of {{ $labels.job }} lacks the writes of the last {{ $value | humanizeDuration }} or more."
-          action: "`tandem archive status` gives the reason. Set the threshold to the loss that you can afford."
+          summary: "The archive of {{ $labels.job }} lacks the latest writes."
+          action: "`tandem archive status` gives the reason."
       - alert: TandemArchiveNotRunning
-        # It also covers an archive that knows no restorable time, and so has no age.
-        expr: max by (job) (tandem_archive_state{state=~"stopped|starting|incomplete|failing"}) == 1
+        # It also covers an archive that takes too long to store its first bases.
+        expr: max by (job) (tandem_archive_problem{kind=~"archive_stopped|archive_behind"}) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.job }} is stopped, is not written, or lacks an index."
           action: "`tandem archive status` gives the reason."
       - alert: TandemArchivePastMissing
-        expr: max by (job) (tandem_archive_past_missing) == 1
+        expr: max by (job) (tandem_archive_problem{kind="archive_past_missing"}) == 1
         labels: {severity: critical}
         annotations:
           summary: "The repository of the archive of {{ $labels.job }} lacks an earlier timeline."
           action: "`tandem doctor` names the timeline, and what to do."
       - alert: TandemArchiveCheckFailed
-        expr: max by (job) (tandem_archive_check_failed) == 1
+        expr: max by (job) (tandem_archive_problem{kind="archive_check_failed"}) == 1
         labels: {severity: critical}
         annotations:
           summary: "The last check of the archive of {{ $labels.job }} has failed."
           action: "`tandem doctor` names the shard or the object, and what to do."
       - alert: TandemArchiveUnchecked
-        expr: max by (job) (tandem_archive_check_age_seconds - 2 * tandem_archive_check_interval_seconds) > 3600
+        expr: max by (job) (tandem_archive_problem{kind="archive_unchecked"}) == 1
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.job }} has missed its checks."

@@ -6,8 +6,18 @@
 //! - *How it fails*: a response without a required field cannot be read, which is an error and never an empty value.
 //! - *How it is tested*: by the tests of the command line against real nodes.
 
+pub mod archive;
+pub mod error;
 pub mod problem;
 pub mod protection;
+pub mod replication;
+mod section;
+mod state_words;
+pub mod text;
+pub mod untyped;
 
 /// A field that is `null` where an `Option` would be left out.
 pub type Nullable<T> = Option<T>;
+
+/// An object whose keys are names, in the order of their insertion.
+pub type Named<T> = indexmap::IndexMap<String, T>;

@@ -33,6 +33,18 @@ pub enum Severity {
     Critical,
 }
 
+impl Severity {
+    /// Returns the word.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Note => "note",
+            Self::Warning => "warning",
+            Self::Unknown => "unknown",
+            Self::Critical => "critical",
+        }
+    }
+}
+
 /// What to do about a problem.
 #[response]
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

@@ -1,5 +1,10 @@
 //! How the archive of this cluster stands. The answer comes from the memory of the cluster manager, never from the repository.
 
+mod problems;
+
+pub use problems::problems;
+pub use tandem_api::archive::ArchiveState as Phase;
+
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,6 +12,7 @@ use tandem_action::ask::ask;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error};
 use tandem_following::CcrServices;
+use tandem_security::access::{self, AccessControl};
 use tandem_state::archive::{ArchiveConfig, Check};
 
 /// How long the cluster manager may take to answer.
@@ -25,25 +31,6 @@ pub struct Status {
     pub progress: Progress,
     /// The outcome of the last check.
     pub last_check: Option<Check>,
-}
-
-/// The state of the archive.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
-    /// It was never started.
-    Off,
-    /// It was stopped.
-    Stopped,
-    /// The leader of this cluster writes it. This one goes on when it is promoted.
-    Standby,
-    /// No mark has had every index yet.
-    Starting,
-    /// The newest mark has every index.
-    Running,
-    /// Marks are written, but the newest lacks an index.
-    Incomplete,
-    /// The last attempt to write a mark has failed, or the leader of this standby is not known to write any.
-    Failing,
 }
 
 /// What the writer knows. Times are epoch milliseconds.
@@ -79,18 +66,18 @@ pub struct Progress {
     pub now_millis: Option<i64>,
 }
 
-impl Phase {
-    /// Returns its name in the REST API.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Off => "off",
-            Self::Stopped => "stopped",
-            Self::Standby => "standby",
-            Self::Starting => "starting",
-            Self::Running => "running",
-            Self::Incomplete => "incomplete",
-            Self::Failing => "failing",
+impl Status {
+    /// Removes what may name an index that the caller may not see. Call it before [`problems`], whose messages repeat those names.
+    #[must_use]
+    pub fn visible_to(mut self, control: &AccessControl, context: &Context) -> Self {
+        self.progress.lacking.retain(|index, _| access::sees(control, context, index));
+        if !access::sees_all(control, context) {
+            self.progress.warning = None;
+            if let Some(check) = self.last_check.as_mut().filter(|check| check.problem.is_some()) {
+                check.problem = Some("a user who may see every index is told why".to_owned());
+            }
         }
+        self
     }
 }
 

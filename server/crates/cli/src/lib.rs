@@ -9,7 +9,6 @@
 //! - *How it is tested*: unit tests and process tests.
 #![warn(missing_docs)]
 
-mod answer;
 mod api;
 mod archive;
 mod cat;
@@ -48,6 +47,7 @@ use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
+use tandem_api::untyped as answer;
 use tandem_common::escape::escaped;
 use tandem_common::settings::catalogue::NEW_IDENTITY;
 use tandem_common::{Error, ErrorKind, Result, build, wording};

@@ -1,18 +1,20 @@
 //! Starts, flushes, stops and describes the archive of this cluster: `/_plugins/_archive`.
 
 use crate::framework::routes::Route;
-use crate::framework::typed::{Json, response};
+use crate::framework::typed::Json;
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use std::time::Duration;
+use tandem_api::archive::{
+    ArchiveBasesJson, ArchiveFlushedJson, ArchiveGapJson, ArchiveLackJson, ArchiveLastCheckJson, ArchiveStartedJson, ArchiveStatusJson,
+};
 use tandem_archive::control::{self, Flushed, StartRequest, Started};
 use tandem_archive::status::{self, Status};
 use tandem_archive::write;
 use tandem_common::env::clock;
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
-use tandem_security::access;
 use tandem_state::IndexState;
 use tandem_state::archive::{Check, KeyText};
 use tandem_state::resolve::{self, IndexNames, IndicesOptions, Purpose};
@@ -74,11 +76,11 @@ async fn start(app: App, call: Call) -> Result<Json<ArchiveStartedJson>> {
 }
 
 async fn stop(app: App, call: Call) -> Result<Json<ArchiveFlushedJson>> {
-    Json::ok(&ArchiveFlushedJson::of(control::stop(&app.services, &call.context).await?))
+    Json::ok(&archive_flushed_json(control::stop(&app.services, &call.context).await?))
 }
 
 async fn flush(app: App, call: Call) -> Result<Json<ArchiveFlushedJson>> {
-    Json::ok(&ArchiveFlushedJson::of(Some(control::flush(&app.services, &call.context).await?)))
+    Json::ok(&archive_flushed_json(Some(control::flush(&app.services, &call.context).await?)))
 }
 
 /// Lets the archive take the last writes of the indices that a request is about to delete. A wrong name is left to the deletion to refuse.
@@ -106,11 +108,9 @@ pub(crate) fn any_named(names: &[String]) -> IndexNames {
 }
 
 async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
-    let Status { phase, config, key_id, progress, last_check } = status::get(&app.services, &call.context).await;
-    // The permission to monitor shows no index that the caller may not see.
-    let sees = |index: &str| access::sees(&app.services.access, &call.context, index);
-    let sees_all = access::sees_all(&app.services.access, &call.context);
-    let lacking = progress.lacking.into_iter().filter(|(index, _)| sees(index));
+    let status = status::get(&app.services, &call.context).await.visible_to(&app.services.access, &call.context);
+    let problems = status::problems(&status, &app.services.cluster.state().cluster_name, clock::wall_millis());
+    let Status { phase, config, key_id, progress, last_check } = status;
     let gap = |(from_millis, to_millis, reason): (i64, i64, String)| ArchiveGapJson {
         from: iso_time(from_millis),
         to: iso_time(to_millis),
@@ -120,7 +120,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
     };
     let config = config.as_ref();
     Json::ok(&ArchiveStatusJson {
-        state: phase.as_str(),
+        state: phase,
         repository: config.map(|config| config.repository.clone()),
         interval: config.map(|config| format_time(config.interval)),
         interval_millis: config.map(|config| config.interval.as_millis() as u64),
@@ -138,16 +138,17 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         restorable_to: progress.restorable_to_millis.map(iso_time),
         restorable_to_millis: progress.restorable_to_millis,
         behind_millis: progress.restorable_to_millis.map(|millis| clock::wall_since(millis).as_millis() as u64),
-        lacking: lacking.map(|(index, reason)| ArchiveLackJson { index, reason }).collect(),
+        lacking: progress.lacking.into_iter().map(|(index, reason)| ArchiveLackJson { index, reason }).collect(),
         gaps: progress.gaps.into_iter().map(gap).collect(),
         error: progress.error,
-        warning: progress.warning.filter(|_| access::sees_all(&app.services.access, &call.context)),
+        warning: progress.warning,
         bases: ArchiveBasesJson {
             running: progress.bases_running,
             size_in_bytes: progress.base_bytes,
             replay_operations: progress.replay_operations,
         },
-        last_check: last_check.map(|check| ArchiveLastCheckJson::of(check, sees_all)),
+        last_check: last_check.map(archive_last_check_json),
+        problems: Some(problems),
     })
 }
 
@@ -155,107 +156,11 @@ fn period(time: Option<Duration>) -> String {
     time.map_or_else(|| "-1".to_owned(), format_time)
 }
 
-#[response]
-struct ArchiveStartedJson {
-    acknowledged: bool,
-    dry_run: bool,
-    repository: String,
-    interval: String,
-    retention: String,
-    retention_millis: u64,
-    check_every: String,
-    key_id: String,
-    /// Only in a dry run that knows no key: one to start with. Keep it outside the cluster: no user or secret can be restored without it.
-    key: Option<String>,
-    /// How many timelines the repository had.
-    timelines: usize,
-    /// The other keys that they are sealed with.
-    other_key_ids: Vec<String>,
+fn archive_flushed_json(flushed: Option<Flushed>) -> ArchiveFlushedJson {
+    let complete = flushed.as_ref().map(|flushed| flushed.problem.is_none());
+    ArchiveFlushedJson { acknowledged: true, complete, problem: flushed.and_then(|flushed| flushed.problem) }
 }
 
-#[response]
-struct ArchiveFlushedJson {
-    acknowledged: bool,
-    /// Whether the archive has all that was acknowledged before the request. Absent if it was stopped already.
-    complete: Option<bool>,
-    /// Why not.
-    problem: Option<String>,
-}
-
-impl ArchiveFlushedJson {
-    fn of(flushed: Option<Flushed>) -> Self {
-        let complete = flushed.as_ref().map(|flushed| flushed.problem.is_none());
-        Self { acknowledged: true, complete, problem: flushed.and_then(|flushed| flushed.problem) }
-    }
-}
-
-#[response]
-struct ArchiveStatusJson {
-    state: &'static str,
-    repository: Option<String>,
-    interval: Option<String>,
-    interval_millis: Option<u64>,
-    retention: Option<String>,
-    retention_millis: Option<u64>,
-    check_every: Option<String>,
-    check_every_millis: Option<u64>,
-    key_id: Option<String>,
-    timeline: Option<String>,
-    timeline_began_millis: Option<i64>,
-    /// An earlier timeline of this cluster or its leader that the repository lacked. A start with `new_timeline` accepts that.
-    missing_timeline: Option<String>,
-    mark: Option<u64>,
-    restorable_from: Option<String>,
-    restorable_from_millis: Option<i64>,
-    /// The newest time to which every index can be restored.
-    restorable_to: Option<String>,
-    restorable_to_millis: Option<i64>,
-    /// The age of that time.
-    behind_millis: Option<u64>,
-    lacking: Vec<ArchiveLackJson>,
-    gaps: Vec<ArchiveGapJson>,
-    error: Option<String>,
-    warning: Option<String>,
-    bases: ArchiveBasesJson,
-    last_check: Option<ArchiveLastCheckJson>,
-}
-
-#[response]
-struct ArchiveLackJson {
-    index: String,
-    reason: String,
-}
-
-#[response]
-struct ArchiveGapJson {
-    from: String,
-    to: String,
-    from_millis: i64,
-    to_millis: i64,
-    reason: String,
-}
-
-#[response]
-struct ArchiveBasesJson {
-    running: usize,
-    size_in_bytes: u64,
-    replay_operations: u64,
-}
-
-#[response]
-struct ArchiveLastCheckJson {
-    at: String,
-    at_millis: i64,
-    mark: u64,
-    shards: u32,
-    documents: u64,
-    took_millis: u64,
-    problem: Option<String>,
-}
-
-impl ArchiveLastCheckJson {
-    fn of(Check { at_millis, mark, shards, documents, took_millis, problem, .. }: Check, may_know_why: bool) -> Self {
-        let problem = problem.map(|problem| if may_know_why { problem } else { "a user who may see every index is told why".to_owned() });
-        Self { at: iso_time(at_millis), at_millis, mark, shards, documents, took_millis, problem }
-    }
+fn archive_last_check_json(Check { at_millis, mark, shards, documents, took_millis, problem, .. }: Check) -> ArchiveLastCheckJson {
+    ArchiveLastCheckJson { at: iso_time(at_millis), at_millis, mark, shards, documents, took_millis, problem }
 }

@@ -1,11 +1,12 @@
 //! `POST /_plugins/_archive/_check`: restores a sample of the archive, and compares it with the live shards.
 
 use crate::framework::routes::Route;
-use crate::framework::typed::{Json, response};
+use crate::framework::typed::Json;
 use crate::{App, Call};
 use http::Method;
 use serde::Deserialize;
 use tandem_action::security::caller::require_full_admin;
+use tandem_api::archive::{ArchiveCheckJson, ArchiveCheckedShardJson, CheckResult};
 use tandem_archive::check::{self, Compared, Report};
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, Result};
@@ -36,55 +37,23 @@ async fn run(app: App, call: Call) -> Result<Json<ArchiveCheckJson>> {
         documents: check.documents,
         took_millis: check.took_millis,
         problem: check.problem,
-        sample: sample.into_iter().map(ArchiveCheckedShardJson::of).collect(),
+        sample: sample.into_iter().map(archive_checked_shard_json).collect(),
     })
 }
 
-/// What a check has found. The status is 200 whether or not it has passed.
-#[response]
-struct ArchiveCheckJson {
-    passed: bool,
-    at: String,
-    at_millis: i64,
-    /// The mark whose definitions and objects were checked; 0 if none has passed that.
-    mark: u64,
-    /// How many shards were compared.
-    shards: u32,
-    documents: u64,
-    took_millis: u64,
-    /// The first reason why it has not passed.
-    problem: Option<String>,
-    sample: Vec<ArchiveCheckedShardJson>,
-}
-
-#[response]
-struct ArchiveCheckedShardJson {
-    index: String,
-    shard: u32,
-    /// `equal`, `different`, or `failed` if the shard was not restored.
-    result: &'static str,
-    /// The operation at which both were compared.
-    seq_no: Option<i64>,
-    /// The documents of the live shard.
-    documents: Option<u64>,
-    reason: Option<String>,
-}
-
-impl ArchiveCheckedShardJson {
-    fn of((index, shard, compared): (String, u32, Result<Compared>)) -> Self {
-        let (result, reason) = match compared.as_ref().map(Compared::difference) {
-            Ok(None) => ("equal", None),
-            Ok(difference) => ("different", difference),
-            Err(error) => ("failed", Some(error.to_string())),
-        };
-        let compared = compared.ok();
-        Self {
-            index,
-            shard,
-            result,
-            seq_no: compared.map(|one| one.checkpoint.0),
-            documents: compared.map(|one| one.live.documents),
-            reason,
-        }
+fn archive_checked_shard_json((index, shard, compared): (String, u32, Result<Compared>)) -> ArchiveCheckedShardJson {
+    let (result, reason) = match compared.as_ref().map(Compared::difference) {
+        Ok(None) => (CheckResult::Equal, None),
+        Ok(difference) => (CheckResult::Different, difference),
+        Err(error) => (CheckResult::Failed, Some(error.to_string())),
+    };
+    let compared = compared.ok();
+    ArchiveCheckedShardJson {
+        index,
+        shard,
+        result,
+        seq_no: compared.map(|one| one.checkpoint.0),
+        documents: compared.map(|one| one.live.documents),
+        reason,
     }
 }

@@ -7,9 +7,10 @@ use crate::framework::routes::Route;
 use crate::framework::typed::Json;
 use crate::{App, Call};
 use http::Method;
-use render::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, TimelinesJson};
+use render::{events_json, off_json, progress_json, restore_json, restores_json, timelines_json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use tandem_api::archive::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, TimelinesJson};
 use tandem_archive::format::Key;
 use tandem_archive::read::coverage::{Coverage, Patience};
 use tandem_archive::read::events;
@@ -57,7 +58,7 @@ async fn repository(app: &App, call: &Call) -> Result<Arc<Repository>> {
 
 async fn timelines(app: App, call: Call) -> Result<Json<TimelinesJson>> {
     let survey = Survey::of(&repository(&app, &call).await?).await?;
-    Json::ok(&TimelinesJson::of(&survey, own_timeline(&app.services.cluster.state())))
+    Json::ok(&timelines_json(&survey, own_timeline(&app.services.cluster.state())))
 }
 
 async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
@@ -72,13 +73,13 @@ async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
     let from = from.unwrap_or_else(|| to.saturating_sub(DAY_MILLIS)).max(earlier.last().unwrap_or(&newest).extent.oldest.at_millis);
     let found = events::across(&newest, &earlier, from, to).await?;
     let others = survey.besides(&newest, &earlier);
-    Json::ok(&EventsJson::of(newest.shelf.timeline, (from, to), found, warning, others))
+    Json::ok(&events_json(newest.shelf.timeline, (from, to), found, warning, others))
 }
 
 async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
     let (request, waits) = (request_of(&call)?, call.params.bool("wait_for_completion", false)?);
     if call.params.bool("dry_run", false)? {
-        return Json::ok(&RestoreJson::of(restore::dry_run(&app.services, &call.context, &request).await?, None));
+        return Json::ok(&restore_json(restore::dry_run(&app.services, &call.context, &request).await?, None));
     }
     let (id, plan) = restore::start(&app.services, &call.context, &request).await?;
     let progress = if waits {
@@ -86,21 +87,21 @@ async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
     } else {
         Progress::of(&app.services.cluster.state(), &id)?
     };
-    Json::ok(&RestoreJson::of(plan, Some(progress)))
+    Json::ok(&restore_json(plan, Some(progress)))
 }
 
 async fn restores(app: App, call: Call) -> Result<Json<RestoresJson>> {
-    Json::ok(&RestoresJson::of(&*app.services.cluster.read_index(&call.context).await?))
+    Json::ok(&restores_json(&*app.services.cluster.read_index(&call.context).await?))
 }
 
 async fn progress(app: App, call: Call) -> Result<Json<ProgressJson>> {
     let state = app.services.cluster.read_index(&call.context).await?;
-    Json::ok(&ProgressJson::of(Progress::of(&state, call.value("id"))?))
+    Json::ok(&progress_json(Progress::of(&state, call.value("id"))?))
 }
 
 async fn turn_on(app: App, call: Call) -> Result<Json<OffJson>> {
     restore::turn_on(&app.services, &call.context, switches_of(&call)?).await?;
-    Json::ok(&OffJson::of(&app.services.cluster.state()))
+    Json::ok(&off_json(&app.services.cluster.state()))
 }
 
 /// Parses a date, epoch milliseconds, or date math such as `now-5m`. A date without a zone is in UTC.

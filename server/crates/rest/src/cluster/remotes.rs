@@ -1,6 +1,6 @@
 //! `_remote/info`: the connections to other clusters.
 
-use crate::framework::typed::{FailureJson, Json, Named, Nullable, response};
+use crate::framework::typed::{FailureJson, Json, Named, Nullable, failure_json, response};
 use crate::{App, Call};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -71,7 +71,7 @@ impl RemoteJson {
                 connections_made: Some(contact.connects),
                 round_trip_millis: contact.round_trip.map(|took| took.as_secs_f64() * 1_000.0),
                 version: None,
-                last_error: contact.failure.as_ref().map(|(error, at_millis)| FailureJson::of(error, Some(*at_millis))),
+                last_error: contact.failure.as_ref().map(|(error, at_millis)| failure_json(error, Some(*at_millis))),
             },
         }
     }
@@ -87,7 +87,7 @@ impl RemoteJson {
                 connections_made: None,
                 round_trip_millis: None,
                 version: connection.version.as_ref().ok().map(ToString::to_string),
-                last_error: connection.version.as_ref().err().map(|error| FailureJson::of(error, None)),
+                last_error: connection.version.as_ref().err().map(|error| failure_json(error, None)),
             },
         }
     }

@@ -2,24 +2,16 @@
 //!
 //! A handler returns [`Json<T>`], and `Route::typed` takes the schema from that `T`. The structs have the attribute `#[response]`: their
 //! fields are written in order, an `Option` is left out when it is `None`, and a [`Nullable`] is `null`. The name and the doc comments of a
-//! struct appear in the document. Every name ends in `Json`, which keeps it apart from the schemas of requests.
+//! struct appear in the document. A name must differ from those of the schemas of requests, so most end in `Json`.
 
 use super::errors;
 use super::respond::Response;
-use indexmap::IndexMap;
-use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
-use serde_json::Value;
-use std::borrow::Cow;
 use std::marker::PhantomData;
+pub(crate) use tandem_api::error::{ErrorJson, FailureJson};
+pub(crate) use tandem_api::{Named, Nullable};
 use tandem_common::{Error, NodeId, Result};
 pub(crate) use tandem_macros::response;
-
-/// A field that is always there, and may be `null`.
-pub(crate) type Nullable<T> = Option<T>;
-
-/// An object whose keys are names, in the order of their insertion.
-pub(crate) type Named<T> = IndexMap<String, T>;
 
 /// A response whose body is a `T` if the request succeeds.
 pub(crate) struct Json<T>(Response, PhantomData<fn() -> T>);
@@ -77,47 +69,19 @@ pub(crate) fn non_empty<T, C: FromIterator<T>>(items: impl IntoIterator<Item = T
     Some(items.collect())
 }
 
-/// An error inside a response. Its keys depend on its type, so it shares the open schema of the errors of failed requests.
-#[derive(Serialize)]
-pub(crate) struct ErrorJson(Value);
-
-impl ErrorJson {
-    pub(crate) fn of(error: &Error) -> Self {
-        Self(errors::item(error))
-    }
-
-    /// The failure of one of the nodes that a request went to.
-    pub(crate) fn of_node(node: &NodeId, error: &Error) -> Self {
-        Self(errors::failed_node(node, error))
-    }
+/// Renders an error inside a response.
+pub(crate) fn error_json(error: &Error) -> ErrorJson {
+    ErrorJson(errors::item(error))
 }
 
-impl JsonSchema for ErrorJson {
-    fn inline_schema() -> bool {
-        true
-    }
-
-    fn schema_name() -> Cow<'static, str> {
-        "ErrorJson".into()
-    }
-
-    fn json_schema(_generator: &mut SchemaGenerator) -> Schema {
-        Schema::new_ref("#/components/schemas/ErrorCause".to_owned())
-    }
+/// Renders the failure of one of the nodes that a request went to.
+pub(crate) fn node_error_json(node: &NodeId, error: &Error) -> ErrorJson {
+    ErrorJson(errors::failed_node(node, error))
 }
 
-/// An error, and when it happened in epoch milliseconds.
-#[response]
-pub(crate) struct FailureJson {
-    #[serde(flatten)]
-    error: ErrorJson,
-    at_millis: Option<i64>,
-}
-
-impl FailureJson {
-    pub(crate) fn of(error: &Error, at_millis: Option<i64>) -> Self {
-        Self { error: ErrorJson::of(error), at_millis }
-    }
+/// Renders an error with its time.
+pub(crate) fn failure_json(error: &Error, at_millis: Option<i64>) -> FailureJson {
+    FailureJson { error: error_json(error), at_millis }
 }
 
 #[cfg(test)]

@@ -7,14 +7,15 @@ use tandem_common::Context;
 use tandem_common::env::clock;
 use tandem_following::CcrServices;
 
-const PHASES: [Phase; 7] = [Phase::Off, Phase::Stopped, Phase::Standby, Phase::Starting, Phase::Running, Phase::Incomplete, Phase::Failing];
-
 /// Renders the series. Only a cluster that writes an archive has samples of more than its state.
 #[tandem_common::boxed]
 pub(crate) async fn render(services: &CcrServices, context: &Context) -> String {
     let (status, mut text) = (status::get(services, context).await, String::new());
-    let phases = PHASES.map(|phase| (labels(&[("state", phase.as_str())]), u8::from(phase == status.phase)));
+    let phases = Phase::ALL.iter().map(|&phase| (labels(&[("state", phase.as_str())]), u8::from(phase == status.phase)));
     write_series(&mut text, "tandem_archive_state", "gauge", "1 for the state that the archive is in.", phases);
+    let problems = status::problems(&status, &services.cluster.state().cluster_name, clock::wall_millis());
+    let problems = problems.iter().map(|problem| (labels(&[("kind", &problem.kind), ("severity", problem.severity.as_str())]), 1));
+    write_series(&mut text, "tandem_archive_problem", "gauge", "1 for each problem that the archive has.", problems);
     let config = status.config.filter(|_| !matches!(status.phase, Phase::Stopped | Phase::Standby));
     let (progress, check) = (status.progress, status.last_check);
     let (age, seconds) = (|millis: i64| clock::wall_since(millis).as_secs_f64(), |time: Duration| time.as_secs_f64());

@@ -8,7 +8,7 @@ use crate::App;
 use crate::framework::call::Call;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
-use crate::framework::typed::{ErrorJson, Json, Named, Nullable, non_empty, response};
+use crate::framework::typed::{ErrorJson, Json, Named, Nullable, node_error_json, non_empty, response};
 use crate::root::VERSION;
 use http::Method;
 use info::NodeInfoJson;
@@ -113,7 +113,7 @@ pub(crate) struct NodesHeaderJson {
 
 /// Renders the `_nodes` header.
 pub(crate) fn header_json(responses: &[NodeStatsResult]) -> NodesHeaderJson {
-    let failure = |(node, stats): &NodeStatsResult| Some(ErrorJson::of_node(&node.id, stats.as_ref().err()?));
+    let failure = |(node, stats): &NodeStatsResult| Some(node_error_json(&node.id, stats.as_ref().err()?));
     let failures: Vec<ErrorJson> = responses.iter().filter_map(failure).collect();
     let (total, failed) = (responses.len(), failures.len());
     NodesHeaderJson { total, successful: total - failed, failed, failures: non_empty(failures) }

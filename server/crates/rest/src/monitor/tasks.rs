@@ -3,7 +3,7 @@
 use super::absent::TaskResourcesJson;
 use super::nodes::{NodeHeadJson, attributes_json};
 use crate::framework::routes::Route;
-use crate::framework::typed::{ErrorJson, Json, Named, non_empty, response};
+use crate::framework::typed::{ErrorJson, Json, Named, error_json, node_error_json, non_empty, response};
 use crate::{App, Call};
 use http::Method;
 use schemars::JsonSchema;
@@ -73,7 +73,7 @@ async fn get(app: App, call: Call) -> Result<Json<TaskResultJson>> {
         completed: outcome.is_some(),
         task: TaskJson::of(&node, info).described(info),
         response: outcome.and_then(|outcome| outcome.ok()).cloned(),
-        error: outcome.and_then(|outcome| outcome.err()).map(ErrorJson::of),
+        error: outcome.and_then(|outcome| outcome.err()).map(error_json),
     })
 }
 
@@ -131,7 +131,7 @@ pub(crate) fn detailed_json(found: NodeTasks) -> TasksJson {
 fn failures(found: &[NodeTasks]) -> Option<Vec<ErrorJson>> {
     let failure = |node: &NodeTasks| {
         let id = node.node.as_ref().map_or_else(|id| id, |node| &node.id);
-        Some(ErrorJson::of_node(id, node.tasks.as_ref().err()?))
+        Some(node_error_json(id, node.tasks.as_ref().err()?))
     };
     non_empty(found.iter().filter_map(failure))
 }

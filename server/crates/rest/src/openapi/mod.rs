@@ -203,8 +203,11 @@ mod tests {
     #[test]
     fn a_derived_schema_has_a_name_of_its_own() {
         let (document, written) = (document(Security::On).unwrap(), schema::named(&read(SCHEMAS).unwrap()));
-        for (name, _) in entries(&document["components"]["schemas"]) {
-            assert_ne!(name.ends_with("Json"), written.contains_key(name), "{name}");
+        for (name, schema) in entries(&document["components"]["schemas"]) {
+            match written.get(name) {
+                Some(written) => assert_eq!(schema, written, "{name}"),
+                None => assert!(!name.ends_with(char::is_numeric), "{name}"),
+            }
         }
     }
 

@@ -3,10 +3,11 @@
 use super::request::{CHANGE, required_fields_for, unread, use_roles};
 use crate::framework::fields::Field;
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, non_empty, response};
+use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
+use tandem_api::replication::{FiltersJson, RolesJson, RuleJson, RuleOptionsJson, RulesJson};
 use tandem_common::{Action, Error, Result, Settings};
 use tandem_following::rules::{self, RuleRequest};
 use tandem_state::{FollowRule, UseRoles};
@@ -62,7 +63,7 @@ async fn set_paused(app: App, call: Call, paused: bool) -> Result<Json<Acknowled
 }
 
 async fn list(app: App, _call: Call) -> Result<Json<RulesJson>> {
-    Json::ok(&RulesJson { rules: rules::list(&app.services).iter().map(RuleJson::of).collect() })
+    Json::ok(&RulesJson { rules: rules::list(&app.services).iter().map(rule_json).collect() })
 }
 
 fn read(call: &Call) -> Result<RuleRequest> {
@@ -117,75 +118,29 @@ pub(super) fn texts(field: &str, value: Option<&Value>) -> Result<Vec<String>> {
     }
 }
 
-#[response]
-struct RulesJson {
-    rules: Vec<RuleJson>,
-}
-
-/// An auto-follow rule.
-#[response]
-struct RuleJson {
-    name: String,
-    leader_alias: String,
-    pattern: String,
-    follower_index_pattern: Option<String>,
-    #[serde(flatten)]
-    options: RuleOptionsJson,
-    paused: Option<bool>,
-}
-
-impl RuleJson {
-    fn of(rule: &FollowRule) -> Self {
-        Self {
-            name: rule.name.clone(),
-            leader_alias: rule.leader_alias.clone(),
-            pattern: rule.pattern.clone(),
-            follower_index_pattern: rule.follower_pattern.clone(),
-            options: RuleOptionsJson::of(rule),
-            paused: rule.paused.then_some(true),
-        }
+fn rule_json(rule: &FollowRule) -> RuleJson {
+    RuleJson {
+        name: rule.name.clone(),
+        leader_alias: rule.leader_alias.clone(),
+        pattern: rule.pattern.clone(),
+        follower_index_pattern: rule.follower_pattern.clone(),
+        options: rule_options_json(rule),
+        paused: rule.paused.then_some(true),
     }
 }
 
-/// The options that rules and groups share.
-#[response]
-pub(super) struct RuleOptionsJson {
-    filters: Option<FiltersJson>,
-    settings: Value,
-    templates: Option<Vec<String>>,
-    pipelines: Option<Vec<String>>,
-    scripts: Option<Vec<String>>,
-    policies: Option<Vec<String>>,
-    use_roles: Option<RolesJson>,
-    synchronous: Option<bool>,
-    accept_filtered_source: Option<bool>,
-}
-
-#[response]
-struct FiltersJson {
-    exclude_index: Vec<String>,
-}
-
-#[response]
-struct RolesJson {
-    leader_cluster_role: String,
-    follower_cluster_role: String,
-}
-
-impl RuleOptionsJson {
-    pub(super) fn of(rule: &FollowRule) -> Self {
-        let roles = |UseRoles { leader, follower }: UseRoles| RolesJson { leader_cluster_role: leader, follower_cluster_role: follower };
-        Self {
-            filters: non_empty(rule.excludes.clone()).map(|exclude_index: Vec<String>| FiltersJson { exclude_index }),
-            settings: rule.settings.to_flat_json(),
-            templates: non_empty(rule.templates.clone()),
-            pipelines: non_empty(rule.kept.pipelines.clone()),
-            scripts: non_empty(rule.kept.scripts.clone()),
-            policies: non_empty(rule.kept.policies.clone()),
-            use_roles: rule.roles.clone().map(roles),
-            synchronous: rule.synchronous.then_some(true),
-            accept_filtered_source: rule.accepts_filtered_source.then_some(true),
-        }
+pub(super) fn rule_options_json(rule: &FollowRule) -> RuleOptionsJson {
+    let roles = |UseRoles { leader, follower }: UseRoles| RolesJson { leader_cluster_role: leader, follower_cluster_role: follower };
+    RuleOptionsJson {
+        filters: non_empty(rule.excludes.clone()).map(|exclude_index: Vec<String>| FiltersJson { exclude_index }),
+        settings: rule.settings.to_flat_json(),
+        templates: non_empty(rule.templates.clone()),
+        pipelines: non_empty(rule.kept.pipelines.clone()),
+        scripts: non_empty(rule.kept.scripts.clone()),
+        policies: non_empty(rule.kept.policies.clone()),
+        use_roles: rule.roles.clone().map(roles),
+        synchronous: rule.synchronous.then_some(true),
+        accept_filtered_source: rule.accepts_filtered_source.then_some(true),
     }
 }
 

@@ -2,14 +2,15 @@
 
 use super::autofollow::excludes;
 use super::request::{CHANGE, required_fields_for, unread, use_roles};
-use super::status::StatusesJson;
+use super::status::statuses_json;
 use crate::framework::respond::Response;
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::framework::typed::{AcknowledgedJson, Json};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use tandem_action::monitor::tasks::TaskId;
+use tandem_api::replication::{BulkBegunJson, BulkTaskJson, FailedIndexJson, StatusesJson};
 use tandem_common::{Action, Result};
 use tandem_following::bulk::{self, BulkRequest, BulkStatus, Verb};
 
@@ -101,12 +102,12 @@ async fn status(app: App, call: Call) -> Result<Json<StatusesJson>> {
         return Ok(Json::refusal(Response::plain(400, "pattern parameter is required")));
     };
     let found = bulk::status_of(&app.services, &call.context, pattern).await?;
-    Json::ok(&StatusesJson::of(&found, false))
+    Json::ok(&statuses_json(&found, false))
 }
 
 async fn task_status(app: App, call: Call) -> Result<Json<BulkTaskJson>> {
     let status = bulk::task_status(&app.services, &call.context, call.value("task_id")).await?;
-    Json::ok(&BulkTaskJson::of(status))
+    Json::ok(&bulk_task_json(status))
 }
 
 async fn task_cancel(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -118,43 +119,16 @@ async fn task_cancel(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     Json::acknowledged()
 }
 
-#[response]
-struct BulkBegunJson {
-    acknowledged: bool,
-    task_id: String,
-}
-
-/// The progress of a bulk request.
-#[response]
-struct BulkTaskJson {
-    operation_type: String,
-    pattern: String,
-    start_time: i64,
-    num_success: u64,
-    num_failed: usize,
-    num_pending: u64,
-    num_cancelled: u64,
-    failed_indices: Vec<FailedIndexJson>,
-}
-
-#[response]
-struct FailedIndexJson {
-    index: String,
-    failure_reason: String,
-}
-
-impl BulkTaskJson {
-    fn of(status: BulkStatus) -> Self {
-        Self {
-            operation_type: status.operation_type,
-            pattern: status.pattern,
-            start_time: status.start_time,
-            num_success: status.succeeded,
-            num_failed: status.failed.len(),
-            num_pending: status.pending,
-            num_cancelled: status.cancelled,
-            failed_indices: status.failed.into_iter().map(|(index, failure_reason)| FailedIndexJson { index, failure_reason }).collect(),
-        }
+fn bulk_task_json(status: BulkStatus) -> BulkTaskJson {
+    BulkTaskJson {
+        operation_type: status.operation_type,
+        pattern: status.pattern,
+        start_time: status.start_time,
+        num_success: status.succeeded,
+        num_failed: status.failed.len(),
+        num_pending: status.pending,
+        num_cancelled: status.cancelled,
+        failed_indices: status.failed.into_iter().map(|(index, failure_reason)| FailedIndexJson { index, failure_reason }).collect(),
     }
 }
 

@@ -2,11 +2,12 @@
 
 use super::request::CHANGE;
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, Nullable, response};
+use crate::framework::typed::{AcknowledgedJson, Json};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
 use std::sync::Arc;
+use tandem_api::replication::{DeletedIndexJson, DeletedJson, DeletedListJson, UndeletedJson};
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, Result};
 use tandem_failover::deleted::{self, RestoreRequest};
@@ -70,37 +71,4 @@ async fn restore(app: App, call: Call) -> Result<Json<UndeletedJson>> {
 async fn purge(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     deleted::purge(&app.services, &call.context, call.value("id")).await?;
     Json::acknowledged()
-}
-
-#[response]
-struct DeletedListJson {
-    deleted: Vec<DeletedJson>,
-}
-
-/// A deleted index, with `aliases` and `size_in_bytes`, or a deleted definition, with `replaced`.
-#[response]
-struct DeletedJson {
-    id: String,
-    r#type: String,
-    name: String,
-    deleted_at: String,
-    expires_at: Nullable<String>,
-    #[serde(flatten)]
-    index: Option<DeletedIndexJson>,
-    replaced: Option<bool>,
-    /// Present if this is a lost deletion, which a restore repeats.
-    deletion: Option<bool>,
-}
-
-#[response]
-struct DeletedIndexJson {
-    aliases: Vec<String>,
-    size_in_bytes: Nullable<u64>,
-}
-
-#[response]
-struct UndeletedJson {
-    acknowledged: bool,
-    r#type: String,
-    name: String,
 }

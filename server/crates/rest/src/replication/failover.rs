@@ -1,14 +1,15 @@
 //! Failover: `_promote` makes followers writable, `_verify` compares a follower with its leader.
 
 use super::request::{required_fields_for, unread};
-use super::sections::SynchronousJson;
+use super::sections::synchronous_json;
 use crate::framework::routes::Route;
-use crate::framework::typed::{ErrorJson, Json, Named, Nullable, non_empty, response};
+use crate::framework::typed::{ErrorJson, Json, error_json, non_empty, response};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tandem_api::replication::{LacksJson, PromotedJson, PromotedShardJson, PromotionJson, Reachability};
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result};
 use tandem_failover::readiness;
@@ -54,10 +55,10 @@ async fn promote(app: App, call: Call) -> Result<Json<PromotionJson>> {
         for alias in aliases {
             missing.extend(readiness::missing_after_promotion(&app.services, &call.context, alias, None).await);
         }
-        return Json::ok(&PromotionJson::of(&planned).into_dry_run(missing));
+        return Json::ok(&into_dry_run(promotion_json(&planned), missing));
     }
     let promoted = promote::promote(&app.services, &call.context, request).await?;
-    Json::ok(&PromotionJson::of(&promoted))
+    Json::ok(&promotion_json(&promoted))
 }
 
 fn read(call: &Call) -> Result<PromoteRequest> {
@@ -79,94 +80,44 @@ fn read(call: &Call) -> Result<PromoteRequest> {
     Ok(request)
 }
 
-/// The report of a promotion.
-#[response]
-pub(super) struct PromotionJson {
-    acknowledged: bool,
-    promoted: usize,
-    failed: usize,
-    indices: Named<PromotedJson>,
-    dry_run: Option<bool>,
-    /// In a dry run: what else the leader has and this cluster will be without, in sentences.
-    will_be_missing: Option<Vec<String>>,
+pub(super) fn promotion_json(promoted: &[Promoted]) -> PromotionJson {
+    let indices = promoted.iter().map(|one| (one.index.clone(), promoted_json(one))).collect();
+    let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
+    PromotionJson { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices, dry_run: None, will_be_missing: None }
 }
 
-impl PromotionJson {
-    pub(super) fn of(promoted: &[Promoted]) -> Self {
-        let indices = promoted.iter().map(|one| (one.index.clone(), PromotedJson::of(one))).collect();
-        let failed = promoted.iter().filter(|one| one.failure.is_some()).count();
-        Self { acknowledged: failed == 0, promoted: promoted.len() - failed, failed, indices, dry_run: None, will_be_missing: None }
-    }
-
-    /// Turns a report into that of a dry run, in which nothing was promoted.
-    pub(super) fn into_dry_run(mut self, missing: Vec<String>) -> Self {
-        (self.promoted, self.dry_run, self.will_be_missing) = (0, Some(true), Some(missing));
-        self.indices.values_mut().for_each(|index| index.promoted = false);
-        self
-    }
+/// Turns a report into that of a dry run, in which nothing was promoted.
+pub(super) fn into_dry_run(mut report: PromotionJson, missing: Vec<String>) -> PromotionJson {
+    report.indices.values_mut().for_each(|index| index.promoted = false);
+    PromotionJson { promoted: 0, dry_run: Some(true), will_be_missing: Some(missing), ..report }
 }
 
-#[response]
-struct PromotedJson {
-    promoted: bool,
-    leader: &'static str,
-    shards: Vec<PromotedShardJson>,
-    lacks: Option<LacksJson>,
-    synchronous: Option<SynchronousJson>,
-    warning: Option<String>,
-    error: Option<ErrorJson>,
-}
-
-#[response]
-struct PromotedShardJson {
-    shard_id: String,
-    leader_checkpoint: i64,
-    follower_checkpoint: i64,
-    /// `null` if writes may be missing although the checkpoints do not show it.
-    missing_operations: Nullable<i64>,
-    missing_from_seq_no: Option<i64>,
-}
-
-impl PromotedJson {
-    fn of(one: &Promoted) -> Self {
-        let shard = |shard: &PromotedShard| PromotedShardJson {
-            shard_id: shard.shard_id.clone(),
-            leader_checkpoint: shard.leader_checkpoint,
-            follower_checkpoint: shard.follower_checkpoint,
-            missing_operations: Some(shard.missing()).filter(|missing| *missing > 0 || one.warning.is_none()),
-            missing_from_seq_no: (shard.missing() > 0).then(|| shard.follower_checkpoint + 1),
-        };
-        Self {
-            promoted: one.failure.is_none(),
-            leader: if one.leader_answered { "reachable" } else { "unreachable" },
-            shards: one.shards.iter().map(shard).collect(),
-            lacks: (one.lacks != Lacks::default()).then(|| LacksJson::of(one.lacks.clone())),
-            synchronous: one.synchronous.as_ref().map(SynchronousJson::of),
-            warning: one.warning.clone(),
-            error: one.failure.as_ref().map(ErrorJson::of),
-        }
+fn promoted_json(one: &Promoted) -> PromotedJson {
+    let shard = |shard: &PromotedShard| PromotedShardJson {
+        shard_id: shard.shard_id.clone(),
+        leader_checkpoint: shard.leader_checkpoint,
+        follower_checkpoint: shard.follower_checkpoint,
+        missing_operations: Some(shard.missing()).filter(|missing| *missing > 0 || one.warning.is_none()),
+        missing_from_seq_no: (shard.missing() > 0).then(|| shard.follower_checkpoint + 1),
+    };
+    PromotedJson {
+        promoted: one.failure.is_none(),
+        leader: if one.leader_answered { Reachability::Reachable } else { Reachability::Unreachable },
+        shards: one.shards.iter().map(shard).collect(),
+        lacks: (one.lacks != Lacks::default()).then(|| lacks_json(one.lacks.clone())),
+        synchronous: one.synchronous.as_ref().map(synchronous_json),
+        warning: one.warning.clone(),
+        error: one.failure.as_ref().map(error_json),
     }
 }
 
-/// The definitions that an index needs and this cluster does not have.
-#[response]
-struct LacksJson {
-    pipelines: Option<Vec<String>>,
-    scripts: Option<Vec<String>>,
-    search_pipelines: Option<Vec<String>>,
-    policies: Option<Vec<String>>,
-    template_for: Option<String>,
-}
-
-impl LacksJson {
-    fn of(Lacks { pipelines, scripts, search_pipelines, policies, template_for }: Lacks) -> Self {
-        Self {
-            pipelines: non_empty(pipelines),
-            scripts: non_empty(scripts),
-            search_pipelines: non_empty(search_pipelines),
-            policies: non_empty(policies),
-            template_for,
-        }
+fn lacks_json(Lacks { pipelines, scripts, search_pipelines, policies, template_for }: Lacks) -> LacksJson {
+    LacksJson {
+        pipelines: non_empty(pipelines),
+        scripts: non_empty(scripts),
+        search_pipelines: non_empty(search_pipelines),
+        policies: non_empty(policies),
+        template_for,
     }
 }
 
@@ -233,7 +184,7 @@ impl VerifiedJson {
     }
 
     pub(super) fn failed(index: &str, error: &Error) -> Self {
-        Self { follower_index: index.to_owned(), equal: false, shards: None, error: Some(ErrorJson::of(error)) }
+        Self { follower_index: index.to_owned(), equal: false, shards: None, error: Some(error_json(error)) }
     }
 }
 
@@ -246,7 +197,7 @@ mod tests {
     fn missing_operations_are_reported_with_the_first_of_them() {
         let shard = PromotedShard { shard_id: "[a][0]".into(), leader_checkpoint: 9, follower_checkpoint: 7 };
         let one = Promoted { index: "a".into(), leader_answered: true, shards: vec![shard], ..Promoted::default() };
-        let body = json!(PromotionJson::of(&[one]));
+        let body = json!(promotion_json(&[one]));
         assert_eq!((&body["acknowledged"], &body["promoted"]), (&json!(true), &json!(1)));
         let shard = &body["indices"]["a"]["shards"][0];
         assert_eq!((&shard["missing_operations"], &shard["missing_from_seq_no"]), (&json!(2), &json!(8)));

@@ -2,13 +2,14 @@
 //! leases.
 
 use super::request::{required_fields_for, unread};
-use super::sections::AwaitedJson;
+use super::sections::awaited_json;
 use crate::framework::call::INDICES;
 use crate::framework::routes::Route;
-use crate::framework::typed::{Json, Named, response};
+use crate::framework::typed::{Json, response};
 use crate::{App, Call};
 use http::Method;
 use std::time::Duration;
+use tandem_api::replication::{FollowerJson, FollowersJson, OwnFollowerJson, RetainedJson};
 use tandem_common::{Action, Error, Result};
 use tandem_failover::followers::{self, Follower, KeptHistory};
 use tandem_state::resolve::IndicesOptions;
@@ -33,7 +34,7 @@ pub(super) fn routes() -> Vec<Route> {
 async fn list(app: App, call: Call) -> Result<Json<FollowersJson>> {
     let options = IndicesOptions { expand_hidden: true, ..IndicesOptions::default() };
     let found = followers::list(&app.services, &call.context, &call.indices(options)?).await?;
-    let indices = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(FollowerJson::of).collect())).collect();
+    let indices = found.iter().map(|(index, followers)| (index.clone(), followers.iter().map(follower_json).collect())).collect();
     Json::ok(&FollowersJson { indices })
 }
 
@@ -63,64 +64,27 @@ struct ForgottenJson {
     leases: usize,
 }
 
-/// The followers of each leader index.
-#[response]
-struct FollowersJson {
-    indices: Named<Vec<FollowerJson>>,
-}
-
-/// A follower, and the history that is retained for it.
-#[response]
-struct FollowerJson {
-    follower_cluster: String,
-    follower_cluster_uuid: String,
-    follower_index: String,
-    retained_operations: u64,
-    retained_bytes: u64,
-    shards: Vec<RetainedJson>,
-    tandem: Option<OwnFollowerJson>,
-}
-
-#[response]
-struct OwnFollowerJson {
-    synchronous: AwaitedJson,
-}
-
-impl FollowerJson {
-    fn of(follower: &Follower) -> Self {
-        Self {
-            follower_cluster: follower.cluster_name.clone(),
-            follower_cluster_uuid: follower.cluster_uuid.clone(),
-            follower_index: follower.index.clone(),
-            retained_operations: follower.shards.iter().map(|shard| shard.operations).sum(),
-            retained_bytes: follower.shards.iter().map(|shard| shard.bytes).sum(),
-            shards: follower.shards.iter().map(RetainedJson::of).collect(),
-            tandem: follower.synchronous.as_ref().map(|status| OwnFollowerJson { synchronous: AwaitedJson::of(status) }),
-        }
+fn follower_json(follower: &Follower) -> FollowerJson {
+    FollowerJson {
+        follower_cluster: follower.cluster_name.clone(),
+        follower_cluster_uuid: follower.cluster_uuid.clone(),
+        follower_index: follower.index.clone(),
+        retained_operations: follower.shards.iter().map(|shard| shard.operations).sum(),
+        retained_bytes: follower.shards.iter().map(|shard| shard.bytes).sum(),
+        shards: follower.shards.iter().map(retained_json).collect(),
+        tandem: follower.synchronous.as_ref().map(|status| OwnFollowerJson { synchronous: awaited_json(status) }),
     }
 }
 
-#[response]
-struct RetainedJson {
-    shard: u32,
-    retaining_seq_no: i64,
-    retained_operations: u64,
-    retained_bytes: u64,
-    renewed_millis_ago: u64,
-    expires_in_millis: u64,
-}
-
-impl RetainedJson {
-    fn of(kept: &KeptHistory) -> Self {
-        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        Self {
-            shard: kept.shard,
-            retaining_seq_no: kept.retaining_seq_no,
-            retained_operations: kept.operations,
-            retained_bytes: kept.bytes,
-            renewed_millis_ago: millis(kept.age),
-            expires_in_millis: millis(kept.time_left),
-        }
+fn retained_json(kept: &KeptHistory) -> RetainedJson {
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    RetainedJson {
+        shard: kept.shard,
+        retaining_seq_no: kept.retaining_seq_no,
+        retained_operations: kept.operations,
+        retained_bytes: kept.bytes,
+        renewed_millis_ago: millis(kept.age),
+        expires_in_millis: millis(kept.time_left),
     }
 }
 
@@ -132,7 +96,7 @@ mod tests {
     fn retained_history_is_summed_over_the_shards_of_a_follower() {
         let kept = |shard| KeptHistory { shard, operations: 2, bytes: 30, age: Duration::from_secs(1), ..KeptHistory::default() };
         let follower = Follower { index: "f".into(), shards: vec![kept(0), kept(1)], ..Follower::default() };
-        let body = FollowerJson::of(&follower);
+        let body = follower_json(&follower);
         assert_eq!((body.retained_operations, body.retained_bytes), (4, 60));
         assert_eq!(body.shards[1].renewed_millis_ago, 1_000);
     }

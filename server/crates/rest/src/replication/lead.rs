@@ -8,6 +8,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 use std::time::Duration;
+use tandem_api::replication::{
+    ClonesJson, ContactedVoterJson, EligibilityJson, FailoverJson, LeadJson, LeadershipState, RecordJson, VoteJson, VoterJson, VoterRole,
+    VotesJson,
+};
 use tandem_common::units::parse_time;
 use tandem_common::{Action, Error, Result, Subject};
 use tandem_failover::lead::{self, Clones, LeadStatus, Report};
@@ -59,7 +63,7 @@ async fn get(app: App, call: Call) -> Result<Json<FailoverStatusJson>> {
     app.services.cluster.state().group(name)?;
     let status = lead::status(&app.services, &call.context, name).await;
     Json::ok(&match status {
-        Some(status) => FailoverStatusJson::On(Box::new(LeadJson::of(&status))),
+        Some(status) => FailoverStatusJson::On(Box::new(lead_json(&status))),
         None => FailoverStatusJson::Off { mode: Mode::Off.as_str() },
     })
 }
@@ -82,10 +86,10 @@ async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
     let one = |vote: &Vote| {
         let record = &*vote.record;
         VoteJson {
-            record: RecordJson::of(record, lead::accepted_heirs(vote).into_iter()),
+            record: record_json(record, lead::accepted_heirs(vote).into_iter()),
             group: record.group.clone(),
-            voters: record.voters().map(|voter| VoterJson::of(record, voter)).collect(),
-            clones: ClonesJson::all(record, &Clones::known_to(vote)),
+            voters: record.voters().map(|voter| voter_json(record, voter)).collect(),
+            clones: clones_json(record, &Clones::known_to(vote)),
             abstains: own.as_ref().is_some_and(|own| vote.acquaintance.is_unsure(own)).then_some(true),
         }
     };
@@ -132,25 +136,13 @@ fn not_an_object() -> Error {
     Error::illegal_argument("[failover] must be an object")
 }
 
-/// The `failover` of a group, in the form that a request has.
-#[response]
-pub(super) struct FailoverJson {
-    mode: &'static str,
-    witnesses: Vec<String>,
-    lease: String,
-    max_loss: String,
-    rejoin: bool,
-}
-
-impl FailoverJson {
-    pub(super) fn of(failover: &Failover) -> Self {
-        Self {
-            mode: failover.mode.as_str(),
-            witnesses: failover.witnesses.clone(),
-            lease: time_text(failover.lease),
-            max_loss: time_text(failover.max_loss),
-            rejoin: failover.rejoin,
-        }
+pub(super) fn failover_json(failover: &Failover) -> FailoverJson {
+    FailoverJson {
+        mode: failover.mode.as_str().to_owned(),
+        witnesses: failover.witnesses.clone(),
+        lease: time_text(failover.lease),
+        max_loss: time_text(failover.max_loss),
+        rejoin: failover.rejoin,
     }
 }
 
@@ -178,158 +170,68 @@ enum FailoverStatusJson {
     Off { mode: &'static str },
 }
 
-/// The lead of a group, as one of its two clusters sees it.
-#[response]
-pub(super) struct LeadJson {
-    #[serde(flatten)]
-    record: RecordJson,
-    state: &'static str,
-    lease_seconds_left: f64,
-    voters: Vec<ContactedVoterJson>,
-    clones: Option<Vec<ClonesJson>>,
-    takeover: Option<EligibilityJson>,
-    not_following: Option<Vec<String>>,
-    warning: Option<&'static str>,
-    forced: Option<bool>,
-    last_failure: Option<String>,
-}
-
-impl LeadJson {
-    pub(super) fn of(status: &LeadStatus) -> Self {
-        let (record, report) = (&*status.record, &status.report);
-        Self {
-            record: RecordJson::of(record, status.heirs.iter()),
-            state: status.state,
-            lease_seconds_left: status.lease_left.as_millis() as f64 / 1000.0,
-            voters: record.voters().map(|voter| ContactedVoterJson::of(record, report, voter)).collect(),
-            clones: ClonesJson::all(record, &report.clones),
-            takeover: EligibilityJson::of(report),
-            not_following: non_empty(status.not_following.clone()),
-            warning: status.doubt,
-            forced: status.is_forced.then_some(true),
-            last_failure: report.failure.clone(),
-        }
+pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
+    let (record, report) = (&*status.record, &status.report);
+    LeadJson {
+        record: record_json(record, status.heirs.iter()),
+        state: LeadershipState::from_word(status.state).unwrap_or(LeadershipState::Unknown),
+        lease_seconds_left: status.lease_left.as_millis() as f64 / 1000.0,
+        voters: record.voters().map(|voter| contacted_voter_json(record, report, voter)).collect(),
+        clones: clones_json(record, &report.clones),
+        takeover: eligibility_json(report),
+        not_following: non_empty(status.not_following.clone()),
+        warning: status.doubt.map(str::to_owned),
+        forced: status.is_forced.then_some(true),
+        last_failure: report.failure.clone(),
     }
 }
 
-#[response]
-struct VotesJson {
-    votes: Vec<VoteJson>,
-}
-
-/// The lead of a group, as a voter has recorded it.
-#[response]
-struct VoteJson {
-    #[serde(flatten)]
-    record: RecordJson,
-    group: String,
-    voters: Vec<VoterJson>,
-    clones: Option<Vec<ClonesJson>>,
-    abstains: Option<bool>,
-}
-
-#[response]
-struct RecordJson {
-    mode: &'static str,
-    leader: String,
-    epoch: u64,
-    heirs: Vec<String>,
-    lease: String,
-    max_loss: String,
-    rejoin: bool,
-}
-
-impl RecordJson {
-    fn of(record: &Record, heirs: impl Iterator<Item = impl AsRef<str>>) -> Self {
-        let mut heirs: Vec<String> = heirs.map(|heir| record.name_of(heir.as_ref()).to_owned()).collect();
-        heirs.sort();
-        Self {
-            mode: record.terms.mode.as_str(),
-            leader: record.name_of(&record.holder).to_owned(),
-            epoch: record.epoch,
-            heirs,
-            lease: time_text(record.terms.lease),
-            max_loss: time_text(record.terms.max_loss),
-            rejoin: record.terms.rejoin,
-        }
+fn record_json(record: &Record, heirs: impl Iterator<Item = impl AsRef<str>>) -> RecordJson {
+    let mut heirs: Vec<String> = heirs.map(|heir| record.name_of(heir.as_ref()).to_owned()).collect();
+    heirs.sort();
+    RecordJson {
+        mode: record.terms.mode.as_str().to_owned(),
+        leader: record.name_of(&record.holder).to_owned(),
+        epoch: record.epoch,
+        heirs,
+        lease: time_text(record.terms.lease),
+        max_loss: time_text(record.terms.max_loss),
+        rejoin: record.terms.rejoin,
     }
 }
 
-#[response]
-struct VoterJson {
-    name: String,
-    uuid: String,
-    role: &'static str,
+fn voter_json(record: &Record, voter: &Peer) -> VoterJson {
+    let role = match voter.uuid == record.holder {
+        true => VoterRole::Leader,
+        false if record.is_contender(&voter.uuid) => VoterRole::Follower,
+        false => VoterRole::Witness,
+    };
+    VoterJson { name: voter.name.clone(), uuid: voter.uuid.clone(), role }
 }
 
-impl VoterJson {
-    fn of(record: &Record, voter: &Peer) -> Self {
-        let role = match voter.uuid == record.holder {
-            true => "leader",
-            false if record.is_contender(&voter.uuid) => "follower",
-            false => "witness",
-        };
-        Self { name: voter.name.clone(), uuid: voter.uuid.clone(), role }
+fn contacted_voter_json(record: &Record, report: &Report, voter: &Peer) -> ContactedVoterJson {
+    let (failure, objection) = (report.voters.get(&voter.uuid), report.objections.get(&voter.uuid).copied());
+    ContactedVoterJson {
+        voter: voter_json(record, voter),
+        reachable: failure.map(Option::is_none),
+        error: failure.cloned().flatten(),
+        objection: objection.map(lead::describe_objection),
+        objection_type: objection.map(lead::objection_type).map(str::to_owned),
     }
 }
 
-/// A voter, and the outcome of the last call to it.
-#[response]
-struct ContactedVoterJson {
-    #[serde(flatten)]
-    voter: VoterJson,
-    reachable: Option<bool>,
-    error: Option<String>,
-    objection: Option<String>,
-    objection_type: Option<&'static str>,
+fn clones_json<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>) -> Option<Vec<ClonesJson>> {
+    non_empty(clones.into_iter().map(|clones| ClonesJson {
+        cluster: record.name_of(&clones.cluster).to_owned(),
+        heard: clones.heard.clone(),
+        barred: clones.barred.clone(),
+        reason: lead::describe_clones(record, clones),
+    }))
 }
 
-impl ContactedVoterJson {
-    fn of(record: &Record, report: &Report, voter: &Peer) -> Self {
-        let (failure, objection) = (report.voters.get(&voter.uuid), report.objections.get(&voter.uuid).copied());
-        Self {
-            voter: VoterJson::of(record, voter),
-            reachable: failure.map(Option::is_none),
-            error: failure.cloned().flatten(),
-            objection: objection.map(lead::describe_objection),
-            objection_type: objection.map(lead::objection_type),
-        }
-    }
-}
-
-/// Two clusters with one identity.
-#[response]
-struct ClonesJson {
-    cluster: String,
-    heard: String,
-    barred: String,
-    reason: String,
-}
-
-impl ClonesJson {
-    fn all<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>) -> Option<Vec<Self>> {
-        non_empty(clones.into_iter().map(|clones| Self {
-            cluster: record.name_of(&clones.cluster).to_owned(),
-            heard: clones.heard.clone(),
-            barred: clones.barred.clone(),
-            reason: lead::describe_clones(record, clones),
-        }))
-    }
-}
-
-/// Whether this cluster would take over if the leader were lost now.
-#[response]
-struct EligibilityJson {
-    eligible: bool,
-    reason: String,
-    would_take_over: bool,
-}
-
-impl EligibilityJson {
-    fn of(report: &Report) -> Option<Self> {
-        let (eligible, reason) = report.eligibility()?;
-        Some(Self { eligible, reason, would_take_over: report.would_take_over })
-    }
+fn eligibility_json(report: &Report) -> Option<EligibilityJson> {
+    let (eligible, reason) = report.eligibility()?;
+    Some(EligibilityJson { eligible, reason, would_take_over: report.would_take_over })
 }
 
 #[cfg(test)]
@@ -340,7 +242,7 @@ mod tests {
     #[test]
     fn a_failover_has_defaults_and_reads_back_as_it_is_rendered() {
         let failover = parse_failover(&json!({"witnesses": ["w"], "max_loss": "90500ms"})).unwrap().unwrap();
-        let rendered = json!(FailoverJson::of(&failover));
+        let rendered = json!(failover_json(&failover));
         assert_eq!(rendered, json!({"mode": "automatic", "witnesses": ["w"], "lease": "6s", "max_loss": "90500ms", "rejoin": true}));
         assert_eq!(parse_failover(&rendered).unwrap(), Some(failover));
         assert_eq!(parse_failover(&Value::Null).unwrap(), None);

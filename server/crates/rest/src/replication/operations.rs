@@ -1,17 +1,20 @@
 //! The API of switchover, failback and rejoin: starting them, and `_operations`.
 
 use super::autofollow::{ACTION as DEFINE, texts};
-use super::failover::PromotionJson;
+use super::failover::promotion_json;
 use super::request::{unread, use_roles};
-use super::status::ShardDeltaJson;
+use super::status::finished_delta_json;
 use crate::framework::fields::{self, Field};
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, ErrorJson, Json, Named, Nullable, response};
+use crate::framework::typed::{AcknowledgedJson, Json, error_json};
 use crate::{App, Call};
 use http::Method;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_api::replication::{
+    OperationJson, OperationKind, OperationState, OperationsJson, PairJson, PeerJson, ResyncedJson, StartMethod, StepJson, StepName,
+};
 use tandem_common::env::clock;
 use tandem_common::units::{iso_time, parse_time};
 use tandem_common::{Action, Context, Error, Result};
@@ -74,7 +77,7 @@ async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Json<OperationJson>
     if waits && !operation.id.is_empty() {
         operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
-    let warning_types = operation.id.is_empty().then_some(warning_types);
+    let warning_types = operation.id.is_empty().then(|| warning_types.into_iter().map(str::to_owned).collect());
     Json::ok(&OperationJson { warning_types, ..render(app, &operation) })
 }
 
@@ -161,78 +164,46 @@ fn time(field: &Field<'_>) -> Result<Duration> {
     time.ok_or_else(|| Error::invalid_request(format!("{} must be positive", field.name)))
 }
 
-#[response]
-struct OperationsJson {
-    operations: Vec<OperationJson>,
-}
-
-/// A switchover, a failback or a rejoin. It has either `group` and `pattern`, or `indices`.
-#[response]
-struct OperationJson {
-    /// `null` in a dry run.
-    id: Nullable<String>,
-    r#type: &'static str,
-    state: &'static str,
-    cancellable: bool,
-    leader_alias: String,
-    peer: PeerJson,
-    steps: Vec<StepJson>,
-    warnings: Vec<String>,
-    /// In a plan: the type of each warning.
-    warning_types: Option<Vec<&'static str>>,
-    group: Option<String>,
-    pattern: Option<String>,
-    indices: Option<Vec<PairJson>>,
-    started_at: Option<String>,
-    ended_at: Option<String>,
-    error: Option<ErrorJson>,
-    resynced: Option<Named<Vec<ResyncedJson>>>,
-    promotion: Option<PromotionJson>,
-}
-
-#[response]
-struct StepJson {
-    name: &'static str,
-    description: String,
-    state: &'static str,
-    detail: Option<String>,
-}
-
 fn render(app: &App, operation: &Operation) -> OperationJson {
     let state = match (&operation.outcome, operation.ended_millis) {
-        (Some(Outcome::Done), _) => "done",
-        _ if operation.id.is_empty() => "planned",
-        (Some(Outcome::Failed(_)), Some(_)) => "failed",
-        (Some(Outcome::Cancelled), Some(_)) => "cancelled",
-        (Some(Outcome::Cancelled), None) => "cancelling",
-        _ => "running",
+        (Some(Outcome::Done), _) => OperationState::Done,
+        _ if operation.id.is_empty() => OperationState::Planned,
+        (Some(Outcome::Failed(_)), Some(_)) => OperationState::Failed,
+        (Some(Outcome::Cancelled), Some(_)) => OperationState::Cancelled,
+        (Some(Outcome::Cancelled), None) => OperationState::Cancelling,
+        _ => OperationState::Running,
     };
     let here = app.services.cluster.state().cluster_name.clone();
     let step = |(position, step): (usize, &Step)| {
         let (name, description) = describe(*step, operation.kind, &here, &operation.peer.name);
         let state = match position.cmp(&operation.position) {
-            Ordering::Less => "done",
-            Ordering::Equal if state == "cancelling" => "running",
-            Ordering::Equal if state != "planned" => state,
-            _ => "pending",
+            Ordering::Less => OperationState::Done,
+            Ordering::Equal if state == OperationState::Cancelling => OperationState::Running,
+            Ordering::Equal if state != OperationState::Planned => state,
+            _ => OperationState::Pending,
         };
         let has_detail = position == operation.position && !operation.detail.is_empty();
         StepJson { name, description, state, detail: has_detail.then(|| operation.detail.clone()) }
     };
     let (group, indices) = match &operation.scope {
         Scope::Group(definition) => (Some(&definition.group), None),
-        Scope::Indices(indices) => (None, Some(indices.pairs.iter().map(PairJson::of).collect())),
+        Scope::Indices(indices) => (None, Some(indices.pairs.iter().map(pair_json).collect())),
     };
     let (report, is_started) = (&operation.report, !operation.id.is_empty());
-    let resynced = report.resynced.iter().map(|(index, shards)| (index.clone(), shards.iter().map(ResyncedJson::of).collect::<Vec<_>>()));
+    let resynced = report.resynced.iter().map(|(index, shards)| (index.clone(), shards.iter().map(resynced_json).collect::<Vec<_>>()));
     let promoted = report.promotion.clone().and_then(|promoted| serde_json::from_value::<Vec<Promoted>>(promoted).ok());
     OperationJson {
         id: is_started.then(|| operation.id.clone()),
-        r#type: operation.kind.as_str(),
+        r#type: match operation.kind {
+            Kind::Switchover => OperationKind::Switchover,
+            Kind::Failback => OperationKind::Failback,
+            Kind::Rejoin => OperationKind::Rejoin,
+            Kind::Handover => OperationKind::Handover,
+        },
         state,
-        cancellable: state == "running" && operation.outcome.is_none() && !operation.is_committed(),
+        cancellable: state == OperationState::Running && operation.outcome.is_none() && !operation.is_committed(),
         leader_alias: operation.alias.clone(),
-        peer: PeerJson::of(&operation.peer),
+        peer: peer_json(&operation.peer),
         steps: operation.steps.iter().enumerate().map(step).collect(),
         warnings: operation.warnings.clone(),
         warning_types: None,
@@ -242,72 +213,43 @@ fn render(app: &App, operation: &Operation) -> OperationJson {
         started_at: is_started.then(|| iso_time(operation.started_millis)),
         ended_at: operation.ended_millis.map(iso_time),
         error: match &operation.outcome {
-            Some(Outcome::Failed(error)) if state == "failed" => Some(ErrorJson::of(error)),
+            Some(Outcome::Failed(error)) if state == OperationState::Failed => Some(error_json(error)),
             _ => None,
         },
         resynced: operation.has_done(Step::CatchUp).then(|| resynced.collect()),
-        promotion: promoted.as_deref().map(PromotionJson::of),
+        promotion: promoted.as_deref().map(promotion_json),
     }
 }
 
-/// The other cluster.
-#[response]
-pub(super) struct PeerJson {
-    cluster_name: String,
-    cluster_uuid: String,
+pub(super) fn peer_json(peer: &Peer) -> PeerJson {
+    PeerJson { cluster_name: peer.name.clone(), cluster_uuid: peer.uuid.clone() }
 }
 
-impl PeerJson {
-    pub(super) fn of(peer: &Peer) -> Self {
-        Self { cluster_name: peer.name.clone(), cluster_uuid: peer.uuid.clone() }
-    }
+fn resynced_json((shard, outcome): &(u32, DeltaOutcome)) -> ResyncedJson {
+    ResyncedJson { delta: finished_delta_json(*shard, outcome), dropped: outcome.dropped, brought_back: outcome.brought_back }
 }
 
-/// The delta resync of a shard. `dropped` and `brought_back` repeat those of `documents`.
-#[response]
-struct ResyncedJson {
-    #[serde(flatten)]
-    delta: ShardDeltaJson,
-    dropped: u64,
-    brought_back: u64,
-}
-
-impl ResyncedJson {
-    fn of((shard, outcome): &(u32, DeltaOutcome)) -> Self {
-        Self { delta: ShardDeltaJson::done(*shard, outcome), dropped: outcome.dropped, brought_back: outcome.brought_back }
-    }
-}
-
-#[response]
-struct PairJson {
-    index: String,
-    leader_index: String,
-    start: &'static str,
-}
-
-impl PairJson {
-    fn of(pair: &Pair) -> Self {
-        let start = match pair.start {
-            Start::Following => "following",
-            Start::DeltaResync => "delta_resync",
-            Start::Bootstrap => "bootstrap",
-        };
-        Self { index: pair.here.clone(), leader_index: pair.there.clone(), start }
-    }
+fn pair_json(pair: &Pair) -> PairJson {
+    let start = match pair.start {
+        Start::Following => StartMethod::Following,
+        Start::DeltaResync => StartMethod::DeltaResync,
+        Start::Bootstrap => StartMethod::Bootstrap,
+    };
+    PairJson { index: pair.here.clone(), leader_index: pair.there.clone(), start }
 }
 
 /// Returns the name and the description of a step.
-fn describe(step: Step, kind: Kind, here: &str, there: &str) -> (&'static str, String) {
+fn describe(step: Step, kind: Kind, here: &str, there: &str) -> (StepName, String) {
     match step {
-        Step::ReplacePeer => ("replace_peer", format!("Put {here} in the place of the cluster that {there} has lost")),
-        Step::Follow => ("follow", format!("Make {here} follow {there}")),
-        Step::CatchUp => ("catch_up", format!("Wait until {here} has caught up with {there}")),
-        Step::Protect => ("protect", format!("Wait until {there} acknowledges nothing without {here}")),
-        Step::StopWrites => ("stop_writes", format!("Stop writes in {}", if kind == Kind::Handover { here } else { there })),
-        Step::Drain => ("drain", format!("Wait until {here} has every write")),
-        Step::HandOver => ("hand_over", format!("Wait until {there} has every write")),
-        Step::Promote => ("promote", format!("Open the indices in {here} for writes")),
-        Step::Reverse => ("reverse", format!("Wait until {there} follows {here}")),
+        Step::ReplacePeer => (StepName::ReplacePeer, format!("Put {here} in the place of the cluster that {there} has lost")),
+        Step::Follow => (StepName::Follow, format!("Make {here} follow {there}")),
+        Step::CatchUp => (StepName::CatchUp, format!("Wait until {here} has caught up with {there}")),
+        Step::Protect => (StepName::Protect, format!("Wait until {there} acknowledges nothing without {here}")),
+        Step::StopWrites => (StepName::StopWrites, format!("Stop writes in {}", if kind == Kind::Handover { here } else { there })),
+        Step::Drain => (StepName::Drain, format!("Wait until {here} has every write")),
+        Step::HandOver => (StepName::HandOver, format!("Wait until {there} has every write")),
+        Step::Promote => (StepName::Promote, format!("Open the indices in {here} for writes")),
+        Step::Reverse => (StepName::Reverse, format!("Wait until {there} follows {here}")),
     }
 }
 

@@ -2,11 +2,14 @@
 
 use super::request::CHANGE;
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::framework::typed::{AcknowledgedJson, Json};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
+use tandem_api::replication::{
+    BranchActivityJson, BranchJson, RehearsalFailedTrialJson, RehearsalJson, RehearsalProblemJson, RehearsalScheduleJson, RehearsalState,
+    RehearsalTrialsJson, RehearsalsJson, TriedJson, WouldHaveLostJson,
+};
 use tandem_common::units::{format_time, iso_time, parse_time};
 use tandem_common::{Action, Error, Result};
 use tandem_failover::rehearsal::{self, RehearsalRequest};
@@ -51,12 +54,12 @@ fn read(call: &Call) -> Result<(RehearsalRequest, Option<Value>)> {
 async fn open(app: App, call: Call) -> Result<Json<RehearsalJson>> {
     let (request, None) = read(&call)? else { return Err(Error::illegal_argument("a [schedule] is put at _rehearsal/_schedule")) };
     let opened = rehearsal::open(&app.services, &call.context, call.value("name"), request).await?;
-    Json::ok(&RehearsalJson::of(&app, &call, &opened))
+    Json::ok(&rehearsal_json(&app, &call, &opened))
 }
 
 async fn end(app: App, call: Call) -> Result<Json<RehearsalJson>> {
     let ended = rehearsal::end(&app.services, &call.context, call.value("name")).await?;
-    Json::ok(&RehearsalJson::of(&app, &call, &ended))
+    Json::ok(&rehearsal_json(&app, &call, &ended))
 }
 
 async fn put_schedule(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -80,14 +83,14 @@ async fn list(app: App, call: Call) -> Result<Json<RehearsalsJson>> {
         ttl: format_time(terms.ttl),
     };
     Json::ok(&RehearsalsJson {
-        rehearsals: rehearsals.iter().map(|one| RehearsalJson::of(&app, &call, one)).collect(),
+        rehearsals: rehearsals.iter().map(|one| rehearsal_json(&app, &call, one)).collect(),
         schedules: schedules.into_iter().map(schedule).collect(),
     })
 }
 
 async fn get(app: App, call: Call) -> Result<Json<RehearsalJson>> {
     let found = rehearsal::get(&app.services, &call.context, call.value("id"))?;
-    Json::ok(&RehearsalJson::of(&app, &call, &found))
+    Json::ok(&rehearsal_json(&app, &call, &found))
 }
 
 async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
@@ -95,192 +98,77 @@ async fn forget(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     Json::acknowledged()
 }
 
-#[response]
-struct RehearsalsJson {
-    rehearsals: Vec<RehearsalJson>,
-    schedules: Vec<RehearsalScheduleJson>,
-}
-
-#[response]
-struct RehearsalScheduleJson {
-    group: String,
-    schedule: Value,
-    next_at: String,
-    prefix: String,
-    ttl: String,
-}
-
-/// A rehearsal, and its report.
-#[response]
-struct RehearsalJson {
-    id: String,
-    group: String,
-    leader: String,
-    prefix: String,
-    /// `opening`, `open`, `ended` or `failed`.
-    status: &'static str,
-    /// `request`, `ttl`, `disk`, `shard_limit` or `collision`.
-    ended_by: Option<&'static str>,
-    /// What it waits for, or why it has ended.
-    reason: Option<String>,
-    user: Option<String>,
-    scheduled: bool,
-    started_at: String,
-    opened_in_millis: Option<i64>,
-    expires_at: Option<String>,
-    ended_at: Option<String>,
-    open_for_millis: Option<i64>,
-    branch: Option<BranchJson>,
-    would_have_lost: Option<WouldHaveLostJson>,
-    tried: TriedJson,
-}
-
-#[response]
-struct BranchJson {
-    moment_at: String,
-    indices: usize,
-    shards: usize,
-    left_out: BTreeMap<String, String>,
-    left_out_count: usize,
-}
-
-/// The readiness of the group when the branch had opened.
-#[response]
-struct WouldHaveLostJson {
-    at: String,
-    leader_reachable: bool,
-    /// Whether the leader may have acknowledged writes that this cluster lacked.
-    acknowledged_writes: bool,
-    /// False if the leader did not answer or an index did not follow. The lag is then a lower bound.
-    lag_known: bool,
-    lag_operations: i64,
-    lag_millis: u64,
-    synchronous: Option<String>,
-    automatic_takeover: bool,
-    ready: bool,
-    problems: Vec<RehearsalProblemJson>,
-    /// Absent if the trials had no result.
-    trials: Option<RehearsalTrialsJson>,
-}
-
-/// The trials of the readiness.
-#[response]
-struct RehearsalTrialsJson {
-    tried_at: String,
-    count: usize,
-    /// Whether the leader has run all that it had to.
-    compared: bool,
-    /// Those that failed here and not on the leader.
-    failed: Vec<RehearsalFailedTrialJson>,
-}
-
-#[response]
-struct RehearsalFailedTrialJson {
-    trial: String,
-    subject: String,
-    reason: String,
-}
-
-#[response]
-struct RehearsalProblemJson {
-    kind: String,
-    reason: String,
-}
-
-/// The requests to the branch.
-#[response]
-struct TriedJson {
-    total: BranchActivityJson,
-    indices: BTreeMap<String, BranchActivityJson>,
-}
-
-#[response]
-struct BranchActivityJson {
-    writes: u64,
-    refused_writes: u64,
-    gets: u64,
-    shard_searches: u64,
-}
-
-impl RehearsalJson {
-    fn of(app: &App, call: &Call, one: &Rehearsal) -> Self {
-        let (status, ended_by) = match one.phase {
-            Phase::Choosing | Phase::Filling => ("opening", None),
-            Phase::Open => ("open", None),
-            Phase::Ended(Ending::Failure) => ("failed", None),
-            Phase::Ended(Ending::Request) => ("ended", Some("request")),
-            Phase::Ended(Ending::Ttl) => ("ended", Some("ttl")),
-            Phase::Ended(Ending::Disk) => ("ended", Some("disk")),
-            Phase::Ended(Ending::ShardLimit) => ("ended", Some("shard_limit")),
-            Phase::Ended(Ending::Collision) => ("ended", Some("collision")),
-        };
-        let sees_all = access::is_unlimited(&app.services.access, &call.context);
-        let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), BranchActivityJson::of(*activity)));
-        Self {
-            id: one.id.clone(),
-            group: one.group.clone(),
-            leader: one.leader.clone(),
-            prefix: one.terms.prefix.clone(),
-            status,
-            ended_by,
-            reason: Some(one.detail.clone()).filter(|detail| !detail.is_empty()),
-            user: one.terms.user.clone(),
-            scheduled: one.is_scheduled,
-            started_at: iso_time(one.started_millis),
-            opened_in_millis: one.opened_millis.map(|opened| (opened - one.started_millis).max(0)),
-            expires_at: one.expires_millis().filter(|_| one.is_running()).map(iso_time),
-            ended_at: one.ended_millis.map(iso_time),
-            open_for_millis: one.opened_millis.zip(one.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
-            branch: one.contents.as_ref().map(BranchJson::of),
-            would_have_lost: one.observed.assessment.as_ref().map(|assessment| WouldHaveLostJson::of(assessment, sees_all)),
-            tried: TriedJson { total: BranchActivityJson::of(one.observed.total), indices: by_index.collect() },
-        }
+fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
+    let (status, ended_by) = match one.phase {
+        Phase::Choosing | Phase::Filling => (RehearsalState::Opening, None),
+        Phase::Open => (RehearsalState::Open, None),
+        Phase::Ended(Ending::Failure) => (RehearsalState::Failed, None),
+        Phase::Ended(Ending::Request) => (RehearsalState::Ended, Some("request")),
+        Phase::Ended(Ending::Ttl) => (RehearsalState::Ended, Some("ttl")),
+        Phase::Ended(Ending::Disk) => (RehearsalState::Ended, Some("disk")),
+        Phase::Ended(Ending::ShardLimit) => (RehearsalState::Ended, Some("shard_limit")),
+        Phase::Ended(Ending::Collision) => (RehearsalState::Ended, Some("collision")),
+    };
+    let sees_all = access::is_unlimited(&app.services.access, &call.context);
+    let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
+    RehearsalJson {
+        id: one.id.clone(),
+        group: one.group.clone(),
+        leader: one.leader.clone(),
+        prefix: one.terms.prefix.clone(),
+        status,
+        ended_by: ended_by.map(str::to_owned),
+        reason: Some(one.detail.clone()).filter(|detail| !detail.is_empty()),
+        user: one.terms.user.clone(),
+        scheduled: one.is_scheduled,
+        started_at: iso_time(one.started_millis),
+        opened_in_millis: one.opened_millis.map(|opened| (opened - one.started_millis).max(0)),
+        expires_at: one.expires_millis().filter(|_| one.is_running()).map(iso_time),
+        ended_at: one.ended_millis.map(iso_time),
+        open_for_millis: one.opened_millis.zip(one.ended_millis).map(|(opened, ended)| (ended - opened).max(0)),
+        branch: one.contents.as_ref().map(branch_json),
+        would_have_lost: one.observed.assessment.as_ref().map(|assessment| would_have_lost_json(assessment, sees_all)),
+        tried: TriedJson { total: branch_activity_json(one.observed.total), indices: by_index.collect() },
     }
 }
 
-impl BranchJson {
-    fn of(contents: &Contents) -> Self {
-        let Contents { moment_millis, indices, shards, left_out, left_out_count } = contents.clone();
-        Self { moment_at: iso_time(moment_millis), indices, shards, left_out, left_out_count }
+fn branch_json(contents: &Contents) -> BranchJson {
+    let Contents { moment_millis, indices, shards, left_out, left_out_count } = contents.clone();
+    BranchJson { moment_at: iso_time(moment_millis), indices, shards, left_out, left_out_count }
+}
+
+/// The problems were found with the node's own permissions, so they may name anything in either cluster.
+fn would_have_lost_json(assessment: &Assessment, sees_all: bool) -> WouldHaveLostJson {
+    let shown = |reason: &str| if sees_all { reason } else { "only a user with all permissions sees the reason" }.to_owned();
+    let problem = |(kind, reason): &(String, String)| RehearsalProblemJson { kind: kind.clone(), reason: shown(reason) };
+    let failed = |(trial, subject, reason): &(String, String, String)| RehearsalFailedTrialJson {
+        trial: trial.clone(),
+        subject: if sees_all { subject.clone() } else { String::new() },
+        reason: shown(reason),
+    };
+    let trials = |result: &TrialResult| RehearsalTrialsJson {
+        tried_at: iso_time(result.at_millis),
+        count: result.count,
+        compared: result.is_compared,
+        failed: result.failed.iter().map(failed).collect(),
+    };
+    WouldHaveLostJson {
+        at: iso_time(assessment.at_millis),
+        leader_reachable: assessment.is_reachable,
+        acknowledged_writes: !assessment.is_lag_known
+            || assessment.problems.iter().any(|(kind, _)| kind == "not_covered")
+            || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
+        lag_known: assessment.is_lag_known,
+        lag_operations: assessment.lag_operations,
+        lag_millis: assessment.lag_millis,
+        synchronous: assessment.synchronous.clone(),
+        automatic_takeover: assessment.takes_over,
+        ready: assessment.problems.is_empty(),
+        problems: assessment.problems.iter().map(problem).collect(),
+        trials: assessment.trials.as_ref().map(trials),
     }
 }
 
-impl WouldHaveLostJson {
-    /// The problems were found with the node's own permissions, so they may name anything in either cluster.
-    fn of(assessment: &Assessment, sees_all: bool) -> Self {
-        let shown = |reason: &str| if sees_all { reason } else { "only a user with all permissions sees the reason" }.to_owned();
-        let problem = |(kind, reason): &(String, String)| RehearsalProblemJson { kind: kind.clone(), reason: shown(reason) };
-        let failed = |(trial, subject, reason): &(String, String, String)| RehearsalFailedTrialJson {
-            trial: trial.clone(),
-            subject: if sees_all { subject.clone() } else { String::new() },
-            reason: shown(reason),
-        };
-        let trials = |result: &TrialResult| RehearsalTrialsJson {
-            tried_at: iso_time(result.at_millis),
-            count: result.count,
-            compared: result.is_compared,
-            failed: result.failed.iter().map(failed).collect(),
-        };
-        Self {
-            at: iso_time(assessment.at_millis),
-            leader_reachable: assessment.is_reachable,
-            acknowledged_writes: !assessment.is_lag_known
-                || assessment.problems.iter().any(|(kind, _)| kind == "not_covered")
-                || (assessment.lag_operations > 0 && assessment.synchronous.as_deref() != Some("complete")),
-            lag_known: assessment.is_lag_known,
-            lag_operations: assessment.lag_operations,
-            lag_millis: assessment.lag_millis,
-            synchronous: assessment.synchronous.clone(),
-            automatic_takeover: assessment.takes_over,
-            ready: assessment.problems.is_empty(),
-            problems: assessment.problems.iter().map(problem).collect(),
-            trials: assessment.trials.as_ref().map(trials),
-        }
-    }
-}
-
-impl BranchActivityJson {
-    fn of(Activity { writes, refused_writes, gets, shard_searches }: Activity) -> Self {
-        Self { writes, refused_writes, gets, shard_searches }
-    }
+fn branch_activity_json(Activity { writes, refused_writes, gets, shard_searches }: Activity) -> BranchActivityJson {
+    BranchActivityJson { writes, refused_writes, gets, shard_searches }
 }

@@ -2,10 +2,11 @@
 
 use super::request::CHANGE;
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, Nullable, response};
+use crate::framework::typed::{AcknowledgedJson, Json, response};
 use crate::{App, Call};
 use http::Method;
 use serde_json::{Map, Value};
+use tandem_api::replication::RetiredJson;
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, IndexUuid, Result};
 use tandem_following::retired::{self, RetiredIndex};
@@ -21,7 +22,7 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn list(app: App, call: Call) -> Result<Json<RetiredListJson>> {
-    Json::ok(&RetiredListJson { retired: retired::list(&app.services, &call.context, None).await.iter().map(RetiredJson::of).collect() })
+    Json::ok(&RetiredListJson { retired: retired::list(&app.services, &call.context, None).await.iter().map(retired_json).collect() })
 }
 
 async fn restore(app: App, call: Call) -> Result<Json<RestoredIndexJson>> {
@@ -44,27 +45,14 @@ struct RetiredListJson {
     retired: Vec<RetiredJson>,
 }
 
-/// An index that a group has retired.
-#[response]
-pub(super) struct RetiredJson {
-    id: String,
-    index: String,
-    group: String,
-    reason: String,
-    retired_at: String,
-    size_in_bytes: Nullable<u64>,
-}
-
-impl RetiredJson {
-    pub(super) fn of(RetiredIndex { id, retired, bytes }: &RetiredIndex) -> Self {
-        Self {
-            id: id.to_string(),
-            index: retired.index.clone(),
-            group: retired.group.clone(),
-            reason: retired.reason.to_string(),
-            retired_at: iso_time(retired.at_millis),
-            size_in_bytes: *bytes,
-        }
+pub(super) fn retired_json(RetiredIndex { id, retired, bytes }: &RetiredIndex) -> RetiredJson {
+    RetiredJson {
+        id: id.to_string(),
+        index: retired.index.clone(),
+        group: retired.group.clone(),
+        reason: retired.reason.to_string(),
+        retired_at: iso_time(retired.at_millis),
+        size_in_bytes: *bytes,
     }
 }
 

@@ -6,6 +6,7 @@ use crate::{App, Call};
 use http::Method;
 use std::collections::BTreeMap;
 use std::ops::AddAssign;
+use tandem_api::replication::{AttemptJson, AutofollowStatsJson, OwnRuleStatsJson, RuleCountersJson, RuleStatsJson};
 use tandem_common::{Action, Result};
 use tandem_following::rule_progress::{Attempt, RuleStats};
 use tandem_following::stats::{self, FollowerState, FollowerStats, FollowerStatsResponse, LeaderStats};
@@ -45,7 +46,7 @@ async fn follower(app: App, call: Call) -> Result<Json<FollowerStatsJson>> {
 
 async fn autofollow(app: App, call: Call) -> Result<Json<AutofollowStatsJson>> {
     let rules = stats::rule_stats(&app.services, &call.context).await;
-    Ok(Json::ok(&AutofollowStatsJson::of(&rules))?.pretty_by_default())
+    Ok(Json::ok(&autofollow_stats_json(&rules))?.pretty_by_default())
 }
 
 fn sum<F: AddAssign + Copy + Default>(indices: &BTreeMap<String, F>) -> F {
@@ -157,91 +158,41 @@ impl FollowerCountersJson {
     }
 }
 
-/// What the auto-follow rules have done.
-#[response]
-struct AutofollowStatsJson {
-    #[serde(flatten)]
-    total: RuleCountersJson,
-    autofollow_stats: Vec<RuleStatsJson>,
+fn autofollow_stats_json(rules: &[(FollowRule, RuleStats)]) -> AutofollowStatsJson {
+    let one = |(rule, stats): &(FollowRule, RuleStats)| RuleStatsJson {
+        name: rule.name.clone(),
+        pattern: rule.pattern.clone(),
+        leader_alias: rule.leader_alias.clone(),
+        counters: rule_counters_json(&[stats]),
+        last_execution_time: stats.looked_millis,
+        tandem: own_rule_stats_json(rule, stats),
+    };
+    let all: Vec<&RuleStats> = rules.iter().map(|(_, stats)| stats).collect();
+    AutofollowStatsJson { total: rule_counters_json(&all), autofollow_stats: rules.iter().map(one).collect() }
 }
 
-#[response]
-struct RuleStatsJson {
-    name: String,
-    pattern: String,
-    leader_alias: String,
-    #[serde(flatten)]
-    counters: RuleCountersJson,
-    last_execution_time: i64,
-    tandem: OwnRuleStatsJson,
-}
-
-impl AutofollowStatsJson {
-    fn of(rules: &[(FollowRule, RuleStats)]) -> Self {
-        let one = |(rule, stats): &(FollowRule, RuleStats)| RuleStatsJson {
-            name: rule.name.clone(),
-            pattern: rule.pattern.clone(),
-            leader_alias: rule.leader_alias.clone(),
-            counters: RuleCountersJson::sum(&[stats]),
-            last_execution_time: stats.looked_millis,
-            tandem: OwnRuleStatsJson::of(rule, stats),
-        };
-        let all: Vec<&RuleStats> = rules.iter().map(|(_, stats)| stats).collect();
-        Self { total: RuleCountersJson::sum(&all), autofollow_stats: rules.iter().map(one).collect() }
+fn rule_counters_json(rules: &[&RuleStats]) -> RuleCountersJson {
+    let failed_indices: Vec<String> = rules.iter().flat_map(|stats| stats.failed_indices()).map(str::to_owned).collect();
+    RuleCountersJson {
+        num_success_start_replication: rules.iter().map(|stats| stats.started).sum(),
+        num_failed_start_replication: failed_indices.len(),
+        num_failed_leader_calls: rules.iter().map(|stats| stats.failed_calls).sum(),
+        failed_indices,
     }
 }
 
-#[response]
-struct RuleCountersJson {
-    num_success_start_replication: u64,
-    num_failed_start_replication: usize,
-    num_failed_leader_calls: u64,
-    failed_indices: Vec<String>,
-}
-
-impl RuleCountersJson {
-    fn sum(rules: &[&RuleStats]) -> Self {
-        let failed_indices: Vec<String> = rules.iter().flat_map(|stats| stats.failed_indices()).map(str::to_owned).collect();
-        Self {
-            num_success_start_replication: rules.iter().map(|stats| stats.started).sum(),
-            num_failed_start_replication: failed_indices.len(),
-            num_failed_leader_calls: rules.iter().map(|stats| stats.failed_calls).sum(),
-            failed_indices,
-        }
-    }
-}
-
-/// The details that OpenSearch lacks: the outcome for each leader index, and the reasons for failures.
-#[response]
-struct OwnRuleStatsJson {
-    indices: Named<AttemptJson>,
-    paused: Option<bool>,
-    template_failure: Option<String>,
-    leader_failure: Option<String>,
-}
-
-#[response]
-struct AttemptJson {
-    follower_index: String,
-    last_attempt_millis: i64,
-    reason: Option<String>,
-    next_attempt_millis: Option<i64>,
-}
-
-impl OwnRuleStatsJson {
-    fn of(rule: &FollowRule, stats: &RuleStats) -> Self {
-        let attempt = |attempt: &Attempt| AttemptJson {
-            follower_index: attempt.follower_index.clone(),
-            last_attempt_millis: attempt.at_millis,
-            reason: attempt.failure.as_ref().map(ToString::to_string),
-            next_attempt_millis: (attempt.retry_millis > 0).then_some(attempt.retry_millis),
-        };
-        Self {
-            indices: stats.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect(),
-            paused: rule.paused.then_some(true),
-            template_failure: stats.template_failure.as_ref().map(ToString::to_string),
-            leader_failure: stats.leader_failure.as_ref().map(ToString::to_string),
-        }
+fn own_rule_stats_json(rule: &FollowRule, stats: &RuleStats) -> OwnRuleStatsJson {
+    let attempt = |attempt: &Attempt| AttemptJson {
+        follower_index: attempt.follower_index.clone(),
+        last_attempt_millis: attempt.at_millis,
+        reason: attempt.failure.as_ref().map(ToString::to_string),
+        next_attempt_millis: (attempt.retry_millis > 0).then_some(attempt.retry_millis),
+    };
+    OwnRuleStatsJson {
+        indices: stats.attempts.iter().map(|(name, of)| (name.clone(), attempt(of))).collect(),
+        paused: rule.paused.then_some(true),
+        template_failure: stats.template_failure.as_ref().map(ToString::to_string),
+        leader_failure: stats.leader_failure.as_ref().map(ToString::to_string),
     }
 }
 
@@ -262,6 +213,6 @@ mod tests {
         let follower = json!(FollowerStatsJson::of(&FollowerStatsResponse { states, indices, ..FollowerStatsResponse::default() }));
         assert_eq!((follower.as_object().unwrap().len(), follower["index_stats"]["f"].as_object().unwrap().len()), (16, 9));
         assert_eq!((&follower["num_shard_tasks"], &follower["num_index_tasks"]), (&json!(2), &json!(2)));
-        assert_eq!(json!(AutofollowStatsJson::of(&[])).as_object().unwrap().len(), 5);
+        assert_eq!(json!(autofollow_stats_json(&[])).as_object().unwrap().len(), 5);
     }
 }

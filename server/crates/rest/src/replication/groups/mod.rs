@@ -7,10 +7,11 @@ use super::autofollow::ACTION as DEFINE;
 use super::promotions::two_leaders;
 use super::request::{CHANGE, unread};
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, non_empty, response};
+use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::{App, Call};
 use http::Method;
-use render::{GroupJson, GroupPromotionJson, GroupStatusJson, GroupVerifiedJson, GroupsJson, JoinedJson, MomentsJson, ResumedJson};
+use render::{GroupVerifiedJson, MomentsJson, group_json, group_promotion_json, group_status_json, joined_json};
+use tandem_api::replication::{GroupJson, GroupPlanJson, GroupPromotionJson, GroupStatusJson, GroupsJson, JoinedJson, ResumedJson};
 use tandem_common::{Action, Result};
 use tandem_failover::{group_api, groups, operations, readiness};
 
@@ -72,13 +73,7 @@ async fn put(app: App, call: Call) -> Result<Json<JoinedJson>> {
         Err(error) => return unread(error),
     };
     let joined = group_api::put(&app.services, &call.context, request).await?;
-    Json::ok(&JoinedJson::of(joined))
-}
-
-/// What is missing for a group to work as it is defined.
-#[response]
-struct GroupPlanJson {
-    missing: Vec<String>,
+    Json::ok(&joined_json(joined))
 }
 
 async fn plan(app: App, call: Call) -> Result<Json<GroupPlanJson>> {
@@ -90,11 +85,11 @@ async fn plan(app: App, call: Call) -> Result<Json<GroupPlanJson>> {
 
 async fn get(app: App, call: Call) -> Result<Json<GroupJson>> {
     let (group, members) = groups::get(&app.services, &call.context, call.value("name"))?;
-    Json::ok(&GroupJson::of(&group, members))
+    Json::ok(&group_json(&group, members))
 }
 
 async fn list(app: App, call: Call) -> Result<Json<GroupsJson>> {
-    let all = groups::list(&app.services, &call.context).into_iter().map(|(group, members)| GroupJson::of(&group, members));
+    let all = groups::list(&app.services, &call.context).into_iter().map(|(group, members)| group_json(&group, members));
     let remembered = call.params.bool("include_remembered", false)?.then(|| operations::remembered_groups(&app.services, &call.context));
     Json::ok(&GroupsJson { groups: all.collect(), remembered })
 }
@@ -139,12 +134,13 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
         Err(error) => return unread(error),
     };
     let (name, dry_run) = (call.value("name"), request.dry_run);
-    let body = GroupPromotionJson::of(name, &group_api::promote(&app.services, &call.context, name, request).await?);
+    let body = group_promotion_json(name, &group_api::promote(&app.services, &call.context, name, request).await?);
     if !dry_run {
         return Json::ok(&body);
     }
     let alias = app.services.cluster.state().group(name)?.rule.leader_alias.clone();
-    Json::ok(&body.into_dry_run(readiness::missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await))
+    let missing = readiness::missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await;
+    Json::ok(&GroupPromotionJson { promotion: super::failover::into_dry_run(body.promotion, missing), ..body })
 }
 
 async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
@@ -156,7 +152,7 @@ async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
     let verbose = call.params.bool("verbose", false)?;
     let status = group_api::status(&app.services, &call.context, call.value("name")).await?;
-    Json::ok(&GroupStatusJson::of(&status, two_leaders(&app, &call, Some(&status.group.name)), verbose))
+    Json::ok(&group_status_json(&status, two_leaders(&app, &call, Some(&status.group.name)), verbose))
 }
 
 async fn moments(app: App, call: Call) -> Result<Json<MomentsJson>> {

@@ -8,9 +8,10 @@ use crate::{App, Call};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Method;
-use render::{LostDiscardJson, LostListJson, LostPageJson, LostPurgeJson, LostReplayJson};
+use render::{lost_discard_json, lost_list_json, lost_page_json, lost_purge_json, lost_replay_json};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use tandem_api::replication::{LostDiscardJson, LostListJson, LostPageJson, LostPurgeJson, LostReplayJson};
 use tandem_common::{Action, Error, Result, json};
 use tandem_failover::deleted::lost_definitions;
 use tandem_failover::lost_writes::{self, Cursor, Mark, Overwrite, ReplayRequest, Selection};
@@ -64,7 +65,7 @@ struct DiscardBody {
 
 async fn list(app: App, call: Call) -> Result<Json<LostListJson>> {
     let listing = lost_writes::list(&app.services, &call.context).await?;
-    Json::ok(&LostListJson::of(listing, lost_definitions(&app.services, &call.context)))
+    Json::ok(&lost_list_json(listing, lost_definitions(&app.services, &call.context)))
 }
 
 async fn read(app: App, call: Call) -> Result<Json<LostPageJson>> {
@@ -72,7 +73,7 @@ async fn read(app: App, call: Call) -> Result<Json<LostPageJson>> {
     let size = call.params.int("size")?.map_or(SIZE, |size| usize::try_from(size).unwrap_or(0));
     let highest = if call.params.bool("include_settled", false)? { Mark::Replayed } else { Mark::Pending };
     let page = lost_writes::read(&app.services, &call.context, call.value("name"), selection, size, highest).await?;
-    Json::ok(&LostPageJson::of(page))
+    Json::ok(&lost_page_json(page))
 }
 
 async fn replay(app: App, call: Call) -> Result<Json<LostReplayJson>> {
@@ -98,20 +99,20 @@ async fn replay(app: App, call: Call) -> Result<Json<LostReplayJson>> {
         is_dry_run,
     };
     let report = lost_writes::replay(&app.services, &call.context, request).await?;
-    Json::ok(&LostReplayJson::of(report, is_dry_run))
+    Json::ok(&lost_replay_json(report, is_dry_run))
 }
 
 async fn discard(app: App, call: Call) -> Result<Json<LostDiscardJson>> {
     let body: DiscardBody = body_of(&call)?;
     let selection = selection(body.ids, body.after.as_deref())?;
     let report = lost_writes::discard(&app.services, &call.context, call.value("name"), selection).await?;
-    Json::ok(&LostDiscardJson::of(&report))
+    Json::ok(&lost_discard_json(&report))
 }
 
 async fn purge(app: App, call: Call) -> Result<Json<LostPurgeJson>> {
     let force = call.params.bool("force", false)?;
     let failures = lost_writes::purge(&app.services, &call.context, call.value("name"), force).await?;
-    Json::ok(&LostPurgeJson::of(&failures))
+    Json::ok(&lost_purge_json(&failures))
 }
 
 fn body_of<T: DeserializeOwned + Default>(call: &Call) -> Result<T> {

@@ -1,34 +1,35 @@
-//! Reads the JSON responses of a node. A missing or mistyped value counts as empty, so that responses of other releases can be read too.
+//! Reads the responses that have no type here, such as those of OpenSearch's own routes. A missing or mistyped value counts as empty, so
+//! nothing about replication or the archive is read this way.
 
 use serde_json::Value;
 
 /// The string, or an empty one.
-pub(crate) fn text(value: &Value) -> &str {
+pub fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
 /// The number, or 0. Also parses strings, because `_cat` returns its numbers as strings.
-pub(crate) fn number(value: &Value) -> u64 {
+pub fn number(value: &Value) -> u64 {
     value.as_u64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0)
 }
 
 /// The items of an array.
-pub(crate) fn items(value: &Value) -> &[Value] {
+pub fn items(value: &Value) -> &[Value] {
     value.as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
 /// The strings of an array.
-pub(crate) fn texts(value: &Value) -> Vec<&str> {
+pub fn texts(value: &Value) -> Vec<&str> {
     items(value).iter().filter_map(Value::as_str).collect()
 }
 
 /// The fields of an object.
-pub(crate) fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
+pub fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().map(|(name, value)| (name.as_str(), value))
 }
 
 /// Returns the reason of an error object, followed by the reason of its cause unless that is already included.
-pub(crate) fn reason(error: &Value) -> String {
+pub fn reason(error: &Value) -> String {
     let (own, cause) = (error.as_str().unwrap_or_else(|| text(&error["reason"])), text(&error["caused_by"]["reason"]));
     if error["type"] == "connect_transport_exception" && !cause.is_empty() {
         // This error's own reason holds only the address and the name of a Java class, so use the cause.

@@ -1,0 +1,172 @@
+//! An archive in a repository, and restores from it. Times are epoch milliseconds, some also as text.
+
+use crate::state_words::state_words;
+use serde::Deserialize;
+use tandem_macros::response;
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct TimelinesJson {
+    pub timelines: Vec<ArchiveTimelineJson>,
+    /// The timeline whose latest state a restore takes. Absent if there is none, or if the operator has to choose.
+    pub chosen: Option<String>,
+    /// Why other timelines cannot be read.
+    pub problems: Vec<String>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct ArchiveTimelineJson {
+    pub id: String,
+    pub cluster_name: String,
+    pub cluster_uuid: String,
+    pub key_id: String,
+    pub parent: Option<ArchiveParentJson>,
+    pub is_live: bool,
+    pub from_millis: Option<i64>,
+    pub to_millis: Option<i64>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct ArchiveParentJson {
+    pub timeline: String,
+    /// `failover`, `renewal` or `copy`.
+    pub cause: String,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct EventsJson {
+    pub timeline: String,
+    pub from_millis: i64,
+    pub to_millis: i64,
+    pub events: Vec<ArchiveEventJson>,
+    /// The marks that cannot be read.
+    pub problems: Vec<String>,
+    /// Set if the archive of this cluster has not reached the time of the request.
+    pub warning: Option<String>,
+    /// A description of each timeline that may have other events.
+    pub other_timelines: Vec<String>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct ArchiveEventJson {
+    /// `index`, `data_stream`, `documents`, `gap`, or a kind of definition.
+    pub r#type: String,
+    pub name: Option<String>,
+    pub at: String,
+    pub at_millis: i64,
+    /// The time to restore to.
+    pub before: String,
+    pub before_millis: i64,
+    pub documents: Option<u64>,
+    /// For an index: whether it may have acknowledged writes after `before`, which no restore brings back.
+    pub may_lack_writes: Option<bool>,
+    pub reason: Option<String>,
+}
+
+/// A dry run has only the plan.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestoreJson {
+    pub id: Option<String>,
+    pub plan: RestorePlanJson,
+    pub progress: Option<ProgressJson>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestorePlanJson {
+    pub timeline: String,
+    pub mark: u64,
+    pub at: String,
+    pub at_millis: i64,
+    pub whole_cluster: bool,
+    /// What the timeline can reach.
+    pub from_millis: i64,
+    pub to_millis: i64,
+    pub indices: Vec<PlannedIndexJson>,
+    pub definitions: Vec<RestoredDefinitionJson>,
+    pub left_out: Vec<NotRestoredJson>,
+    pub bytes: u64,
+    pub operations: u64,
+    pub estimated_millis: u64,
+    pub stays_off: Vec<String>,
+    pub warnings: Vec<String>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct PlannedIndexJson {
+    pub name: String,
+    pub source: String,
+    pub at_millis: i64,
+    pub shards: u32,
+    pub bytes: u64,
+    pub operations: u64,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestoredDefinitionJson {
+    pub r#type: String,
+    pub name: String,
+    /// `create`, `replace` or `delete`.
+    pub action: String,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct NotRestoredJson {
+    pub name: String,
+    pub reason: String,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct ProgressJson {
+    pub id: String,
+    pub repository: String,
+    pub timeline: String,
+    pub mark: u64,
+    pub at_millis: i64,
+    pub start_millis: i64,
+    /// `running`, `done` or `failed`.
+    pub state: RestoreState,
+    pub shards: u32,
+    pub shards_done: u32,
+    pub failures: Vec<RestoreFailureJson>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestoreFailureJson {
+    pub index: String,
+    pub shard: Option<u32>,
+    pub reason: String,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RestoresJson {
+    pub restores: Vec<ProgressJson>,
+    pub off: Vec<String>,
+}
+
+/// What a restore of the whole cluster still keeps off.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct OffJson {
+    pub off: Vec<String>,
+}
+
+state_words! {
+    /// The state of a restore.
+    RestoreState {
+        Running = "running",
+        Done = "done",
+        Failed = "failed",
+    }
+}

@@ -1,0 +1,134 @@
+//! Rehearsals and their reports.
+
+use crate::state_words::state_words;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use tandem_macros::response;
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RehearsalsJson {
+    pub rehearsals: Vec<RehearsalJson>,
+    pub schedules: Vec<RehearsalScheduleJson>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RehearsalScheduleJson {
+    pub group: String,
+    pub schedule: Value,
+    pub next_at: String,
+    pub prefix: String,
+    pub ttl: String,
+}
+
+/// A rehearsal, and its report.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RehearsalJson {
+    pub id: String,
+    pub group: String,
+    pub leader: String,
+    pub prefix: String,
+    /// `opening`, `open`, `ended` or `failed`.
+    pub status: RehearsalState,
+    /// `request`, `ttl`, `disk`, `shard_limit` or `collision`.
+    pub ended_by: Option<String>,
+    /// What it waits for, or why it has ended.
+    pub reason: Option<String>,
+    pub user: Option<String>,
+    pub scheduled: bool,
+    pub started_at: String,
+    pub opened_in_millis: Option<i64>,
+    pub expires_at: Option<String>,
+    pub ended_at: Option<String>,
+    pub open_for_millis: Option<i64>,
+    pub branch: Option<BranchJson>,
+    pub would_have_lost: Option<WouldHaveLostJson>,
+    pub tried: TriedJson,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct BranchJson {
+    pub moment_at: String,
+    pub indices: usize,
+    pub shards: usize,
+    pub left_out: BTreeMap<String, String>,
+    pub left_out_count: usize,
+}
+
+/// The readiness of the group when the branch had opened.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct WouldHaveLostJson {
+    pub at: String,
+    pub leader_reachable: bool,
+    /// Whether the leader may have acknowledged writes that this cluster lacked.
+    pub acknowledged_writes: bool,
+    /// False if the leader did not answer or an index did not follow. The lag is then a lower bound.
+    pub lag_known: bool,
+    pub lag_operations: i64,
+    pub lag_millis: u64,
+    pub synchronous: Option<String>,
+    pub automatic_takeover: bool,
+    pub ready: bool,
+    pub problems: Vec<RehearsalProblemJson>,
+    /// Absent if the trials had no result.
+    pub trials: Option<RehearsalTrialsJson>,
+}
+
+/// The trials of the readiness.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RehearsalTrialsJson {
+    pub tried_at: String,
+    pub count: usize,
+    /// Whether the leader has run all that it had to.
+    pub compared: bool,
+    /// Those that failed here and not on the leader.
+    pub failed: Vec<RehearsalFailedTrialJson>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RehearsalFailedTrialJson {
+    pub trial: String,
+    pub subject: String,
+    pub reason: String,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct RehearsalProblemJson {
+    pub kind: String,
+    pub reason: String,
+}
+
+/// The requests to the branch.
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct TriedJson {
+    pub total: BranchActivityJson,
+    pub indices: BTreeMap<String, BranchActivityJson>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct BranchActivityJson {
+    pub writes: u64,
+    pub refused_writes: u64,
+    pub gets: u64,
+    pub shard_searches: u64,
+}
+
+state_words! {
+    /// The state of a rehearsal.
+    RehearsalState {
+        Opening = "opening",
+        Open = "open",
+        Ended = "ended",
+        Failed = "failed",
+    }
+}

@@ -1,0 +1,96 @@
+//! The one verdict on the archive. The status, the metrics, the doctor and the command line print it.
+
+use super::{Phase, Status};
+use std::time::Duration;
+use tandem_api::archive::{ARCHIVE_BEHIND, NEW_TIMELINE_COST};
+use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
+use tandem_api::text::{listed, quoted};
+use tandem_common::units::{format_time, iso_time};
+
+/// How much older than two intervals the newest restorable time may be.
+const DELAY_MAX: Duration = Duration::from_secs(60);
+/// How long a first check, or one that is due, may take to end.
+const CHECK_GRACE: Duration = Duration::from_secs(3_600);
+/// How old the last check may be where none is scheduled.
+const UNSCHEDULED_CHECK_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3_600);
+
+/// Returns what is wrong with the archive. A cluster that has none, or whose leader writes it, has no problems. Pure.
+pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Problem> {
+    let Some(config) = &status.config else { return Vec::new() };
+    let problem = |kind: &str, severity, message: String, advice: &str, commands| Problem {
+        kind: kind.to_owned(),
+        severity,
+        cluster: cluster_name.to_owned(),
+        message,
+        remedy: Remedy { advice: advice.to_owned(), commands },
+    };
+    let command =
+        |words: &str| RemedyCommand { command: format!("tandem archive {words}"), cluster: Some(cluster_name.to_owned()), cost: None };
+    let start = format!("start {}", quoted(&config.repository));
+    let new_timeline = || RemedyCommand { cost: Some(NEW_TIMELINE_COST.to_owned()), ..command(&format!("{start} --new-timeline")) };
+    match status.phase {
+        Phase::Off | Phase::Standby => return Vec::new(),
+        Phase::Stopped => {
+            let message = "the archive is stopped, so no later time can be restored".to_owned();
+            return vec![problem("archive_stopped", Severity::Warning, message, "Start it again.", vec![command(&start)])];
+        }
+        Phase::Starting | Phase::Running | Phase::Incomplete | Phase::Failing => {}
+    }
+
+    let progress = &status.progress;
+    let mut found = Vec::new();
+    let reasons = reasons_for_lag(status, config.interval, now_millis);
+    if !reasons.is_empty() {
+        // An index that has just appeared is lacking until its base is stored.
+        let is_catching_up = status.phase == Phase::Starting || (status.phase == Phase::Incomplete && progress.bases_running > 0);
+        let severity = if is_catching_up { Severity::Warning } else { Severity::Critical };
+        let advice = "Writes go on. The archive catches up by itself once its repository and all primaries work.";
+        found.push(problem(ARCHIVE_BEHIND, severity, listed(&reasons), advice, Vec::new()));
+    }
+    if let Some(timeline) = &progress.missing_timeline {
+        let repository = &config.repository;
+        let before = progress.began_millis.map(|began| format!(" before {}", iso_time(began))).unwrap_or_default();
+        let message =
+            format!("{repository} lacks the earlier timeline {timeline}, so it is another folder or bucket, or was emptied{before}");
+        let advice =
+            "A restore from the right place lacks the writes since. Give every node that place, unless it is lost. Then begin anew.";
+        found.push(problem("archive_past_missing", Severity::Critical, message, advice, vec![new_timeline()]));
+    }
+    if let Some(warning) = &progress.warning {
+        let advice = "It tries again by itself. Meanwhile it may fall behind, restores get slower, or the repository grows.";
+        found.push(problem("archive_upkeep", Severity::Warning, format!("the archive has trouble: {warning}"), advice, Vec::new()));
+    }
+
+    let last_check = status.last_check.as_ref();
+    let unchecked_for = last_check.map(|check| check.at_millis).or(progress.began_millis).map(|then| age(then, now_millis));
+    let age_max = config.check_every.map_or(UNSCHEDULED_CHECK_AGE_MAX, |period| period.saturating_mul(2)).saturating_add(CHECK_GRACE);
+    if let Some(failure) = last_check.and_then(|check| check.problem.as_ref()) {
+        let message = format!("the last check of the archive has failed: {failure}");
+        let advice =
+            "If an object is damaged or missing, store every shard anew; in another repository, if this one refuses. Then check again.";
+        found.push(problem("archive_check_failed", Severity::Critical, message, advice, vec![new_timeline(), command("check")]));
+    } else if let Some(unchecked_for) = unchecked_for.filter(|time| *time > age_max) {
+        let message = format!("the archive has not been checked for {}", format_time(unchecked_for));
+        found.push(problem("archive_unchecked", Severity::Warning, message, "Check it now.", vec![command("check")]));
+    }
+    found
+}
+
+/// Returns why the whole cluster cannot be restored to about the present.
+fn reasons_for_lag(status: &Status, interval: Duration, now_millis: i64) -> Vec<String> {
+    let progress = &status.progress;
+    let mut reasons: Vec<String> = progress.error.iter().map(|error| format!("the archive is not written: {error}")).collect();
+    reasons.extend(progress.lacking.iter().map(|(index, reason)| format!("the archive lacks {index}: {reason}")));
+    let lag = progress.restorable_to_millis.map(|then| age(then, now_millis));
+    if let Some(lag) = lag.filter(|lag| *lag > interval.saturating_mul(2).saturating_add(DELAY_MAX)) {
+        reasons.push(format!("the newest time to which the whole cluster can be restored is {} ago", format_time(lag)));
+    }
+    if reasons.is_empty() && status.phase != Phase::Running {
+        reasons.push(format!("the archive is {}", status.phase));
+    }
+    reasons
+}
+
+fn age(then_millis: i64, now_millis: i64) -> Duration {
+    Duration::from_millis(u64::try_from(now_millis.saturating_sub(then_millis)).unwrap_or(0))
+}
