@@ -1,5 +1,6 @@
 //! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. For `too_old` it names an older one.
 
+mod command_line;
 mod field_names;
 mod groups;
 mod migration;

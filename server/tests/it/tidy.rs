@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 26] = [
+const CRATES: [&str; 27] = [
     "macros",
     "common",
     "tls",
@@ -30,8 +30,9 @@ const CRATES: [&str; 26] = [
     "archive",
     "node",
     "load",
-    "cli",
+    "doctor",
     "rest",
+    "cli",
 ];
 
 /// Dependencies that the order would allow, but that would tie together what is built and tested apart.
@@ -39,7 +40,7 @@ const APART: [(&str, &[&str]); 4] = [
     ("state", &["index", "query", "shard"]),
     ("cluster", &["index", "query", "shard"]),
     ("security", &["index", "query", "shard"]),
-    ("cli", &["shard", "query", "action", "node"]),
+    ("cli", &["shard", "query", "action", "node", "doctor", "rest"]),
 ];
 
 /// The code that must be pure: no async, clock or randomness.

@@ -8,6 +8,8 @@ mod groups;
 mod load;
 mod read_only;
 mod snapshots;
+mod standby_advice;
+mod unreadable;
 
 use crate::NODE;
 use serde_json::Value;

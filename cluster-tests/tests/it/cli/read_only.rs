@@ -89,3 +89,20 @@ fn the_doctor_finds_a_multi_field_that_copy_to_has_not_filled() {
     node.must(200, "POST", "/pages/_update_by_query?conflicts=proceed&refresh=true", Some(&json!({})));
     assert!(findings(&node, "copy_to_unfilled").is_empty());
 }
+
+#[test]
+fn notes_change_no_exit_code() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = TestNode::start_with(NODE, "noted", &[&format!("path.repo={}", folder.path().display())]);
+    // The disk and the limits of this machine may be findings.
+    let before = at(&node, "doctor --json").json();
+    let code = if before["problems"] == 0 && before["warnings"] == 0 { 0 } else { 3 };
+    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.max_shards_per_node": 1}})));
+    node.must(200, "PUT", "/only", Some(&json!({"settings": {"number_of_replicas": 0}})));
+    at(&node, "doctor --strict").ends_with(code).says(&["NOTE  this cluster has no standby", "NOTE  1 of at most 1 shard copies"]);
+    at(&node, "snapshot repositories add vault vault").ends_with(0);
+    assert_eq!(at(&node, "doctor --json").json()["notes"], 2);
+    at(&node, "snapshot create vault").ends_with(0);
+    node.must(200, "POST", "/only/_close", None);
+    assert_eq!(at(&node, "doctor --json").json()["notes"], 0);
+}

@@ -1,15 +1,20 @@
 //! The responses that the server writes and its command line reads.
 //!
-//! - *What it is*: one type for each response about replication and the archive. It holds data, and decides nothing.
+//! - *What it is*: one type for each response about replication and the archive. It decides nothing. The command line and the doctor
+//!   fetch them through a [`client::Client`], and share the wording in [`overview`] and [`text`].
 //! - *Types to know*: [`protection::ProtectionStatus`], [`problem::Problem`].
 //! - **Invariants**: a field that a release has offered stays. A field that the release before lacks is an `Option`.
 //! - *How it fails*: a response without a required field cannot be read, which is an error and never an empty value.
 //! - *How it is tested*: by the tests of the command line against real nodes.
 
 pub mod archive;
+pub mod client;
+pub mod doctor;
 pub mod error;
+pub mod overview;
 pub mod problem;
 pub mod protection;
+pub mod remotes;
 pub mod replication;
 mod section;
 mod state_words;

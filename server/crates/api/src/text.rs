@@ -6,6 +6,11 @@ use tandem_common::units;
 /// The maximum number of names shown in a list.
 const LISTED_MAX: usize = 5;
 
+/// Returns a difference of checkpoints or times as a count. A negative one is 0.
+pub fn non_negative(number: i64) -> u64 {
+    u64::try_from(number).unwrap_or(0)
+}
+
 /// `1,234,567`.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();

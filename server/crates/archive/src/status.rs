@@ -31,6 +31,8 @@ pub struct Status {
     pub progress: Progress,
     /// The outcome of the last check.
     pub last_check: Option<Check>,
+    /// On a standby: the name of its leader, which alone can change the archive.
+    pub leader: Option<String>,
 }
 
 /// What the writer knows. Times are epoch milliseconds.
@@ -125,7 +127,8 @@ pub async fn get(services: &CcrServices, context: &Context) -> Status {
         }
     };
     let key_id = config.as_ref().and_then(|config| crate::format::Key::parse(&config.key.0).ok()).map(|key| key.id());
-    Status { phase, config, key_id, progress, last_check: state.archive.last_check.clone() }
+    let leader = state.followed_standby_group().map(|group| group.peer.name.clone());
+    Status { phase, config, key_id, progress, last_check: state.archive.last_check.clone(), leader }
 }
 
 impl Progress {

@@ -59,10 +59,6 @@ pub(crate) struct Response {
 }
 
 impl Response {
-    pub(crate) fn without_headers(status: u16, body: Vec<u8>) -> Self {
-        Self { status, headers: HeaderMap::new(), body }
-    }
-
     /// The value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         str::from_utf8(self.headers.get(name)?.as_bytes()).ok()

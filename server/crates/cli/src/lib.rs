@@ -1,6 +1,6 @@
 //! The command line.
 //!
-//! - *What it is*: the options of a node, and the client commands. A node runs the doctor for its console, with [`diagnose`].
+//! - *What it is*: the options of a node, and the client commands.
 //! - *Types to know*: [`Arguments`], [`Verb`]. Internally, [`api::Api`] calls a node, [`output::Page`] holds text output, and
 //!   [`plan::Plan`] asks for confirmation.
 //! - **Invariants**: a command reaches a running node only through the REST API. Results go to standard output, everything else to
@@ -37,9 +37,6 @@ mod stdin;
 mod target;
 mod witness;
 mod words;
-
-pub use api::Transport;
-pub use doctor::{Diagnosis, Finding, Severity, diagnose};
 
 use clap::{Args, Parser, Subcommand};
 use output::Output;

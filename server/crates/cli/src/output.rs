@@ -7,6 +7,7 @@ use tandem_common::escape::escaped;
 use tandem_common::wording::plain;
 
 use comfy_table::{CellAlignment, presets};
+use serde::Serialize;
 use serde_json::Value;
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
@@ -43,15 +44,15 @@ pub(crate) enum Output {
 
 impl Output {
     /// Prints a result in this format.
-    pub(crate) fn print(self, json: &Value, page: &Page) {
+    pub(crate) fn print(self, json: &impl Serialize, page: &Page) {
         match self {
             Output::Text => page.print(),
-            Output::Json => print_json(json),
+            Output::Json => print_json(&to_json(json)),
         }
     }
 
     /// Prints a result whose text is one line.
-    pub(crate) fn print_line(self, json: &Value, line: &str) {
+    pub(crate) fn print_line(self, json: &impl Serialize, line: &str) {
         let mut page = Page::default();
         page.line(line);
         self.print(json, &page);
@@ -63,6 +64,11 @@ impl Output {
             page.print();
         }
     }
+}
+
+/// Converts a struct of strings, numbers and lists, which cannot fail.
+pub(crate) fn to_json(value: &impl Serialize) -> Value {
+    serde_json::to_value(value).unwrap_or(Value::Null)
 }
 
 /// Prints one JSON value.

@@ -60,6 +60,16 @@ impl Plan {
 }
 
 impl Consent {
+    /// As [`Self::is_given`], for a command whose option already accepts the cost, and which scripts run without `--yes`. Where there is no
+    /// terminal, it prints the warnings on standard error and goes ahead.
+    pub(crate) fn is_given_or_unattended(&self, plan: &Plan, output: Output) -> Result<bool> {
+        if self.dry_run || (!plan.warnings.is_empty() && std::io::stdin().is_terminal()) {
+            return self.is_given(plan, output);
+        }
+        plan.warnings.iter().for_each(|warning| crate::complain(warning));
+        Ok(true)
+    }
+
     /// Shows the plan and asks for confirmation. Returns `false` after a dry run.
     ///
     /// # Errors

@@ -1,6 +1,6 @@
 //! `tandem remote`: the connections to other clusters.
 
-use super::answer::{entries, items, reason, text, texts};
+use super::answer::{entries, text};
 use super::api::Api;
 use super::output::{Output, Page, Tone, trouble_if};
 use super::plan::{Consent, Plan};
@@ -12,6 +12,8 @@ use clap::Subcommand;
 use serde_json::{Map, Value, json};
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
+pub(crate) use tandem_api::remotes::{addresses, failure};
+use tandem_api::replication::RulesJson;
 use tandem_common::{Error, Result, blocking};
 
 #[derive(Debug, clap::Args)]
@@ -137,16 +139,6 @@ async fn info(api: &Api) -> Result<Value> {
     progress::during("calling the other clusters", api.get("/_remote/info")).await
 }
 
-/// The addresses of an entry of `_remote/info`.
-pub(crate) fn addresses(remote: &Value) -> Vec<&str> {
-    remote["proxy_address"].as_str().map_or_else(|| texts(&remote["seeds"]), |address| vec![address])
-}
-
-/// Why the cluster of an entry of `_remote/info` is not connected.
-pub(crate) fn failure(remote: &Value) -> String {
-    Some(reason(&remote["tandem"]["last_error"])).filter(|why| !why.is_empty()).unwrap_or_else(|| "no answer".to_owned())
-}
-
 fn round_trip(remote: &Value) -> String {
     let millis = remote["tandem"]["round_trip_millis"].as_f64().filter(|_| remote["connected"] == true);
     millis.map(|millis| format!("{millis:.1}ms")).unwrap_or_default()
@@ -208,9 +200,8 @@ async fn remove(api: &Api, alias: &str, consent: &Consent, output: Output) -> Re
     let followers = Follower::all(api).await?;
     let indices: Vec<&str> =
         followers.iter().filter(|follower| follower.alias() == alias).map(|follower| follower.index.as_str()).collect();
-    let rules = api.get(RULES).await?;
-    let rules: Vec<&str> =
-        items(&rules["rules"]).iter().filter(|rule| rule["leader_alias"] == alias).map(|rule| text(&rule["name"])).collect();
+    let rules: RulesJson = api.read(RULES).await?;
+    let rules: Vec<&str> = rules.rules.iter().filter(|rule| rule.leader_alias == alias).map(|rule| rule.name.as_str()).collect();
     let mut plan = Plan { fields: json!({"indices": indices, "rules": rules}), ..Plan::default() };
     plan.steps.push(format!("Remove the connection {alias}."));
     if !indices.is_empty() {

@@ -2,7 +2,9 @@
 
 use super::answer::{entries, items, number, text};
 use super::output::{Output, Page, Tone, trouble_if};
-use super::replication::{Overview, ask_readiness, readiness_lines};
+use super::replication::health::are_standbys_ready;
+use super::replication::overview::{self, OverviewOutput};
+use super::replication::{Overview, readiness_lines};
 use super::target::Target;
 use super::words::counted;
 use super::{progress, remote};
@@ -24,7 +26,8 @@ pub struct Arguments {
     target: Target,
 }
 
-/// Prints the status. A section that is not permitted or fails is left out, with a note.
+/// Prints the status. A section that is not permitted or fails is left out, with a note. Replication that cannot be read is not
+/// healthy, unless the user only lacks the permission.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let api = arguments.target.api()?.within(PART_WAIT_MAX);
     // Use the node's local view, which is available even without a cluster manager.
@@ -36,15 +39,21 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&json!({"healthy": false, "health": health}), &page);
         return Ok(trouble_if(true));
     }
-    let parts = async { tokio::join!(api.get(NODES), api.get(INDICES), api.get("/_remote/info"), Overview::of(&api, &[])) };
+    let parts = async { tokio::join!(api.get(NODES), api.get(INDICES), api.get("/_remote/info"), Overview::fetch(&api)) };
     let (nodes, indices, remotes, replication) = progress::during("asking the cluster", Box::pin(parts)).await;
     let mut missing = serde_json::Map::new();
     let mut note = |name: &str, error: tandem_common::Error| _ = missing.insert(name.to_owned(), error.to_string().into());
     let [nodes, indices, remotes] = [("nodes", nodes), ("indices", indices), ("remotes", remotes)]
         .map(|(name, part)| part.map_err(|error| note(name, error)).unwrap_or_default());
+    let is_replication_unknown = has_failed(&replication);
     let replication = replication.map_err(|error| note("replication", error)).unwrap_or_default();
-    let readiness = progress::during("asking for the readiness", Box::pin(ask_readiness(&api, &replication))).await;
-    let unready = readiness_lines(&readiness.map_err(|error| note("readiness", error)).unwrap_or_default());
+    let readiness = progress::during("asking for the readiness", Box::pin(replication.fetch_readiness(&api))).await;
+    let is_readiness_unknown = has_failed(&readiness);
+    let readiness = readiness.map_err(|error| note("readiness", error)).unwrap_or_default();
+    let is_ready = !is_readiness_unknown && readiness.as_ref().is_none_or(|readiness| are_standbys_ready(&replication, readiness));
+    let unready = readiness.as_ref().map(readiness_lines).unwrap_or_default();
+    let mut replication_output = OverviewOutput::from(&replication);
+    replication_output.healthy &= !is_replication_unknown;
 
     let status = text(&health["status"]);
     let sum = |column: &str| items(&indices).iter().map(|index| number(&index[column])).fold(0, u64::saturating_add);
@@ -54,7 +63,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     page.line(&shards(&health));
     page.table(&["NODE", "ADDRESS", "ROLES", "VERSION", ">CPU", ">MEMORY", ">DISK FREE", ">UPTIME"], &node_rows(&nodes));
     remote::add_table(&mut page, &remotes);
-    replication.add_to(&mut page, &[]);
+    overview::add_tables(&mut page, &replication, &[]);
     if !unready.is_empty() {
         page.gap();
     }
@@ -64,17 +73,22 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         page.toned(Tone::Warning, &format!("{name} not shown: {}", text(why)));
     }
     let is_cut_off = entries(&remotes).any(|(_, remote)| remote["connected"] != true);
-    let is_healthy = status != "red" && !is_cut_off && replication.is_healthy();
+    let is_healthy = status != "red" && !is_cut_off && replication_output.healthy && is_ready;
     if !is_healthy || status != "green" || !unready.is_empty() {
         page.gap();
         page.line(&format!("To see what is wrong and what to do: {}", api.command("doctor")));
     }
     let json = json!({
         "healthy": is_healthy, "health": health, "nodes": nodes, "indices": totals, "remotes": remotes,
-        "replication": replication.to_json(), "not_ready": unready, "not_shown": missing,
+        "replication": replication_output, "not_ready": unready, "not_shown": missing,
     });
     output.print(&json, &page);
     Ok(trouble_if(!is_healthy))
+}
+
+/// Whether a request has failed for another reason than a lacking permission.
+fn has_failed<T>(response: &Result<T>) -> bool {
+    response.as_ref().is_err_and(|error| error.status() != 403)
 }
 
 fn headline(health: &Value, totals: &Value) -> String {

@@ -110,7 +110,7 @@ pub(crate) fn any_named(names: &[String]) -> IndexNames {
 async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
     let status = status::get(&app.services, &call.context).await.visible_to(&app.services.access, &call.context);
     let problems = status::problems(&status, &app.services.cluster.state().cluster_name, clock::wall_millis());
-    let Status { phase, config, key_id, progress, last_check } = status;
+    let Status { phase, config, key_id, progress, last_check, .. } = status;
     let gap = |(from_millis, to_millis, reason): (i64, i64, String)| ArchiveGapJson {
         from: iso_time(from_millis),
         to: iso_time(to_millis),

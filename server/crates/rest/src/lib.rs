@@ -17,6 +17,7 @@ mod certificates;
 mod cluster;
 pub mod connections;
 mod console;
+mod doctor;
 mod documents;
 mod forwarding;
 mod framework;

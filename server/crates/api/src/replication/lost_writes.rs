@@ -70,7 +70,7 @@ pub struct LostDefinitionJson {
 
 /// A node that may have lost writes which the response does not cover.
 #[response]
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 pub struct LostNodeJson {
     pub node: String,
     pub error: ErrorJson,
@@ -130,7 +130,7 @@ pub struct LostReplayJson {
 }
 
 #[response]
-#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 pub struct LostIndexErrorJson {
     pub index: String,
     pub error: ErrorJson,

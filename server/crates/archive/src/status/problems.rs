@@ -24,8 +24,8 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
         message,
         remedy: Remedy { advice: advice.to_owned(), commands },
     };
-    let command =
-        |words: &str| RemedyCommand { command: format!("tandem archive {words}"), cluster: Some(cluster_name.to_owned()), cost: None };
+    let writer = status.leader.as_deref().unwrap_or(cluster_name);
+    let command = |words: &str| RemedyCommand { command: format!("tandem archive {words}"), cluster: Some(writer.to_owned()), cost: None };
     let start = format!("start {}", quoted(&config.repository));
     let new_timeline = || RemedyCommand { cost: Some(NEW_TIMELINE_COST.to_owned()), ..command(&format!("{start} --new-timeline")) };
     match status.phase {
@@ -93,4 +93,63 @@ fn reasons_for_lag(status: &Status, interval: Duration, now_millis: i64) -> Vec<
 
 fn age(then_millis: i64, now_millis: i64) -> Duration {
     Duration::from_millis(u64::try_from(now_millis.saturating_sub(then_millis)).unwrap_or(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::status::Progress;
+    use tandem_common::civil::DAY_MILLIS;
+    use tandem_state::archive::{ArchiveConfig, Check, KeyText};
+
+    const NOW: i64 = 40 * DAY_MILLIS;
+
+    /// Returns the problems of a sound archive after a change, each as `severity kind`.
+    fn found(phase: Phase, change: impl FnOnce(&mut Status)) -> Vec<String> {
+        let day = Duration::from_secs(86_400);
+        let config = ArchiveConfig {
+            repository: "vault".to_owned(),
+            is_on: true,
+            interval: Duration::from_secs(10),
+            retention: day,
+            kept_until_millis: 0,
+            check_every: Some(day),
+            key: KeyText(String::new()),
+            timeline: None,
+        };
+        let progress = Progress { began_millis: Some(0), restorable_to_millis: Some(NOW), ..Progress::default() };
+        let last_check = Some(Check { at_millis: NOW - 2 * DAY_MILLIS, ..Check::default() });
+        let mut status = Status { phase, config: Some(config), key_id: None, progress, last_check, leader: None };
+        change(&mut status);
+        problems(&status, "east", NOW).iter().map(|problem| format!("{} {}", problem.severity.as_str(), problem.kind)).collect()
+    }
+
+    #[test]
+    fn an_archive_is_behind_after_a_minute_and_two_intervals_or_unless_it_runs() {
+        let late_by = |millis| found(Phase::Running, |status| status.progress.restorable_to_millis = Some(NOW - millis));
+        assert!(late_by(80_000).is_empty() && late_by(-5_000).is_empty());
+        assert_eq!(late_by(80_001), ["critical archive_behind"]);
+        assert_eq!(found(Phase::Starting, |_| ()), ["warning archive_behind"]);
+        assert_eq!(found(Phase::Incomplete, |status| status.progress.bases_running = 1), ["warning archive_behind"]);
+        assert_eq!(found(Phase::Incomplete, |_| ()), ["critical archive_behind"]);
+        assert_eq!(found(Phase::Failing, |_| ()), ["critical archive_behind"]);
+        assert_eq!(found(Phase::Stopped, |_| ()), ["warning archive_stopped"]);
+    }
+
+    #[test]
+    fn its_past_and_its_checks_count_only_where_it_is_written() {
+        let fail = |status: &mut Status| status.last_check.as_mut().unwrap().problem = Some("damaged".to_owned());
+        assert_eq!(found(Phase::Running, fail), ["critical archive_check_failed"]);
+        assert!(found(Phase::Standby, fail).is_empty());
+        assert_eq!(found(Phase::Running, |status| status.last_check = None), ["warning archive_unchecked"]);
+        assert_eq!(
+            found(Phase::Running, |status| status.last_check.as_mut().unwrap().at_millis -= DAY_MILLIS),
+            ["warning archive_unchecked"]
+        );
+        assert_eq!(found(Phase::Running, |status| status.progress.warning = Some("slow".to_owned())), ["warning archive_upkeep"]);
+        assert_eq!(
+            found(Phase::Running, |status| status.progress.missing_timeline = Some("t".to_owned())),
+            ["critical archive_past_missing"]
+        );
+    }
 }

@@ -1,14 +1,13 @@
 //! `tandem archive check`.
 
-use super::{API, WORK_WAIT_MAX, json_of};
-use crate::answer::{items, number, text};
+use super::{API, WORK_WAIT_MAX};
 use crate::api::Api;
-use crate::output::{Output, Page, Tone, trouble_if};
+use crate::output::{Output, Page, Tone, to_json, trouble_if};
 use crate::progress;
 use crate::words::{counted, grouped, millis, parse_name};
 use serde::Serialize;
-use serde_json::Value;
 use std::process::ExitCode;
+use tandem_api::archive::{ArchiveCheckJson, ArchiveCheckedShardJson, CheckResult};
 use tandem_common::Result;
 
 #[derive(Debug, Serialize, clap::Args)]
@@ -20,23 +19,24 @@ pub(super) struct Check {
 
 impl Check {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (patient, path, body) = (api.within(WORK_WAIT_MAX), format!("{API}/_check"), json_of(self));
-        let report = progress::during("checking", patient.call("POST", &path, Some(&body))).await?;
-        let row = |shard: &Value| {
-            let [index, result, reason] = ["index", "result", "reason"].map(|field| text(&shard[field]).to_owned());
-            let tone = if result == "equal" { Tone::Plain } else { Tone::Bad };
-            (tone, vec![index, number(&shard["shard"]).to_string(), grouped(number(&shard["documents"])), result, reason])
+        let (patient, path, body) = (api.within(WORK_WAIT_MAX), format!("{API}/_check"), to_json(self));
+        let report: ArchiveCheckJson = progress::during("checking", patient.request("POST", &path, Some(&body))).await?;
+        let row = |shard: &ArchiveCheckedShardJson| {
+            let tone = if shard.result == CheckResult::Equal { Tone::Plain } else { Tone::Bad };
+            let documents = shard.documents.map(grouped).unwrap_or_default();
+            let reason = shard.reason.clone().unwrap_or_default();
+            (tone, vec![shard.index.clone(), shard.shard.to_string(), documents, shard.result.to_string(), reason])
         };
         let mut page = Page::default();
-        page.table(&["INDEX", ">SHARD", ">DOCUMENTS", "RESULT", "REASON"], &items(&report["sample"]).iter().map(row).collect::<Vec<_>>());
+        page.table(&["INDEX", ">SHARD", ">DOCUMENTS", "RESULT", "REASON"], &report.sample.iter().map(row).collect::<Vec<_>>());
         page.gap();
-        let has_passed = report["passed"] == true;
+        let has_passed = report.passed;
         if has_passed {
-            let (shards, documents) = (counted(number(&report["shards"]), "shard"), counted(number(&report["documents"]), "document"));
-            let took = millis(number(&report["took_millis"]));
+            let (shards, documents) = (counted(report.shards.into(), "shard"), counted(report.documents, "document"));
+            let took = millis(report.took_millis);
             page.toned(Tone::Good, &format!("The check has passed in {took}: the definitions and {shards} with {documents} are equal."));
         } else {
-            page.toned(Tone::Bad, &format!("The check has failed: {}", text(&report["problem"])));
+            page.toned(Tone::Bad, &format!("The check has failed: {}", report.problem.as_deref().unwrap_or("no reason is given")));
             page.line(&format!("If an object is damaged or missing: {}", api.command("archive start REPOSITORY --new-timeline")));
             page.line("If that is refused, the repository itself is damaged: register an empty one, and start the archive there.");
         }

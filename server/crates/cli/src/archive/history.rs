@@ -2,14 +2,15 @@
 
 use super::source::Source;
 use super::{path_of, time};
-use crate::answer::{items, text, texts};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::progress;
 use crate::words::{grouped, parse_name};
-use serde_json::Value;
+use serde::de::DeserializeOwned;
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
+use tandem_api::archive::{ArchiveEventJson, ArchiveTimelineJson, EventsJson, TimelinesJson};
+use tandem_common::units::iso_time;
 use tandem_common::{ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
@@ -31,19 +32,19 @@ impl Deletions {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let given = [("from", &self.from), ("to", &self.to), ("timeline", &self.timeline)];
         let query: Vec<String> = given.iter().filter_map(|(name, value)| Some(format!("{name}={}", segment(value.as_deref()?)))).collect();
-        let found = Box::pin(read(api, &self.source, format!("/_events?{}", query.join("&")).trim_end_matches('?'))).await?;
-        let row = |one: &Value| {
-            let documents = one["documents"].as_u64().map(grouped).unwrap_or_default();
+        let found: EventsJson = Box::pin(read(api, &self.source, format!("/_events?{}", query.join("&")).trim_end_matches('?'))).await?;
+        let row = |one: &ArchiveEventJson| {
+            let documents = one.documents.map(grouped).unwrap_or_default();
             // A gap has its reason in place of a name.
-            let [kind, name] = [&one["type"], one.get("reason").unwrap_or(&one["name"])].map(|value| text(value).to_owned());
-            (Tone::Plain, vec![time(&one["at_millis"]), kind, name, documents, time(&one["before_millis"])])
+            let name = one.reason.as_ref().or(one.name.as_ref()).cloned().unwrap_or_default();
+            (Tone::Plain, vec![iso_time(one.at_millis), one.r#type.clone(), name, documents, iso_time(one.before_millis)])
         };
-        let (rows, mut page): (Vec<_>, _) = (items(&found["events"]).iter().map(row).collect(), Page::default());
-        page.line(&format!("From {} to {}:", time(&found["from_millis"]), time(&found["to_millis"])));
+        let (rows, mut page): (Vec<_>, _) = (found.events.iter().map(row).collect(), Page::default());
+        page.line(&format!("From {} to {}:", iso_time(found.from_millis), iso_time(found.to_millis)));
         page.table(&["TIME", "TYPE", "NAME", ">DOCUMENTS", "RESTORE AT"], &rows);
         if rows.is_empty() {
             page.line("The archive lists no deletion.");
-            for other in texts(&found["other_timelines"]) {
+            for other in &found.other_timelines {
                 page.line(&format!("There is also timeline {other}; --timeline lists its deletions."));
             }
         } else {
@@ -51,14 +52,15 @@ impl Deletions {
             page.gap();
             page.line(&format!("To bring an index back beside the present one: {}", api.command(&words)));
         }
-        for one in items(&found["events"]).iter().filter(|one| one["may_lack_writes"] == true) {
-            let (name, before) = (text(&one["name"]), time(&one["before_millis"]));
+        for one in found.events.iter().filter(|one| one.may_lack_writes == Some(true)) {
+            let name = one.name.as_deref().unwrap_or("an index");
+            let before = &one.before;
             page.line(&format!("Writes to {name} after {before} may be missing: it was deleted before the archive had confirmed them."));
         }
-        if let Some(warning) = found["warning"].as_str() {
+        if let Some(warning) = found.warning.as_deref() {
             page.toned(Tone::Warning, warning);
         }
-        let problems = texts(&found["problems"]);
+        let problems = &found.problems;
         problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
         output.print(&found, &page);
         Ok(trouble_if(!problems.is_empty()))
@@ -66,24 +68,25 @@ impl Deletions {
 }
 
 /// Gets a path below that of the repository.
-async fn read(api: &Api, source: &Source, below: &str) -> Result<Value> {
+async fn read<T: DeserializeOwned>(api: &Api, source: &Source, below: &str) -> Result<T> {
     let repository = Box::pin(source.register(api)).await?;
-    let found = progress::during("reading the archive", api.get(&format!("{}{below}", path_of(&repository.name)))).await;
+    let found = progress::during("reading the archive", api.read(&format!("{}{below}", path_of(&repository.name)))).await;
     Box::pin(repository.release(api)).await;
     found
 }
 
 pub(super) async fn timelines(api: &Api, source: &Source, output: Output) -> Result<ExitCode> {
-    let found = Box::pin(read(api, source, "")).await?;
-    let (all, mut page) = (items(&found["timelines"]), table(&found));
+    let found: TimelinesJson = Box::pin(read(api, source, "")).await?;
+    let all = &found.timelines;
+    let mut page = table(&found);
     page.gap();
-    page.line(&match found["chosen"].as_str() {
+    page.line(&match found.chosen.as_deref() {
         Some(chosen) => format!("A restore to the latest time follows {chosen}."),
         None if all.is_empty() => "The repository holds no archive that can be read.".to_owned(),
         None => "A restore needs --timeline.".to_owned(),
     });
     output.print(&found, &page);
-    Ok(trouble_if(all.is_empty() || !items(&found["problems"]).is_empty()))
+    Ok(trouble_if(all.is_empty() || !found.problems.is_empty()))
 }
 
 /// Asks which timeline to restore.
@@ -91,7 +94,7 @@ pub(super) async fn timelines(api: &Api, source: &Source, output: Output) -> Res
 /// # Errors
 /// [`ErrorKind::NotConfirmed`]: the answer names none, or there is no terminal to ask on. The reason then begins with `why`.
 pub(super) async fn ask_for_timeline(api: &Api, repository: &str, why: &str) -> Result<String> {
-    let found = api.get(&path_of(repository)).await?;
+    let found: TimelinesJson = api.read(&path_of(repository)).await?;
     let listed = table(&found).plain();
     if !std::io::stdin().is_terminal() {
         return Err(ErrorKind::NotConfirmed.because(format!("{why}\n{listed}nothing was changed: --timeline chooses one")));
@@ -99,20 +102,19 @@ pub(super) async fn ask_for_timeline(api: &Api, repository: &str, why: &str) -> 
     let _ = write!(std::io::stderr(), "{listed}Which timeline? ");
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
-    let chosen = items(&found["timelines"]).iter().map(|timeline| text(&timeline["id"])).find(|id| *id == answer.trim());
+    let chosen = found.timelines.iter().map(|timeline| timeline.id.as_str()).find(|id| *id == answer.trim());
     chosen.map(str::to_owned).ok_or_else(|| ErrorKind::NotConfirmed.because("nothing was changed: the answer is the id of a timeline"))
 }
 
-fn table(found: &Value) -> Page {
-    let row = |timeline: &Value| {
-        let [id, cluster, key] = ["id", "cluster_name", "key_id"].map(|field| text(&timeline[field]).to_owned());
-        let [from, to] = ["from_millis", "to_millis"].map(|field| time(&timeline[field]));
-        let [parent, cause] = ["timeline", "cause"].map(|field| text(&timeline["parent"][field]).to_owned());
-        let state = if timeline["is_live"] == true { "live" } else { "ended" };
-        (Tone::Plain, vec![id, cluster, state.to_owned(), from, to, key, parent, cause])
+fn table(found: &TimelinesJson) -> Page {
+    let row = |timeline: &ArchiveTimelineJson| {
+        let ArchiveTimelineJson { id, cluster_name, key_id, parent, is_live, from_millis, to_millis, .. } = timeline.clone();
+        let (parent, cause) = parent.map(|parent| (parent.timeline, parent.cause)).unwrap_or_default();
+        let state = if is_live { "live" } else { "ended" };
+        (Tone::Plain, vec![id, cluster_name, state.to_owned(), time(from_millis), time(to_millis), key_id, parent, cause])
     };
-    let (rows, mut page): (Vec<_>, _) = (items(&found["timelines"]).iter().map(row).collect(), Page::default());
+    let (rows, mut page): (Vec<_>, _) = (found.timelines.iter().map(row).collect(), Page::default());
     page.table(&["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "KEY", "AFTER", "BY"], &rows);
-    texts(&found["problems"]).iter().for_each(|problem| page.toned(Tone::Bad, problem));
+    found.problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
     page
 }

@@ -9,18 +9,17 @@ mod start;
 mod status;
 
 pub(crate) use start::{Request as StartRequest, Starting};
-pub(crate) use status::{missing_past, reasons};
+pub(crate) use status::reasons;
 
-use crate::answer::texts;
 use crate::api::{Api, segment};
-use crate::output::{Output, trouble_if};
+use crate::output::{Output, to_json, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::target::Target;
 use crate::words::quoted;
 use serde::Serialize;
-use serde_json::Value;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::archive::{ArchiveFlushedJson, ArchiveStatusJson, OffJson, RestoresJson};
 use tandem_common::units::iso_time;
 use tandem_common::{Error, ErrorKind, Result};
 
@@ -98,23 +97,23 @@ pub(crate) fn with_way_out(api: &Api, error: Error) -> Error {
 }
 
 async fn flush(api: &Api, output: Output) -> Result<ExitCode> {
-    Ok(report_flush(&api.call("POST", &format!("{API}/_flush"), None).await?, "", output))
+    Ok(report_flush(&api.request("POST", &format!("{API}/_flush"), None).await?, "", output))
 }
 
 /// Prints whether the archive has the last writes, and then `more`.
-fn report_flush(response: &Value, more: &str, output: Output) -> ExitCode {
-    let verdict = match response["problem"].as_str() {
+fn report_flush(response: &ArchiveFlushedJson, more: &str, output: Output) -> ExitCode {
+    let verdict = match response.problem.as_deref() {
         Some(problem) => format!("The archive may lack the last writes: {problem}."),
-        None if response["complete"] == true => "The archive has all that was acknowledged.".to_owned(),
+        None if response.complete == Some(true) => "The archive has all that was acknowledged.".to_owned(),
         None => String::new(),
     };
     output.print_line(response, format!("{verdict} {more}").trim());
-    trouble_if(response["complete"] == false)
+    trouble_if(response.complete == Some(false))
 }
 
 async fn stop(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> {
-    let status = api.get(API).await?;
-    let Some(repository) = status["repository"].as_str() else {
+    let status: ArchiveStatusJson = api.read(API).await?;
+    let Some(repository) = status.repository.as_deref() else {
         return Err(Error::ResourceNotFound { reason: "this cluster has no archive".to_owned() });
     };
     let plan = Plan {
@@ -124,7 +123,7 @@ async fn stop(api: &Api, consent: &Consent, output: Output) -> Result<ExitCode> 
     };
     if consent.is_given(&plan, output)? {
         let again = api.command(&format!("archive start {}", quoted(repository)));
-        return Ok(report_flush(&api.call("DELETE", API, None).await?, &format!("The archive is stopped. To go on: {again}"), output));
+        return Ok(report_flush(&api.request("DELETE", API, None).await?, &format!("The archive is stopped. To go on: {again}"), output));
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -134,9 +133,9 @@ async fn turn_on(api: &Api, parts: &[String], consent: &Consent, output: Output)
     struct Request<'a> {
         parts: Vec<&'a str>,
     }
-    let before = api.get(&format!("{API}/_restores")).await?;
+    let before: RestoresJson = api.read(&format!("{API}/_restores")).await?;
     let parts: Vec<&str> =
-        texts(&before["off"]).into_iter().filter(|off| parts.is_empty() || parts.iter().any(|part| part == off)).collect();
+        before.off.iter().map(String::as_str).filter(|off| parts.is_empty() || parts.iter().any(|part| part == off)).collect();
     if parts.is_empty() {
         output.print_line(&before, "Nothing of that is off.");
         return Ok(ExitCode::SUCCESS);
@@ -150,8 +149,8 @@ async fn turn_on(api: &Api, parts: &[String], consent: &Consent, output: Output)
         ..Plan::default()
     };
     if consent.is_given(&plan, output)? {
-        let response = api.call("POST", &format!("{API}/_turn_on"), Some(&json_of(&Request { parts }))).await?;
-        let line = match texts(&response["off"]).as_slice() {
+        let response: OffJson = api.request("POST", &format!("{API}/_turn_on"), Some(&to_json(&Request { parts }))).await?;
+        let line = match response.off.as_slice() {
             [] => format!("All is on. To archive this cluster too: {}", api.command("archive start REPOSITORY")),
             off => format!("Still off: {}.", off.join(", ")),
         };
@@ -164,12 +163,7 @@ fn path_of(repository: &str) -> String {
     format!("{API}/_repository/{}", segment(repository))
 }
 
-/// Converts a struct of strings, numbers and lists, which cannot fail.
-fn json_of(value: &impl Serialize) -> Value {
-    serde_json::to_value(value).unwrap_or(Value::Null)
-}
-
-/// Formats epoch milliseconds as `--at` takes them. Anything else is empty.
-fn time(millis: &Value) -> String {
-    millis.as_i64().map(iso_time).unwrap_or_default()
+/// Formats epoch milliseconds as `--at` takes them. An unknown time is empty.
+fn time(millis: Option<i64>) -> String {
+    millis.map(iso_time).unwrap_or_default()
 }

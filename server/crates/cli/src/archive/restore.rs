@@ -2,10 +2,9 @@
 
 use super::key::{DEFAULT_FILE, KeyFile};
 use super::source::Source;
-use super::{API, WORK_WAIT_MAX, history, json_of, path_of, time};
-use crate::answer::{items, number, text, texts};
+use super::{API, WORK_WAIT_MAX, history, path_of};
 use crate::api::Api;
-use crate::output::{Output, Page, Tone, failure_if};
+use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress::{self, POLL_INTERVAL, Progress, Unit};
 use crate::snapshot::rename_rule;
@@ -16,9 +15,13 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use tandem_api::archive::{
+    PlannedIndexJson, ProgressJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, RestoresJson,
+};
+use tandem_api::client::unreadable;
 use tandem_common::Result;
 use tandem_common::env::{clock, fs};
-use tandem_common::units::format_bytes;
+use tandem_common::units::{format_bytes, iso_time};
 
 /// The type of the error by which the cluster asks for a timeline.
 const SEVERAL_TIMELINES: &str = "archive_timeline_exception";
@@ -104,30 +107,31 @@ impl Restore {
             Box::pin(repository.release(api)).await;
             return confirmed.map(|_| ExitCode::SUCCESS);
         };
-        (body["timeline"], body["mark"]) = (planned["timeline"].clone(), planned["mark"].clone());
+        body["timeline"] = planned.timeline.as_str().into();
+        body["mark"] = planned.mark.into();
         // One request waits for the end, because the restored users may not include the one who has signed in.
         let restore = format!("{}/_restore?wait_for_completion={}", path_of(&repository.name), !self.no_wait);
-        let response = tokio::select! {
-            response = patient.call("POST", &restore, Some(&body)) => response?,
+        let response: RestoreJson = tokio::select! {
+            response = patient.request("POST", &restore, Some(&body)) => response?,
             never = show_progress(api, planned) => match never {},
         };
-        let state = text(&response["progress"]["state"]);
-        output.print(&response, &outcome(api, &response));
-        Ok(failure_if(state != "done" && !(self.no_wait && state == "running")))
+        let progress = response.progress.as_ref().ok_or_else(|| unreadable("the response to the restore lacks `progress`"))?;
+        output.print(&response, &outcome(api, &response.plan, progress));
+        Ok(failure_if(progress.state != RestoreState::Done && !(self.no_wait && progress.state == RestoreState::Running)))
     }
 
     /// Shows the plan, and returns it once it is confirmed; `None` after a dry run.
-    async fn confirm(&self, api: &Api, repository: &str, mut body: Value, output: Output) -> Result<Option<Value>> {
+    async fn confirm(&self, api: &Api, repository: &str, mut body: Value, output: Output) -> Result<Option<RestorePlanJson>> {
         let (patient, dry_run) = (api.within(WORK_WAIT_MAX), format!("{}/_restore?dry_run=true", path_of(repository)));
-        let first = progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await;
-        let answer = match first {
+        let first = progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await;
+        let answer: RestoreJson = match first {
             Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
                 body["timeline"] = history::ask_for_timeline(api, repository, &error.to_string()).await?.into();
-                progress::during("planning", patient.call("POST", &dry_run, Some(&body))).await?
+                progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await?
             }
             answer => answer?,
         };
-        Ok(self.consent.is_given(&plan(&answer["plan"]), output)?.then(|| answer["plan"].clone()))
+        Ok(self.consent.is_given(&plan(&answer.plan), output)?.then_some(answer.plan))
     }
 
     fn body(&self) -> Result<Value> {
@@ -135,7 +139,7 @@ impl Restore {
         let default = Some(Path::new(DEFAULT_FILE)).filter(|file| is_whole && !self.without_key && fs::exists(file));
         let key = self.key_file.as_deref().or(default).map(KeyFile::read).transpose()?;
         let (rename_pattern, rename_replacement) = rename_rule(self.prefix.as_deref(), &self.rename).unzip();
-        let mut body = json_of(&Request {
+        let mut body = to_json(&Request {
             at: self.at.as_deref().unwrap_or("before_deletion"),
             timeline: self.timeline.as_deref(),
             key: key.as_ref().map(|key| key.text.as_str()),
@@ -157,73 +161,73 @@ impl Restore {
     }
 }
 
-fn plan(planned: &Value) -> Plan {
-    let mut plan = Plan { fields: planned.clone(), ..Plan::default() };
-    let [from, to, at] = ["from_millis", "to_millis", "at_millis"].map(|field| time(&planned[field]));
-    plan.subject.line(&format!("The timeline {} reaches from {from} to {to}.", text(&planned["timeline"])));
-    let index = |index: &Value| {
-        let [source, name] = ["source", "name"].map(|field| text(&index[field]).to_owned());
-        let [shards, operations] = ["shards", "operations"].map(|field| grouped(number(&index[field])));
-        (Tone::Plain, vec![source, name, time(&index["at_millis"]), shards, format_bytes(number(&index["bytes"])), operations])
+fn plan(planned: &RestorePlanJson) -> Plan {
+    let mut plan = Plan { fields: to_json(planned), ..Plan::default() };
+    let [from, to, at] = [planned.from_millis, planned.to_millis, planned.at_millis].map(iso_time);
+    plan.subject.line(&format!("The timeline {} reaches from {from} to {to}.", planned.timeline));
+    let index = |index: &PlannedIndexJson| {
+        let [shards, operations] = [index.shards.into(), index.operations].map(grouped);
+        (
+            Tone::Plain,
+            vec![index.source.clone(), index.name.clone(), iso_time(index.at_millis), shards, format_bytes(index.bytes), operations],
+        )
     };
-    let (indices, definitions) = (items(&planned["indices"]), items(&planned["definitions"]));
+    let RestorePlanJson { indices, definitions, .. } = planned;
     plan.subject
         .table(&["INDEX", "RESTORED AS", "AS OF", ">SHARDS", ">SIZE", ">OPERATIONS"], &indices.iter().map(index).collect::<Vec<_>>());
-    let definition = |one: &Value| {
-        let tone = if one["action"] == "create" { Tone::Plain } else { Tone::Warning };
-        (tone, ["type", "name", "action"].iter().map(|field| text(&one[*field]).to_owned()).collect::<Vec<_>>())
+    let definition = |one: &RestoredDefinitionJson| {
+        let tone = if one.action == "create" { Tone::Plain } else { Tone::Warning };
+        (tone, vec![one.r#type.clone(), one.name.clone(), one.action.clone()])
     };
     plan.subject.table(&["DEFINITION", "NAME", "ACTION"], &definitions.iter().map(definition).collect::<Vec<_>>());
-    let what = if planned["whole_cluster"] == true { "the whole cluster" } else { "these" };
+    let what = if planned.whole_cluster { "the whole cluster" } else { "these" };
     let (indices, definitions) = (counted(indices.len() as u64, "index"), counted(definitions.len() as u64, "definition"));
     plan.steps.push(format!("Restore {what} to {at}: {indices} and {definitions}."));
-    let (bytes, operations) = (format_bytes(number(&planned["bytes"])), counted(number(&planned["operations"]), "operation"));
-    plan.steps.push(format!("Copy {bytes} and replay {operations}, in about {}.", millis(number(&planned["estimated_millis"]))));
-    let off = texts(&planned["stays_off"]);
+    let (bytes, operations) = (format_bytes(planned.bytes), counted(planned.operations, "operation"));
+    plan.steps.push(format!("Copy {bytes} and replay {operations}, in about {}.", millis(planned.estimated_millis)));
+    let off = &planned.stays_off;
     if !off.is_empty() {
         plan.steps.push(format!("Leave these off until you turn them on: {}.", off.join(", ")));
     }
     plan.warnings.extend(left_out(planned));
-    plan.warnings.extend(texts(&planned["warnings"]).into_iter().map(str::to_owned));
+    plan.warnings.extend_from_slice(&planned.warnings);
     plan
 }
 
-fn left_out(planned: &Value) -> Vec<String> {
-    items(&planned["left_out"]).iter().map(|one| format!("{} is left out: {}", text(&one["name"]), text(&one["reason"]))).collect()
+fn left_out(planned: &RestorePlanJson) -> Vec<String> {
+    planned.left_out.iter().map(|one| format!("{} is left out: {}", one.name, one.reason)).collect()
 }
 
-fn outcome(api: &Api, response: &Value) -> Page {
-    let (planned, progress, mut page) = (&response["plan"], &response["progress"], Page::default());
-    match text(&progress["state"]) {
-        "done" => {
-            let names =
-                items(&planned["indices"]).iter().chain(items(&planned["definitions"]).iter().filter(|one| one["action"] != "delete"));
-            let names: Vec<&str> = names.map(|one| text(&one["name"])).collect();
-            page.toned(Tone::Good, &format!("Restored to {}: {}", time(&planned["at_millis"]), listed(&names)));
+fn outcome(api: &Api, planned: &RestorePlanJson, progress: &ProgressJson) -> Page {
+    let mut page = Page::default();
+    match progress.state {
+        RestoreState::Done => {
+            let definitions = planned.definitions.iter().filter(|one| one.action != "delete").map(|one| &one.name);
+            let names: Vec<&String> = planned.indices.iter().map(|index| &index.name).chain(definitions).collect();
+            page.toned(Tone::Good, &format!("Restored to {}: {}", iso_time(planned.at_millis), listed(&names)));
             left_out(planned).iter().for_each(|line| page.toned(Tone::Warning, line));
         }
-        "running" => page.line(&format!("The restore goes on. To see how far it is: {}", api.command("archive status"))),
-        _ => page.toned(Tone::Bad, "The restore has failed."),
+        RestoreState::Running => page.line(&format!("The restore goes on. To see how far it is: {}", api.command("archive status"))),
+        RestoreState::Failed => page.toned(Tone::Bad, "The restore has failed."),
     }
-    for failure in items(&progress["failures"]) {
-        page.line(&format!("  {}: {}", text(&failure["index"]), text(&failure["reason"])));
+    for failure in &progress.failures {
+        page.line(&format!("  {}: {}", failure.index, failure.reason));
     }
-    if !items(&planned["stays_off"]).is_empty() {
+    if !planned.stays_off.is_empty() {
         page.line(&format!("Once the original is gone for good, turn on what has stayed off: {}", api.command("archive turn-on")));
     }
     page
 }
 
 /// Shows the shards that are done, until the future is dropped. A refusal ends the asking, so that failed sign-ins lock nobody out.
-async fn show_progress(api: &Api, planned: &Value) -> Infallible {
+async fn show_progress(api: &Api, planned: &RestorePlanJson) -> Infallible {
     let (mut progress, path, mut may_ask) = (Progress::new("restoring"), format!("{API}/_restores"), true);
     loop {
         clock::sleep(POLL_INTERVAL).await;
-        let answer = if may_ask { api.get(&path).await } else { Ok(Value::Null) };
+        let answer = if may_ask { api.read::<RestoresJson>(&path).await.map(|answer| answer.restores) } else { Ok(Vec::new()) };
         may_ask = may_ask && !answer.as_ref().is_err_and(|error| matches!(error.status(), 401 | 403));
-        let answer = answer.unwrap_or_default();
-        match items(&answer["restores"]).iter().rfind(|one| one["state"] == "running" && one["mark"] == planned["mark"]) {
-            Some(own) => progress.update(Unit::Things("shards"), number(&own["shards_done"]), number(&own["shards"])),
+        match answer.iter().flatten().rfind(|one| one.state == RestoreState::Running && one.mark == planned.mark) {
+            Some(own) => progress.update(Unit::Things("shards"), own.shards_done.into(), own.shards.into()),
             None => progress.tick(),
         }
     }

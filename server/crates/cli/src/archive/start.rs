@@ -1,11 +1,10 @@
 //! `tandem archive start`, which `tandem protect` runs too.
 
+use super::API;
 use super::key::{DEFAULT_FILE, KeyFile};
-use super::status::{add_missing_past, reach, reasons};
-use super::{API, json_of};
-use crate::answer::{items, number, text};
+use super::status::{add_problems, reach, reasons};
 use crate::api::Api;
-use crate::output::{Output, Page, Tone, failure_if};
+use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress::{self, POLL_INTERVAL, Progress};
 use crate::words::{counted, parse_name, parse_time};
@@ -14,6 +13,7 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::archive::{ArchiveStartedJson, ArchiveState, ArchiveStatusJson, NEW_TIMELINE_COST};
 use tandem_common::Result;
 use tandem_common::env::clock;
 
@@ -61,6 +61,14 @@ impl Request {
     pub(crate) fn of(repository: &str) -> Self {
         Self { repository: repository.to_owned(), ..Self::default() }
     }
+
+    fn body(&self, key: Option<&KeyFile>) -> Value {
+        let mut body = to_json(self);
+        if let Some(key) = key {
+            body["key"] = key.text.as_str().into();
+        }
+        body
+    }
 }
 
 fn valid_time(text: &str) -> Result<String, String> {
@@ -84,55 +92,62 @@ pub(crate) struct Starting {
     request: Request,
     key: Option<KeyFile>,
     /// The status before the start.
-    before: Value,
+    before: ArchiveStatusJson,
     /// The answer to the dry run.
-    after: Value,
+    after: ArchiveStartedJson,
 }
 
 impl Starting {
     /// Asks for a dry run. Changes nothing, and writes no file.
-    pub(crate) async fn prepare(api: &Api, request: Request, key_file: Option<&Path>) -> Result<Self> {
-        let before = api.get(API).await?;
-        let key_file = key_file.or_else(|| before["key_id"].is_null().then(|| Path::new(DEFAULT_FILE)));
+    pub(crate) async fn prepare(api: &Api, mut request: Request, key_file: Option<&Path>) -> Result<Self> {
+        let before: ArchiveStatusJson = api.read(API).await?;
+        let key_file = key_file.or_else(|| before.key_id.is_none().then(|| Path::new(DEFAULT_FILE)));
         let key = key_file.map(KeyFile::read_or_make).transpose()?;
-        let mut starting = Self { api: api.clone(), request, key, before, after: Value::Null };
-        let mut body = starting.body();
+        let mut body = request.body(key.as_ref());
         body["dry_run"] = true.into();
-        starting.after = progress::during("verifying the repository", api.call("PUT", API, Some(&body))).await?;
+        let after: ArchiveStartedJson = progress::during("verifying the repository", api.request("PUT", API, Some(&body))).await?;
         // The timeline then ends with the start itself, so that its status cannot pass for that of the next one.
-        let has_changed = |field: &str| starting.before[field].is_string() && starting.before[field] != starting.after[field];
-        let is_new = has_changed("key_id") || has_changed("repository");
-        starting.request.new_timeline |= is_new;
-        Ok(starting)
+        request.new_timeline |= replaced(before.key_id.as_deref(), &after.key_id).is_some()
+            || replaced(before.repository.as_deref(), &after.repository).is_some();
+        Ok(Self { api: api.clone(), request, key, before, after })
     }
 
     /// Asks if the plan has a warning, starts, waits for at most `limit`, and prints the status. Without a limit it does not wait.
     pub(crate) async fn run(&self, consent: &Consent, limit: Option<Duration>, output: Output) -> Result<ExitCode> {
         let plan = self.plan();
-        if (consent.dry_run || !plan.warnings.is_empty()) && !consent.is_given(&plan, output)? {
+        let is_given = if warnings(&self.before, &self.after).is_empty() {
+            consent.is_given_or_unattended(&plan, output)?
+        } else {
+            consent.is_given(&plan, output)?
+        };
+        if !is_given {
             return Ok(ExitCode::SUCCESS);
         }
         self.begin().await?;
-        let mut status = self.wait(limit.unwrap_or_default()).await?;
+        let status = self.wait(limit.unwrap_or_default()).await?;
         let mut page = Page::default();
         if limit.is_none() {
             page.line(&format!("The archive has begun. To see how far it is: {}", self.api.command("archive status")));
         } else {
             self.add_outcome(&status, &mut page);
         }
+        let mut json = to_json(&status);
         if let Some(key) = &self.key {
-            status["key_file"] = key.path.display().to_string().into();
+            json["key_file"] = key.path.display().to_string().into();
         }
-        output.print(&status, &page);
+        output.print(&json, &page);
         Ok(failure_if(limit.is_some() && !reasons(&status).is_empty()))
     }
 
     pub(crate) fn plan(&self) -> Plan {
-        let [repository, interval, retention] = ["repository", "interval", "retention"].map(|field| text(&self.after[field]));
-        let mut plan = Plan { fields: self.after.clone(), warnings: warnings(&self.before, &self.after), ..Plan::default() };
-        if number(&self.after["timelines"]) > 0 {
-            let others = if items(&self.after["other_key_ids"]).is_empty() { "" } else { " Some need another key." };
-            plan.subject.line(&format!("{repository} has {} already.{others}", counted(number(&self.after["timelines"]), "timeline")));
+        let ArchiveStartedJson { repository, interval, retention, timelines, other_key_ids, .. } = &self.after;
+        let mut plan = Plan { fields: to_json(&self.after), warnings: warnings(&self.before, &self.after), ..Plan::default() };
+        if self.request.new_timeline && self.before.repository.is_some() {
+            plan.warnings.push(NEW_TIMELINE_COST.to_owned());
+        }
+        if *timelines > 0 {
+            let others = if other_key_ids.is_empty() { "" } else { " Some need another key." };
+            plan.subject.line(&format!("{repository} has {} already.{others}", counted(*timelines as u64, "timeline")));
         }
         plan.steps.extend(self.key.iter().map(|key| {
             format!(
@@ -150,7 +165,7 @@ impl Starting {
         if let Some(key) = &self.key {
             key.save()?;
         }
-        progress::during("starting the archive", self.api.call("PUT", API, Some(&self.body()))).await?;
+        progress::during("starting the archive", self.api.call("PUT", API, Some(&self.request.body(self.key.as_ref())))).await?;
         // At once and on standard error, because the wait may be interrupted, and JSON has no place for advice.
         let place = self.key.as_ref().map_or_else(|| "the one that the archive had".to_owned(), |key| format!("in {}", key.path.display()));
         crate::complain(&format!("the key is {place}. Keep it outside the cluster: without it, a restore brings back no users or secrets"));
@@ -158,12 +173,13 @@ impl Starting {
     }
 
     /// Waits until the whole cluster can be restored, or the time is up. Returns the status.
-    pub(crate) async fn wait(&self, limit: Duration) -> Result<Value> {
+    pub(crate) async fn wait(&self, limit: Duration) -> Result<ArchiveStatusJson> {
         let (deadline, mut progress) = (clock::now() + limit, Progress::new(""));
         loop {
-            let status = self.api.poll(API).await?;
+            let status: ArchiveStatusJson = self.api.poll_as(API).await?;
             let problems = reasons(&status);
-            let goes_on = clock::now() < deadline && !matches!(text(&status["state"]), "off" | "stopped" | "standby");
+            let goes_on =
+                clock::now() < deadline && !matches!(status.state, ArchiveState::Off | ArchiveState::Stopped | ArchiveState::Standby);
             let Some(first) = problems.first().filter(|_| goes_on) else { return Ok(status) };
             progress.rename(first);
             progress.tick();
@@ -171,39 +187,40 @@ impl Starting {
         }
     }
 
-    pub(crate) fn add_outcome(&self, status: &Value, page: &mut Page) {
+    pub(crate) fn add_outcome(&self, status: &ArchiveStatusJson, page: &mut Page) {
         let (repository, problems) = (&self.request.repository, reasons(status));
         if problems.is_empty() {
-            page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", text(&status["interval"])));
+            page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", self.after.interval));
             page.line(&reach(status));
-            add_missing_past(&self.api, status, page);
+            add_problems(&self.api, status, page);
         } else {
             page.toned(Tone::Bad, &format!("The cluster cannot be restored from {repository} yet."));
             problems.iter().for_each(|problem| page.line(&format!("  {problem}")));
             page.line(&format!("To see how it goes on: {}", self.api.command("archive status")));
         }
     }
-
-    fn body(&self) -> Value {
-        let mut body = json_of(&self.request);
-        if let Some(key) = &self.key {
-            body["key"] = key.text.as_str().into();
-        }
-        body
-    }
 }
 
 /// Returns what the operator gives up when the archive of the status `before` gets the options `after`.
-fn warnings(before: &Value, after: &Value) -> Vec<String> {
-    let former = |field: &str| before[field].as_str().filter(|_| before[field] != after[field]);
-    let is_shorter = number(&after["retention_millis"]) < number(&before["retention_millis"]);
-    let key = former("key_id").map(|id| format!("The key changes. Keep the former one, {id}: the times until now need it."));
-    let repository = former("repository").map(|name| format!("The archive leaves {name}. What it has there stays, and no longer expires."));
-    let retention = before["retention"]
-        .as_str()
-        .filter(|_| is_shorter)
-        .map(|longer| format!("The retention was {longer}. Older times will be deleted."));
-    [key, repository, retention].into_iter().flatten().collect()
+fn warnings(before: &ArchiveStatusJson, after: &ArchiveStartedJson) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let Some(id) = replaced(before.key_id.as_deref(), &after.key_id) {
+        warnings.push(format!("The key changes. Keep the former one, {id}: the times until now need it."));
+    }
+    if let Some(name) = replaced(before.repository.as_deref(), &after.repository) {
+        warnings.push(format!("The archive leaves {name}. What it has there stays, and no longer expires."));
+    }
+    if let Some(longer) = &before.retention
+        && before.retention_millis > Some(after.retention_millis)
+    {
+        warnings.push(format!("The retention was {longer}. Older times will be deleted."));
+    }
+    warnings
+}
+
+/// Returns the former value of an option that changes.
+fn replaced<'a>(before: Option<&'a str>, after: &str) -> Option<&'a str> {
+    before.filter(|before| *before != after)
 }
 
 #[cfg(test)]
@@ -213,11 +230,17 @@ mod tests {
 
     #[test]
     fn only_a_start_that_gives_something_up_asks() {
-        let with = |to: &str, key: &str, kept: u64| json!({"repository": to, "key_id": key, "retention": "7ms", "retention_millis": kept});
-        let before = with("a", "1", 7);
-        assert!(warnings(&json!({"state": "off"}), &before).is_empty());
-        for (after, count) in [(with("a", "1", 7), 0), (with("a", "1", 30), 0), (with("a", "1", 1), 1), (with("b", "2", 7), 2)] {
-            assert_eq!(warnings(&before, &after).len(), count, "{after}");
+        for (repository, key, retention, count) in [("a", "1", 7, 0), ("a", "1", 30, 0), ("a", "1", 1, 1), ("b", "2", 7, 2)] {
+            let before = json!({
+                "state": "running", "repository": "a", "key_id": "1", "retention": "7ms", "retention_millis": 7, "lacking": [], "gaps": [],
+                "bases": {"running": 0, "size_in_bytes": 0, "replay_operations": 0},
+            });
+            let after = json!({
+                "acknowledged": false, "dry_run": true, "repository": repository, "key_id": key, "interval": "1s", "retention": "",
+                "retention_millis": retention, "check_every": "-1", "timelines": 1, "other_key_ids": [],
+            });
+            let found = warnings(&serde_json::from_value(before).unwrap(), &serde_json::from_value(after).unwrap());
+            assert_eq!(found.len(), count, "{found:?}");
         }
     }
 }

@@ -1,79 +1,115 @@
 //! `tandem archive status`.
 
 use super::{API, time};
-use crate::answer::{items, number, text, texts};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::words::{counted, millis, quoted};
-use serde_json::Value;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::archive::{ARCHIVE_BEHIND, ArchiveGapJson, ArchiveState, ArchiveStatusJson, ProgressJson, RestoreState, RestoresJson};
+use tandem_api::client::if_permitted;
+use tandem_api::problem::Severity;
 use tandem_common::Result;
-use tandem_common::units::format_bytes;
+use tandem_common::units::{format_bytes, iso_time};
 
-/// How much older than two intervals the newest restorable time may be.
-const DELAY_MAX_MILLIS: u64 = 60_000;
 const RESTORES_WAIT: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
-    let mut status = api.get(API).await?;
-    // Unlike the status, this needs a cluster manager, and more than the permission to monitor.
-    let restores = api.within(RESTORES_WAIT).get(&format!("{API}/_restores")).await.unwrap_or_default();
-    let problems = if status["state"] == "standby" { Vec::new() } else { reasons(&status) };
-    let mut page = Page::default();
-    if let Some(repository) = status["repository"].as_str() {
-        let [state, interval, retention, key] = ["state", "interval", "retention", "key_id"].map(|field| text(&status[field]));
-        page.toned(Tone::Heading, &format!("Archive in {repository}: {state}; interval {interval}, retention {retention}, key {key}"));
-    }
-    problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
-    match text(&status["state"]) {
-        "off" | "stopped" => page.line(&format!("To start it: {}", api.command("archive start REPOSITORY"))),
-        "standby" => page.line("The leader writes it. This cluster goes on when it takes over."),
-        _ => add_progress(&status, &mut page),
-    }
-    let is_cut_off = add_missing_past(api, &status, &mut page);
-    if status["state"] == "failing" {
-        add_fresh_start(api, text(&status["repository"]), &mut page);
-    }
-    add_restores(api, &restores, &mut page);
-    let is_wrong = is_cut_off || !problems.is_empty() || (status["state"] != "standby" && status["last_check"]["problem"].is_string());
-    for field in ["restores", "off"].into_iter().filter(|field| restores[*field].is_array()) {
-        status[field] = restores[field].clone();
-    }
-    output.print(&status, &page);
-    Ok(trouble_if(is_wrong))
+/// What `--json` prints.
+#[derive(serde::Serialize)]
+struct StatusOutput<'a> {
+    #[serde(flatten)]
+    status: &'a ArchiveStatusJson,
+    #[serde(flatten)]
+    restores: Option<&'a RestoresJson>,
 }
 
-/// Returns why the whole cluster cannot be restored to about the present. Nothing only if the status says that it can.
-pub(crate) fn reasons(status: &Value) -> Vec<String> {
-    let lack = |one: &Value| format!("the archive lacks {}: {}", text(&one["index"]), text(&one["reason"]));
-    let mut reasons: Vec<String> =
-        status["error"].as_str().map(|error| format!("the archive is not written: {error}")).into_iter().collect();
-    reasons.extend(items(&status["lacking"]).iter().map(lack));
-    let behind = number(&status["behind_millis"]);
-    if behind > number(&status["interval_millis"]).saturating_mul(2).saturating_add(DELAY_MAX_MILLIS) {
-        reasons.push(format!("the newest time to which the whole cluster can be restored is {} ago", millis(behind)));
+pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
+    let status: ArchiveStatusJson = api.read(API).await?;
+    let mut page = Page::default();
+    if let ArchiveStatusJson { state, repository: Some(repository), interval: Some(interval), retention: Some(retention), .. } = &status {
+        let key = status.key_id.as_deref().unwrap_or("unknown");
+        page.toned(Tone::Heading, &format!("Archive in {repository}: {state}; interval {interval}, retention {retention}, key {key}"));
     }
-    if reasons.is_empty() && status["state"] != "running" {
-        reasons.push(format!("the archive is {}", text(&status["state"])));
+    match status.state {
+        ArchiveState::Off => {
+            page.toned(Tone::Bad, &format!("the archive is off. To start it: {}", api.command("archive start REPOSITORY")))
+        }
+        ArchiveState::Stopped => {}
+        ArchiveState::Standby => page.line("The leader writes it. This cluster goes on when it takes over."),
+        ArchiveState::Starting | ArchiveState::Running | ArchiveState::Incomplete | ArchiveState::Failing => {
+            add_progress(&status, &mut page)
+        }
+    }
+    add_problems(api, &status, &mut page);
+    if status.state == ArchiveState::Failing
+        && let Some(repository) = &status.repository
+    {
+        add_fresh_start(api, repository, &mut page);
+    }
+    // Unlike the status, this needs a cluster manager, and more than the permission to monitor.
+    let restores = if_permitted(api.within(RESTORES_WAIT).read(&format!("{API}/_restores")).await).unwrap_or_else(|error| {
+        page.toned(Tone::Warning, &format!("restores not shown: {error}"));
+        None
+    });
+    if let Some(restores) = &restores {
+        add_restores(api, restores, &mut page);
+    }
+    output.print(&StatusOutput { status: &status, restores: restores.as_ref() }, &page);
+    let has_failed = match &status.problems {
+        Some(problems) => problems.iter().any(|problem| problem.severity > Severity::Warning),
+        None => !unassessed_errors(&status).is_empty(),
+    };
+    Ok(trouble_if(has_failed || !matches!(status.state, ArchiveState::Running | ArchiveState::Standby)))
+}
+
+/// Returns why the whole cluster cannot be restored to about the present. Nothing only if the server says that it can.
+pub(crate) fn reasons(status: &ArchiveStatusJson) -> Vec<String> {
+    let mut reasons: Vec<String> = match &status.problems {
+        Some(problems) => problems.iter().filter(|problem| problem.kind == ARCHIVE_BEHIND).map(|problem| problem.message.clone()).collect(),
+        None => {
+            let lacking = status.lacking.iter().map(|lack| format!("the archive lacks {}: {}", lack.index, lack.reason));
+            status.error.iter().map(|error| format!("the archive is not written: {error}")).chain(lacking).collect()
+        }
+    };
+    if reasons.is_empty() && status.state != ArchiveState::Running {
+        reasons.push(format!("the archive is {}", status.state));
     }
     reasons
 }
 
-/// Returns a sentence on the earlier timeline that the repository lacks, if there is one.
-pub(crate) fn missing_past(status: &Value) -> Option<String> {
-    let (timeline, repository) = (status["missing_timeline"].as_str()?, text(&status["repository"]));
-    let began = time(&status["timeline_began_millis"]);
-    Some(format!("{repository} lacks the earlier timeline {timeline}, so it is another folder or bucket, or was emptied before {began}"))
+/// Returns the errors in a status of release 0.11, which lists no problems.
+fn unassessed_errors(status: &ArchiveStatusJson) -> Vec<String> {
+    if matches!(status.state, ArchiveState::Off | ArchiveState::Standby) {
+        return Vec::new();
+    }
+    let mut errors = reasons(status);
+    errors.extend(status.missing_timeline.iter().map(|timeline| format!("the repository lacks the earlier timeline {timeline}")));
+    errors.extend(status.last_check.iter().filter_map(|check| Some(format!("the last check has failed: {}", check.problem.as_ref()?))));
+    errors
 }
 
-/// Adds that sentence with its remedy, and returns whether there is one.
-pub(super) fn add_missing_past(api: &Api, status: &Value, page: &mut Page) -> bool {
-    let Some(problem) = missing_past(status) else { return false };
-    page.toned(Tone::Bad, &problem);
-    let start = api.command(&format!("archive start {} --new-timeline", quoted(text(&status["repository"]))));
-    page.line(&format!("Give every node the right one, unless it is lost. Then: {start}"));
-    true
+/// Adds the problems that the server has found, each with its remedy.
+pub(super) fn add_problems(api: &Api, status: &ArchiveStatusJson, page: &mut Page) {
+    let Some(problems) = &status.problems else {
+        unassessed_errors(status).iter().for_each(|error| page.toned(Tone::Bad, error));
+        status.warning.iter().for_each(|warning| page.toned(Tone::Warning, warning));
+        if status.restorable_to.is_some() {
+            page.line(&format!("Not checked: whether the archive is late. Release 0.11 tells that only to: {}", api.command("doctor")));
+        }
+        return;
+    };
+    for problem in problems {
+        page.gap();
+        page.toned(if problem.severity == Severity::Critical { Tone::Bad } else { Tone::Warning }, &problem.message);
+        page.line(&format!("  {}", problem.remedy.advice));
+        for command in &problem.remedy.commands {
+            command.cost.iter().for_each(|cost| page.line(&format!("  {cost}")));
+            page.line(&match &command.cluster {
+                Some(other) if *other != problem.cluster => format!("  At {other}: `{}`", command.command),
+                _ => format!("    {}", api.with_options(&command.command)),
+            });
+        }
+    }
 }
 
 /// Adds the way to an empty repository. Its own errors advise to unregister it, which is refused while the archive runs.
@@ -82,7 +118,7 @@ fn add_fresh_start(api: &Api, repository: &str, page: &mut Page) {
     page.gap();
     page.line("It goes on by itself once the cause is gone. Only if the repository is lost for good, begin an empty one:");
     for words in [
-        "archive stop --yes".to_owned(),
+        "archive stop".to_owned(),
         format!("req DELETE /_snapshot/{}", segment(repository)),
         format!("snapshot repositories add {name} LOCATION"),
         format!("archive start {name} --new-timeline"),
@@ -92,67 +128,44 @@ fn add_fresh_start(api: &Api, repository: &str, page: &mut Page) {
 }
 
 /// Returns a sentence on the times that can be restored.
-pub(super) fn reach(status: &Value) -> String {
-    if status["restorable_to_millis"].is_null() {
+pub(super) fn reach(status: &ArchiveStatusJson) -> String {
+    let (Some(to), Some(behind)) = (&status.restorable_to, status.behind_millis) else {
         return "No time is known to be restorable.".to_owned();
-    }
-    let (from, to) = (time(&status["restorable_from_millis"]), time(&status["restorable_to_millis"]));
-    format!("It can be restored from {from} to {to}, {} ago.", millis(number(&status["behind_millis"])))
-}
-
-fn add_progress(status: &Value, page: &mut Page) {
-    page.line(&reach(status));
-    let (bytes, operations) = (number(&status["bases"]["size_in_bytes"]), number(&status["bases"]["replay_operations"]));
-    page.line(&format!("A restore copies {} and replays {}.", format_bytes(bytes), counted(operations, "operation")));
-    if let Some(warning) = status["warning"].as_str() {
-        page.toned(Tone::Warning, warning);
-    }
-    let check = &status["last_check"];
-    match check["problem"].as_str() {
-        Some(problem) => page.toned(Tone::Bad, &format!("The check at {} has failed: {problem}", time(&check["at_millis"]))),
-        None if check.is_null() => page.line("It has not been checked yet."),
-        None => {
-            page.line(&format!("The check at {} found {} equal.", time(&check["at_millis"]), counted(number(&check["shards"]), "shard")))
-        }
-    }
-    let gap = |gap: &Value| (Tone::Warning, vec![time(&gap["from_millis"]), time(&gap["to_millis"]), text(&gap["reason"]).to_owned()]);
-    page.table(&["GAP FROM", "TO", "REASON"], &items(&status["gaps"]).iter().map(gap).collect::<Vec<_>>());
-}
-
-fn add_restores(api: &Api, restores: &Value, page: &mut Page) {
-    let row = |restore: &Value| {
-        let shards = format!("{}/{}", number(&restore["shards_done"]), number(&restore["shards"]));
-        let (state, reason) = (text(&restore["state"]), text(&restore["failures"][0]["reason"]));
-        let cells = vec![time(&restore["start_millis"]), time(&restore["at_millis"]), state.to_owned(), shards, reason.to_owned()];
-        (if state == "failed" { Tone::Bad } else { Tone::Plain }, cells)
     };
-    page.table(&["RESTORE BEGUN", "TO", "STATE", ">SHARDS", "REASON"], &items(&restores["restores"]).iter().map(row).collect::<Vec<_>>());
-    let off = texts(&restores["off"]);
+    format!("It can be restored from {} to {to}, {} ago.", time(status.restorable_from_millis), millis(behind))
+}
+
+fn add_progress(status: &ArchiveStatusJson, page: &mut Page) {
+    page.line(&reach(status));
+    let bases = &status.bases;
+    page.line(&format!(
+        "A restore copies {} and replays {}.",
+        format_bytes(bases.size_in_bytes),
+        counted(bases.replay_operations, "operation")
+    ));
+    page.line(&match &status.last_check {
+        None => "It has not been checked yet.".to_owned(),
+        Some(check) if check.problem.is_some() => format!("The check at {} has failed.", check.at),
+        Some(check) => format!("The check at {} found {} equal.", check.at, counted(check.shards.into(), "shard")),
+    });
+    let gap = |gap: &ArchiveGapJson| (Tone::Warning, vec![iso_time(gap.from_millis), iso_time(gap.to_millis), gap.reason.clone()]);
+    page.table(&["GAP FROM", "TO", "REASON"], &status.gaps.iter().map(gap).collect::<Vec<_>>());
+}
+
+fn add_restores(api: &Api, restores: &RestoresJson, page: &mut Page) {
+    let row = |restore: &ProgressJson| {
+        let shards = format!("{}/{}", restore.shards_done, restore.shards);
+        let reason = restore.failures.first().map_or("", |failure| &failure.reason);
+        let cells = vec![iso_time(restore.start_millis), iso_time(restore.at_millis), restore.state.to_string(), shards, reason.to_owned()];
+        (if restore.state == RestoreState::Failed { Tone::Bad } else { Tone::Plain }, cells)
+    };
+    page.table(&["RESTORE BEGUN", "TO", "STATE", ">SHARDS", "REASON"], &restores.restores.iter().map(row).collect::<Vec<_>>());
+    let off = &restores.off;
     if !off.is_empty() {
         page.gap();
         page.toned(
             Tone::Warning,
             &format!("Off since the restore: {}. To turn them on: {}", off.join(", "), api.command("archive turn-on")),
         );
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn only_a_running_archive_that_is_up_to_date_has_nothing_against_it() {
-        assert!(reasons(&json!({"state": "running", "interval_millis": 300_000, "behind_millis": 600_000})).is_empty());
-        for (status, reason) in [
-            (json!({"state": "running", "interval_millis": 1_000, "behind_millis": 120_000}), "is 2m ago"),
-            (json!({"state": "failing", "error": "no route"}), "not written: no route"),
-            (json!({"state": "incomplete", "lacking": [{"index": "a", "reason": "no primary"}]}), "lacks a: no primary"),
-            (json!({"state": "stopped"}), "is stopped"),
-            (json!({}), "the archive is"),
-        ] {
-            assert!(matches!(reasons(&status).as_slice(), [only] if only.contains(reason)), "{status}");
-        }
     }
 }

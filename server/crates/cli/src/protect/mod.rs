@@ -131,7 +131,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         if problems.is_empty() {
             starting.add_outcome(&reached, &mut archived);
         }
-        status = Some(reached);
+        status = Some(crate::output::to_json(&reached));
     } else if problems.is_empty() && leader.api.get(archive::API).await.is_ok_and(|status| status["state"] == "off") {
         archived
             .line("A standby shares its leader's mistakes. With --archive REPOSITORY, any second of the last week can be restored too.");

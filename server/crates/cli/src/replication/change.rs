@@ -1,17 +1,17 @@
 //! `tandem replication pause`, `resume` and `stop`: one call for each follower, and the outcome of each.
 
-use super::follower::{self, Follower};
 use super::wait::{self, WaitOptions};
-use super::{Group, Selection, one_selection, path_of};
-use crate::answer::texts;
+use super::{Follower, Group, Selection, follower, one_selection, path_of};
 use crate::api::Api;
-use crate::output::{Output, Page, Tone, failure_if};
+use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress::{Progress, Unit};
 use crate::words::{counted, listed, parse_name, quoted};
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
+use tandem_api::replication::{ReplicationState, ResumedJson};
 use tandem_common::{Error, Result, join_all};
 
 /// How many indices are changed at once.
@@ -61,14 +61,14 @@ pub(super) struct Stop {
 impl Pause {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let (mut outcomes, (followers, groups)) = (Outcomes::default(), self.selection.choose(api, self.group.as_deref()).await?);
-        let running = outcomes.skip(&followers, |follower| follower.state() == "PAUSED", "was paused already");
+        let running = outcomes.skip(&followers, |follower| follower.state == ReplicationState::Paused, "was paused already");
         let body = self.reason.as_ref().map_or_else(|| json!({}), |reason| json!({"reason": reason}));
         outcomes.call(api, "POST", "_pause", &with_same_body(&running, &body), "is paused").await;
         for group in &groups {
-            if group.state() == "PAUSED" {
+            if group.is_paused() {
                 outcomes.unchanged(&key_of(group), "was paused already");
             } else {
-                outcomes.call_group(api, group, "_pause", &body, "is paused").await;
+                outcomes.call_group::<IgnoredAny>(api, group, "_pause", &body, "is paused").await;
             }
         }
         Ok(outcomes.print(output))
@@ -90,7 +90,7 @@ impl Resume {
         } else if self.force {
             plan.steps.push("Use a delta resync if the leader's history is gone or has diverged.".to_owned());
             plan.warnings.push("Documents that the leader lacks are dropped here, and kept for `tandem replication lost`.".to_owned());
-            for group in groups.iter().filter(|group| !group.status["tandem"]["delay"].is_null()) {
+            for group in groups.iter().filter(|group| group.delay().is_some()) {
                 plan.warnings.push(format!("Such an index of {} can no longer be promoted to an earlier state.", group.name));
             }
         }
@@ -99,13 +99,14 @@ impl Resume {
         }
         let (body, mut members) = (json!({"force_resume": self.force}), Vec::new());
         for group in groups {
-            if let Some(response) = outcomes.call_group(api, group, "_resume", &body, "is resumed").await {
-                let (mut still_paused, deleted) = (texts(&response["still_paused"]), group.held_deletions());
+            if let Some(response) = outcomes.call_group::<ResumedJson>(api, group, "_resume", &body, "is resumed").await {
+                let mut still_paused = response.still_paused.unwrap_or_default();
+                let deleted = group.held_deletions();
                 for index in still_paused.iter().filter(|index| !deleted.contains(index)) {
                     outcomes.failed(index, "still paused; `tandem doctor` says why");
                 }
-                still_paused.extend(deleted);
-                members.extend(group.followers().into_iter().filter(|member| !still_paused.contains(&member.index.as_str())));
+                still_paused.extend_from_slice(deleted);
+                members.extend(group.followers.iter().filter(|member| !still_paused.contains(&member.index)).cloned());
             }
         }
         let mut resumed = outcomes.call(api, "POST", "_resume", &with_same_body(&paused, &body), "is resumed").await;
@@ -114,7 +115,7 @@ impl Resume {
             let followers = wait::until(api, &resumed, self.patience.timeout).await?;
             outcomes.settle(&followers);
             if self.force {
-                followers.iter().for_each(|follower| follower.add_dropped(&mut outcomes.notes));
+                followers.iter().for_each(|follower| follower::add_dropped(&mut outcomes.notes, follower));
             }
         }
         Ok(outcomes.print(output))
@@ -128,7 +129,7 @@ impl Stop {
             let promote = api.command(&format!("replication promote --group {}", quoted(&group.name)));
             return Err(Error::illegal_argument(format!("the replication of a group is ended by its promotion: {promote}")));
         }
-        let mut plan = Plan { fields: json!({"indices": follower::to_json(&followers)}), ..Plan::default() };
+        let mut plan = Plan { fields: json!({"indices": follower::statuses(&followers)}), ..Plan::default() };
         follower::add_table(&mut plan.subject, &followers, &[]);
         plan.steps.push(format!("End the replication of {}, and open for writes.", counted(followers.len() as u64, "index")));
         plan.warnings.push("What has not arrived yet will not arrive. `promote` waits for it, and tells what is missing.".to_owned());
@@ -211,8 +212,8 @@ impl Outcomes {
     }
 
     /// Calls `verb` for a group. Returns the response on success.
-    async fn call_group(&mut self, api: &Api, group: &Group, verb: &str, body: &Value, result: &str) -> Option<Value> {
-        let response = api.call("POST", &Group::path(&group.name, verb), Some(body)).await;
+    async fn call_group<T: DeserializeOwned>(&mut self, api: &Api, group: &Group, verb: &str, body: &Value, result: &str) -> Option<T> {
+        let response = api.request("POST", &Group::path(&group.name, verb), Some(body)).await;
         match &response {
             Ok(_) => self.changed(&key_of(group), result),
             Err(error) => self.failed(&key_of(group), &error.to_string()),
@@ -224,9 +225,9 @@ impl Outcomes {
     pub(super) fn settle(&mut self, followers: &[Follower]) {
         for follower in followers {
             if follower.is_halted() {
-                self.failed(&follower.index, &format!("{}: {}", follower.state().to_lowercase(), follower.reason()));
+                self.failed(&follower.index, &format!("{}: {}", follower.state.as_str().to_lowercase(), follower.details.reason));
             } else if let Some(outcome) = self.indices.get_mut(&follower.index) {
-                outcome["status"] = follower.status.clone();
+                outcome["status"] = to_json(&follower.status);
             }
         }
     }

@@ -1,15 +1,27 @@
 //! `tandem replication group`: creates, edits, shows and deletes the definitions of groups.
 
 use super::{API, FOLLOWER_ROLE, LEADER_ROLE};
-use crate::answer::{entries, items, text, texts};
+use crate::answer::{entries, text};
 use crate::api::{Api, segment};
-use crate::output::{Output, Page, Tone};
+use crate::output::{Output, Page, Tone, to_json};
 use crate::plan::{Consent, Plan};
 use crate::words::{listed, parse_name, parse_setting, parse_time, quoted};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::client::{Client as _, decode};
+use tandem_api::replication::{GroupJson, GroupPlanJson, GroupRole, GroupsJson};
 use tandem_common::{Error, ErrorKind, Result};
+
+/// What `--accept-data-loss` accepts.
+const FENCE_COST: &str = "Writes are then acknowledged without the follower, and are lost if the leader is lost. If the follower was \
+    promoted, both clusters take writes, and those of one must be given up.";
+
+/// The definition of a group as the body of a request. An edit sends it back, and must keep the options of a later release too.
+#[derive(serde::Deserialize)]
+struct EditableGroup {
+    definition: Value,
+}
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Define {
@@ -119,22 +131,22 @@ impl Define {
         match self {
             Define::Create(definition) => definition.put(api, false, output).await?,
             Define::Edit(definition) => definition.put(api, true, output).await?,
-            Define::Show { name } => {
-                let response = api.get(&name.as_deref().map_or_else(|| format!("{API}/_group"), path)).await?;
-                let mut page = Page::default();
-                for group in if name.is_some() { std::slice::from_ref(&response) } else { items(&response["groups"]) } {
-                    let does = if group["role"] == "follower" { "followed from" } else { "led for" };
-                    page.gap();
-                    page.toned(Tone::Heading, &format!("{}, {does} {}", text(&group["name"]), text(&group["peer"]["cluster_name"])));
-                    add_definition(&mut page, &group["definition"]);
-                }
-                output.print(&response, &page);
+            Define::Show { name: Some(name) } => {
+                let group: GroupJson = api.read(&path(name)).await?;
+                output.print(&group, &definitions_page(std::slice::from_ref(&group)));
+            }
+            Define::Show { name: None } => {
+                let response: GroupsJson = api.read(&format!("{API}/_group")).await?;
+                output.print(&response, &definitions_page(&response.groups));
             }
             Define::Delete { name, accept_data_loss, consent } => {
-                let group = api.get(&path(name)).await?;
+                let group: GroupJson = api.read(&path(name)).await?;
                 let mut plan = Plan { fields: json!({"group": name}), ..Plan::default() };
-                plan.subject.line(&format!("{name}: {}", listed(&texts(&group["indices"]))));
+                plan.subject.line(&format!("{name}: {}", listed(&group.indices)));
                 plan.steps.push(format!("Delete the group {name}. Its indices stay, and no longer act as one."));
+                if *accept_data_loss {
+                    plan.warnings.push(FENCE_COST.to_owned());
+                }
                 if consent.is_given(&plan, output)? {
                     let response = api.call("DELETE", &format!("{}?accept_data_loss={accept_data_loss}", path(name)), None).await?;
                     output.print_line(&response, &format!("group {name} is deleted"));
@@ -154,6 +166,17 @@ fn parse_limit(text: &str) -> Result<String, String> {
     if matches!(text, "never" | "-1") { Ok("-1".to_owned()) } else { parse_time(text).map(|time| format!("{}ms", time.as_millis())) }
 }
 
+fn definitions_page(groups: &[GroupJson]) -> Page {
+    let mut page = Page::default();
+    for GroupJson { head, definition, .. } in groups {
+        let does = if head.role == GroupRole::Follower { "followed from" } else { "led for" };
+        page.gap();
+        page.toned(Tone::Heading, &format!("{}, {does} {}", head.name, head.peer.cluster_name));
+        add_definition(&mut page, &to_json(definition));
+    }
+    page
+}
+
 fn add_definition(page: &mut Page, definition: &Value) {
     entries(definition)
         .for_each(|(key, value)| page.line(&format!("  {key}: {}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))));
@@ -162,28 +185,38 @@ fn add_definition(page: &mut Page, definition: &Value) {
 impl Definition {
     async fn put(&self, api: &Api, edits: bool, output: Output) -> Result<()> {
         let name = &self.name;
-        let before = match api.get(&path(name)).await {
-            Err(error) if error.status() == 404 && !edits => Value::Null,
-            found => found?,
+        let response = match api.fetch("GET", &path(name), None).await {
+            Err(error) if error.status() == 404 && !edits => None,
+            found => Some(found?),
         };
-        if let Some(limit) = self.alone_after.as_deref().filter(|_| edits && before["role"] == "leader" && self.edits_only_alone_after()) {
+        let before: Option<GroupJson> = response.as_deref().map(|body| decode(&path(name), body)).transpose()?;
+        let is_led = before.as_ref().is_some_and(|group| group.head.role == GroupRole::Leader);
+        if let Some(limit) = &self.alone_after
+            && edits
+            && is_led
+            && self.edits_only_alone_after()
+        {
             return self.set_alone_after(api, limit, output).await;
         }
         // Putting a group that is led here would reverse its direction.
-        if before["role"] == "leader" {
+        if is_led {
             let rejoin = api.command(&format!("replication rejoin --group {}", quoted(name)));
             return Err(Error::illegal_argument(format!(
                 "this cluster leads the group [{name}], and can edit only --alone-after. Edit it on its follower; or follow it: {rejoin}"
             )));
         }
-        if !edits && !before.is_null() {
+        if !edits && before.is_some() {
             return Err(Error::AlreadyExists { reason: format!("the group [{name}] exists; `replication group edit` changes it") });
         }
-        let definition = self.applied_to(if edits { before["definition"].clone() } else { json!({}) })?;
+        let old_body = match &response {
+            Some(body) => decode::<EditableGroup>(&path(name), body)?.definition,
+            None => json!({}),
+        };
+        let definition = self.applied_to(old_body)?;
         let mut plan = Plan { fields: json!({"group": name, "definition": definition}), ..Plan::default() };
         add_definition(&mut plan.subject, &definition);
         plan.steps.push(format!("{} the group {name}.", if edits { "Change" } else { "Follow" }));
-        plan.warnings = warnings(api, &before, &definition).await?;
+        plan.warnings = warnings(api, before.as_ref(), &definition).await?;
         if self.consent.dry_run {
             plan.name_missing(&missing(api, name, &definition).await);
         }
@@ -207,7 +240,10 @@ impl Definition {
             if limit == "-1" { "waits for its follower".to_owned() } else { format!("goes on without its follower after {limit}") };
         let mut plan = Plan { fields: json!({"group": name, "definition": body}), ..Plan::default() };
         plan.steps.push(format!("Change the group {name}, so that it {effect}."));
-        if self.consent.dry_run && !self.consent.is_given(&plan, output)? {
+        if self.accept_data_loss && limit != "-1" {
+            plan.warnings.push(FENCE_COST.to_owned());
+        }
+        if !self.consent.is_given_or_unattended(&plan, output)? {
             return Ok(());
         }
         let path = format!("{}/_alone_after?accept_data_loss={}", path(name), self.accept_data_loss);
@@ -272,30 +308,32 @@ fn overlay(body: &mut Value, given: &Value) {
 
 /// Returns what the clusters lack for a definition, or why it would be refused. A node before 0.11 does not say.
 async fn missing(api: &Api, name: &str, definition: &Value) -> Vec<String> {
-    match api.call("POST", &format!("{}/_plan", path(name)), Some(definition)).await {
+    match api.request::<GroupPlanJson>("POST", &format!("{}/_plan", path(name)), Some(definition)).await {
         Err(error) if error.is(ErrorKind::UnknownRoute) => Vec::new(),
         Err(error) => vec![error.to_string()],
-        Ok(response) => texts(&response["missing"]).into_iter().map(str::to_owned).collect(),
+        Ok(response) => response.missing,
     }
 }
 
-/// Returns what this cluster may lose by a definition. `before` is the group as it is, or null.
-async fn warnings(api: &Api, before: &Value, definition: &Value) -> Result<Vec<String>> {
-    let (mut warnings, old) = (Vec::new(), &before["definition"]);
-    if ["leader_alias", "pattern", "filters", "follower_index_pattern"].iter().any(|key| old[key] != definition[key]) {
+/// Returns what this cluster may lose by a definition. `before` is the group as it is, if it exists.
+async fn warnings(api: &Api, before: Option<&GroupJson>, definition: &Value) -> Result<Vec<String>> {
+    let mut warnings = Vec::new();
+    let old = before.map(|group| &group.definition);
+    let old_body = to_json(&old);
+    if ["leader_alias", "pattern", "filters", "follower_index_pattern"].iter().any(|key| old_body[key] != definition[key]) {
         let renamed = definition["follower_index_pattern"].as_str().unwrap_or("{{leader_index}}");
-        let (pattern, members) = (renamed.replace("{{leader_index}}", text(&definition["pattern"])), texts(&before["indices"]));
+        let pattern = renamed.replace("{{leader_index}}", text(&definition["pattern"]));
         let mut own = super::open_indices(api).await?;
-        own.retain(|index| super::matches(&pattern, index) && !members.contains(&index.as_str()));
+        own.retain(|index| super::matches(&pattern, index) && before.is_none_or(|group| !group.indices.contains(index)));
         if !own.is_empty() {
-            let own = listed(&own.iter().map(String::as_str).collect::<Vec<_>>());
+            let own = listed(&own);
             warnings.push(format!("Indices of this cluster match the pattern. They take the leader's state, or are retired: {own}."));
         }
     }
-    if definition["standby"] == true && old["standby"] != true {
+    if definition["standby"] == true && old.is_none_or(|old| old.standby != Some(true)) {
         warnings.push("The users, roles and other definitions of this cluster are replaced by the leader's.".to_owned());
     }
-    if !old.is_null() && old["apply_delay"] != "0s" && definition["apply_delay"] == "0ms" {
+    if old.is_some_and(|old| old.apply_delay != "0s") && definition["apply_delay"] == "0ms" {
         warnings.push("All that the delay holds back is applied, mistakes included.".to_owned());
     }
     Ok(warnings)

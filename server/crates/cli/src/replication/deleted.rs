@@ -2,16 +2,16 @@
 
 use super::API;
 use super::operations::call_new;
-use super::retired::find_by;
-use crate::answer::{items, text};
+use tandem_api::replication::{DeletedJson, DeletedListJson, UndeletedJson};
+
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone};
 use crate::plan::{Consent, Plan};
-use crate::words::parse_name;
-use serde_json::{Value, json};
+use crate::words::{listed, parse_name};
+use serde_json::json;
 use std::process::ExitCode;
-use tandem_common::Result;
 use tandem_common::units::format_bytes;
+use tandem_common::{Error, Result};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Deleted {
@@ -47,9 +47,9 @@ pub(super) enum Deleted {
 
 impl Deleted {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let response = call_new(api, "GET", &format!("{API}/_deleted"), None).await?;
-        let (all, path) = (items(&response["deleted"]), |one: &Value| format!("{API}/_deleted/{}", segment(text(&one["id"]))));
-        let find = |id: &str| find_by(all, "name", id, ("deleted index or definition", "deleted indices or definitions"));
+        let response: DeletedListJson = call_new(api, "GET", &format!("{API}/_deleted"), None).await?;
+        let all = &response.deleted;
+        let path = |one: &DeletedJson| format!("{API}/_deleted/{}", segment(&one.id));
         match self {
             Deleted::List if all.is_empty() => output.print_line(&response, "Nothing that was deleted can be restored."),
             Deleted::List => output.print(&response, &table(all)),
@@ -60,17 +60,21 @@ impl Deleted {
                 if *without_aliases {
                     body["include_aliases"] = false.into();
                 }
-                let restored = api.call("POST", &format!("{}/_restore", path(find(id)?)), Some(&body)).await?;
-                let outcome = if find(id)?["deletion"] == true { "deleted again" } else { "restored" };
-                output.print_line(&restored, &format!("{} is {outcome}", label(&restored)));
+                let restored: UndeletedJson = api.request("POST", &format!("{}/_restore", path(find(all, id)?)), Some(&body)).await?;
+                let outcome = if find(all, id)?.deletion == Some(true) { "deleted again" } else { "restored" };
+                output.print_line(&restored, &format!("{} is {outcome}", label(&restored.r#type, &restored.name)));
             }
             Deleted::Purge { id, consent } => {
-                let one = find(id)?;
-                let (subject, steps) = (table(std::slice::from_ref(one)), vec![format!("Purge the deleted {}.", label(one))]);
+                let one = find(all, id)?;
+                let (subject, steps) =
+                    (table(std::slice::from_ref(one)), vec![format!("Purge the deleted {}.", label(&one.r#type, &one.name))]);
                 let plan =
                     Plan { subject, fields: json!({"deleted": [one]}), steps, warnings: vec!["It may exist nowhere else.".to_owned()] };
                 if consent.is_given(&plan, output)? {
-                    output.print_line(&api.call("DELETE", &path(one), None).await?, &format!("the deleted {} is purged", label(one)));
+                    output.print_line(
+                        &api.call("DELETE", &path(one), None).await?,
+                        &format!("the deleted {} is purged", label(&one.r#type, &one.name)),
+                    );
                 }
             }
         }
@@ -78,16 +82,33 @@ impl Deleted {
     }
 }
 
-fn label(one: &Value) -> String {
-    format!("{} {}", text(&one["type"]).replace('_', " "), text(&one["name"]))
+/// Finds an entry by its id, or by a name that only one has.
+fn find<'a>(all: &'a [DeletedJson], wanted: &str) -> Result<&'a DeletedJson> {
+    let found: Vec<&DeletedJson> = all.iter().filter(|one| one.id == wanted || one.name == wanted).collect();
+    match found.as_slice() {
+        [one] => Ok(one),
+        [] => Err(Error::ResourceNotFound { reason: format!("[{wanted}] is no deleted index or definition") }),
+        several => {
+            let ids = listed(&several.iter().map(|one| &one.id).collect::<Vec<_>>());
+            Err(Error::illegal_argument(format!(
+                "several deleted indices or definitions were called [{wanted}]; name one by its id: {ids}"
+            )))
+        }
+    }
 }
 
-fn table(all: &[Value]) -> Page {
-    let row = |one: &Value| {
-        let field = |key: &str| text(&one[key]).to_owned();
-        let size = one["size_in_bytes"].as_u64().map(format_bytes).unwrap_or_default();
-        let kind = if one["deletion"] == true { format!("deletion of {}", field("type")) } else { field("type") };
-        (Tone::Plain, vec![field("id"), kind, field("name"), size, field("deleted_at"), field("expires_at")])
+fn label(kind: &str, name: &str) -> String {
+    format!("{} {name}", kind.replace('_', " "))
+}
+
+fn table(all: &[DeletedJson]) -> Page {
+    let row = |one: &DeletedJson| {
+        let size = one.index.as_ref().and_then(|index| index.size_in_bytes).map(format_bytes).unwrap_or_default();
+        let kind = if one.deletion == Some(true) { format!("deletion of {}", one.r#type) } else { one.r#type.clone() };
+        (
+            Tone::Plain,
+            vec![one.id.clone(), kind, one.name.clone(), size, one.deleted_at.clone(), one.expires_at.clone().unwrap_or_default()],
+        )
     };
     let mut page = Page::default();
     page.table(&["ID", "TYPE", "NAME", ">SIZE", "DELETED", "EXPIRES"], &all.iter().map(row).collect::<Vec<_>>());

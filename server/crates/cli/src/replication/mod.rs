@@ -5,10 +5,11 @@ mod define;
 mod deleted;
 mod follower;
 mod group;
+pub(crate) mod health;
 mod keep;
 mod lost;
 mod operations;
-mod overview;
+pub(crate) mod overview;
 mod promote;
 mod promotions;
 mod readiness;
@@ -16,16 +17,12 @@ mod rehearse;
 mod retired;
 mod side;
 mod start;
-mod states;
 mod switch;
 mod wait;
 mod watch;
 
-pub(crate) use follower::Follower;
-pub(crate) use group::Group;
-pub(crate) use overview::Overview;
-pub(crate) use promotions::TwoLeaders;
-pub(crate) use readiness::{ask_readiness, last_known, of_standby, only_in_standby, readiness_lines, subjects};
+pub(crate) use readiness::readiness_lines;
+pub(crate) use tandem_api::overview::{Follower, Group, Overview};
 
 use super::answer::{items, text};
 use super::api::{Api, segment};
@@ -34,11 +31,12 @@ use super::target::Target;
 use super::words;
 use serde_json::{Value, json};
 use std::process::ExitCode;
+use tandem_api::client::if_permitted;
+use tandem_api::overview::API;
+use tandem_api::replication::{RuleJson, RulesJson};
 use tandem_common::{Error, Result, pattern};
 use tandem_state::streams::split_backing_name;
 
-/// The path prefix of the replication API.
-const API: &str = "/_plugins/_replication";
 /// The built-in roles that replication runs under.
 const LEADER_ROLE: &str = "cross_cluster_replication_leader_full_access";
 const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
@@ -55,7 +53,7 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Verb {
-    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is paused, has failed or is cut off, or two clusters lead
+    /// Shows followers with their lag, and who follows this cluster; exit code 3 if one is not healthy, or two clusters lead
     Status(watch::Status),
     /// Makes this cluster follow indices of another, and waits until they are copied
     Start(start::Start),
@@ -156,8 +154,8 @@ impl Selection {
             return Ok((Vec::new(), vec![group]));
         }
         let (mut followers, patterns) = (Follower::all(api).await?, self.patterns());
-        let groups: Vec<Group> =
-            if self.all { Group::all(api).await?.into_iter().filter(Group::is_followed).collect() } else { Vec::new() };
+        let mut groups = if self.all { Group::fetch_each(api, &Group::definitions(api).await?).await? } else { Vec::new() };
+        groups.retain(Group::is_followed);
         if groups.is_empty() {
             require_each(&patterns, &followers)?;
         }
@@ -245,16 +243,9 @@ struct Rule {
 impl Rule {
     /// Returns the rules of a cluster; none if the user may not list them.
     async fn all(api: &Api) -> Result<Vec<Rule>> {
-        let listed = match api.get(RULES).await {
-            Err(error) if error.status() == 403 => return Ok(Vec::new()),
-            other => other?,
-        };
-        let rule = |rule: &Value| Rule {
-            name: text(&rule["name"]).to_owned(),
-            alias: text(&rule["leader_alias"]).to_owned(),
-            is_paused: rule["paused"] == true,
-        };
-        Ok(items(&listed["rules"]).iter().map(rule).collect())
+        let listed: Option<RulesJson> = if_permitted(api.read(RULES).await)?;
+        let rule = |rule: RuleJson| Rule { name: rule.name, alias: rule.leader_alias, is_paused: rule.paused == Some(true) };
+        Ok(listed.into_iter().flat_map(|listed| listed.rules).map(rule).collect())
     }
 
     /// Calls `_pause` or `_resume`. A failure is reported but does not abort the command, because the indices matter more.

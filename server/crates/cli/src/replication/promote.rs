@@ -1,17 +1,22 @@
 //! `tandem replication promote`: failover.
 
-use super::follower::{self, Follower};
-use super::{API, Group, Rule, Selection, matches, names, one_selection, readiness, require_each};
-use crate::answer::{entries, items, number, reason, text, texts};
+mod report;
+
+use super::{API, Follower, Group, Rule, Selection, follower, matches, names, one_selection, readiness, require_each};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if};
 use crate::plan::{Consent, Plan};
+use crate::progress;
 use crate::words::{self, counted, grouped, listed, quoted, seconds};
-use crate::{error_json, progress};
-use serde_json::{Value, json};
+use report::{PromotionReport, warnings};
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::client::unreadable;
+use tandem_api::protection::LossExtent;
+use tandem_api::replication::{GroupPromotionJson, PromotionJson, ReplicationState, SyncState};
+use tandem_api::text::non_negative;
 use tandem_common::{Result, units};
 
 /// The response timeout. The server promotes eight indices at a time, and each may use up its drain timeout.
@@ -49,7 +54,7 @@ impl Promote {
         let (followers, groups) = self.selection.choose(api, self.group.as_deref()).await?;
         let mut rules = if self.selection.all { Rule::all(api).await? } else { Vec::new() };
         rules.retain(|rule| !rule.is_paused && followers.iter().any(|follower| follower.alias() == rule.alias));
-        let mut members: Vec<Follower> = groups.iter().flat_map(Group::followers).collect();
+        let mut members: Vec<Follower> = groups.iter().flat_map(|group| group.followers.clone()).collect();
         let mut body = json!({"accept_two_leaders": self.accept_two_leaders});
         if self.group.is_some() && !self.selection.indices.is_empty() {
             require_each(&self.selection.indices, &members)?;
@@ -62,11 +67,12 @@ impl Promote {
             Some((key, value)) => {
                 body[key] = value;
                 let name = self.group.as_deref().unwrap_or_default();
-                way_back(&api.call("POST", &Group::path(name, "_promote?dry_run=true"), Some(&body)).await?, !body["indices"].is_null())
+                let dry_run = api.request("POST", &Group::path(name, "_promote?dry_run=true"), Some(&body)).await?;
+                point_in_time_plan(&dry_run, !self.selection.indices.is_empty())?
             }
             None => {
                 let mut plan = self.plan(&[followers.as_slice(), members.as_slice()].concat(), &groups, &rules);
-                let of_groups = groups.iter().map(|group| text(&group.status["leader_alias"]));
+                let of_groups = groups.iter().filter_map(|group| group.status.leader_alias.as_deref());
                 let aliases: Vec<&str> = followers.iter().map(Follower::alias).chain(of_groups).collect();
                 plan.warnings.extend(Box::pin(readiness::plan_warnings(api, &aliases, &groups)).await);
                 plan
@@ -78,24 +84,23 @@ impl Promote {
         for rule in &rules {
             rule.change(api, "_pause").await;
         }
-        let mut response = json!({"acknowledged": true, "promoted": 0, "failed": 0, "indices": {}});
+        let mut response = PromotionReport::new();
         if !followers.is_empty() {
-            response = call(api, &names(&followers), self.drain_timeout).await?;
+            response.add_indices(call(api, &names(&followers), self.drain_timeout).await?);
         }
         for group in &groups {
             let path = Group::path(&group.name, &format!("_promote?drain_timeout={}ms", self.drain_timeout.as_millis()));
-            match progress::during("promoting", api.within(ANSWER_WAIT_MAX).call("POST", &path, Some(&body))).await {
+            match progress::during("promoting", api.within(ANSWER_WAIT_MAX).request("POST", &path, Some(&body))).await {
                 Err(error) if self.group.is_some() => return Err(error),
-                outcome => merge(&mut response, &group.name, outcome.unwrap_or_else(|error| error_json(&error))),
+                outcome => response.add_group(&group.name, outcome),
             }
         }
-        let mut page = Page::default();
-        add_report(&mut page, &response);
-        if number(&response["promoted"]) > 0 && groups.is_empty() {
+        let mut page = response.page();
+        if response.promoted > 0 && groups.is_empty() {
             self.add_next_steps(&mut page, api);
         }
         output.print(&response, &page);
-        Ok(failure_if(number(&response["failed"]) > 0))
+        Ok(failure_if(response.failed > 0))
     }
 
     fn add_next_steps(&self, page: &mut Page, api: &Api) {
@@ -110,18 +115,18 @@ impl Promote {
 
     /// Returns the plan of a promotion that keeps all received operations. `followers` includes the members of `groups`.
     fn plan(&self, followers: &[Follower], groups: &[Group], rules: &[Rule]) -> Plan {
-        let has_votes = |group: &&Group| group.lead()["mode"] == "automatic" && !self.accept_two_leaders;
+        let has_votes = |group: &&Group| group.leadership().is_some_and(|lead| lead.record.mode == "automatic") && !self.accept_two_leaders;
         let voting: Vec<&str> = groups.iter().filter(has_votes).map(|group| group.name.as_str()).collect();
-        let doubted: Vec<&str> =
-            groups.iter().filter(|group| group.lead()["warning"].is_string()).map(|group| group.name.as_str()).collect();
+        let doubted: Vec<&str> = groups.iter().filter(|group| voting_warning(group).is_some()).map(|group| group.name.as_str()).collect();
         let mut plan = plan(followers, &voting, &doubted, self.drain_timeout);
         plan.steps.splice(..0, rules.iter().map(|rule| format!("Pause the auto-follow rule {}.", rule.name)));
         for group in groups {
-            let (name, held) = (&group.name, number(&group.status["tandem"]["delay"]["held_operations"]));
+            let name = &group.name;
+            let held = group.delay().map_or(0, |delay| delay.held_operations);
             if self.selection.indices.is_empty() {
                 plan.steps.push(format!("Lead the group {name}."));
             }
-            plan.warnings.extend(group.lead()["warning"].as_str().map(|warning| format!("{name}: {warning}.")));
+            plan.warnings.extend(voting_warning(group).map(|warning| format!("{name}: {warning}.")));
             for (index, why) in group.not_followed() {
                 plan.warnings.push(format!("{name} does not follow {index}, which will be missing: {why}"));
             }
@@ -138,59 +143,48 @@ impl Promote {
     }
 }
 
-/// Returns the plan of a promotion to an earlier moment, built from the response of its dry run.
-fn way_back(dry_run: &Value, is_partial: bool) -> Plan {
-    let (name, way_back) = (text(&dry_run["group"]), &dry_run["way_back"]);
-    let mut plan = Plan { fields: json!({"group": name, "way_back": way_back}), ..Plan::default() };
-    let row = |(index, one): (&str, &Value)| (Tone::Plain, vec![index.to_owned(), grouped(number(&one["dropped_operations"]))]);
-    plan.subject.table(&["INDEX", ">OPERATIONS GIVEN UP"], &entries(&way_back["indices"]).map(row).collect::<Vec<_>>());
-    let state = way_back["at"].as_str().map_or_else(|| "with all that has arrived".to_owned(), |at| format!("as of {at}"));
-    plan.steps
-        .push(format!("Open {} of the group {name} for writes, {state}.", counted(entries(&way_back["indices"]).count() as u64, "index")));
+fn voting_warning(group: &Group) -> Option<&str> {
+    group.leadership()?.warning.as_deref()
+}
+
+/// Returns the plan of a promotion to an earlier consistent point, built from the response of its dry run.
+fn point_in_time_plan(dry_run: &GroupPromotionJson, is_partial: bool) -> Result<Plan> {
+    let name = &dry_run.group;
+    let target = dry_run.way_back.as_ref().ok_or_else(|| unreadable("the dry run of the promotion lacks `way_back`"))?;
+    let mut plan = Plan { fields: json!({"group": name, "way_back": target}), ..Plan::default() };
+    let rows = target.indices.iter().map(|(index, cut)| (Tone::Plain, vec![index.clone(), grouped(cut.dropped_operations)]));
+    plan.subject.table(&["INDEX", ">OPERATIONS GIVEN UP"], &rows.collect::<Vec<_>>());
+    let state = target.at.as_ref().map_or_else(|| "with all that has arrived".to_owned(), |at| format!("as of {at}"));
+    plan.steps.push(format!("Open {} of the group {name} for writes, {state}.", counted(target.indices.len() as u64, "index")));
     plan.steps.push(if is_partial { "The rest of the group goes on following.".to_owned() } else { format!("Lead the group {name}.") });
-    let dropped = number(&way_back["dropped_operations"]);
+    let dropped = target.dropped_operations;
     if dropped > 0 {
         plan.warnings
             .push(format!("What came later is given up, and kept for `tandem replication lost`: {}.", counted(dropped, "operation")));
     }
-    let lacking = way_back["warnings"].as_array().into_iter().flatten();
-    plan.warnings.extend(lacking.map(|warning| format!("Not all writes are there: {}.", text(warning))));
-    plan.warnings.extend(warnings(dry_run).into_iter().map(|warning| format!("{name}: {warning}.")));
+    plan.warnings.extend(target.warnings.iter().map(|warning| format!("Not all writes are there: {warning}.")));
+    plan.warnings.extend(warnings(&dry_run.promotion.indices).into_iter().map(|warning| format!("{name}: {warning}.")));
     if !is_partial {
-        plan.warnings.extend(entries(&dry_run["not_promoted"]).map(|(index, why)| format!("{index} is not opened: {}.", text(why))));
+        plan.warnings.extend(dry_run.not_promoted.iter().flatten().map(|(index, why)| format!("{index} is not opened: {why}.")));
     }
-    plan
-}
-
-/// Returns the distinct warnings of the indices in a response.
-fn warnings(response: &Value) -> BTreeSet<&str> {
-    entries(&response["indices"]).filter_map(|(_, one)| one["warning"].as_str()).collect()
-}
-
-/// Merges the response or the error of a group into the response for all indices.
-fn merge(response: &mut Value, group: &str, mut of_group: Value) {
-    let failed = number(&response["failed"]).saturating_add(number(&of_group["failed"]).max(u64::from(!of_group["error"].is_null())));
-    response["promoted"] = number(&response["promoted"]).saturating_add(number(&of_group["promoted"])).into();
-    (response["failed"], response["acknowledged"]) = (failed.into(), (failed == 0).into());
-    let indices = of_group.as_object_mut().and_then(|fields| fields.remove("indices")).unwrap_or_default();
-    entries(&indices).for_each(|(index, one)| response["indices"][index] = one.clone());
-    response["groups"][group] = of_group;
+    Ok(plan)
 }
 
 /// Calls `_promote` with explicit index names, so that only the indices in the plan are promoted.
-async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<Value> {
+async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<PromotionJson> {
     let (path, body) = (format!("{API}/_promote?drain_timeout={}ms", drain_timeout.as_millis()), json!({"indices": indices}));
-    progress::during("promoting", api.within(ANSWER_WAIT_MAX).call("POST", &path, Some(&body))).await
+    progress::during("promoting", api.within(ANSWER_WAIT_MAX).request("POST", &path, Some(&body))).await
 }
 
 /// `voting` names the groups whose leader is fenced by their votes, and `doubted` those whose last contact proves nothing.
 fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout: Duration) -> Plan {
-    let mut plan = Plan { fields: json!({"indices": follower::to_json(followers)}), ..Plan::default() };
+    let mut plan = Plan { fields: json!({"indices": follower::statuses(followers)}), ..Plan::default() };
     follower::add_table(&mut plan.subject, followers, &[]);
     plan.steps.extend(voting.iter().map(|name| format!("Get the votes for the group {name}, which ends the lead of its leader.")));
     let is_fenced = |follower: &&Follower| follower.group().is_some_and(|group| voting.contains(&group));
-    let is_waited_for = |follower: &&Follower| {
-        follower.status["tandem"]["synchronous"]["state"] == "complete" && follower.group().is_none_or(|group| !doubted.contains(&group))
+    let was_in_sync = |follower: &&Follower| match &follower.own.protection {
+        Some(protection) => protection.data_loss.extent == LossExtent::None,
+        None => follower.sync_state() == Some(SyncState::Complete) && follower.group().is_none_or(|group| !doubted.contains(&group)),
     };
     let those = |is_meant: fn(&Follower) -> bool| followers.iter().filter(|follower| is_meant(follower)).collect::<Vec<_>>();
     let named = |followers: &[&Follower]| listed(&followers.iter().map(|follower| follower.index.as_str()).collect::<Vec<_>>());
@@ -198,7 +192,7 @@ fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout
         let aliases: BTreeSet<&str> = followers.iter().map(|follower| follower.alias()).collect();
         listed(&Vec::from_iter(aliases))
     };
-    let connected = those(|follower| follower.state() == "SYNCING" && !follower.is_cut_off());
+    let connected = those(|follower| follower.state == ReplicationState::Syncing && !follower.is_disconnected());
     if !connected.is_empty() {
         let (leader, limit) = (aliases(&connected), units::format_time(drain_timeout));
         plan.steps.push(format!("Take what {leader} still has, for up to {limit}."));
@@ -207,12 +201,13 @@ fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout
         }
     }
     plan.steps.push(format!("End the replication of {}, and open for writes here.", counted(followers.len() as u64, "index")));
-    let cut_off = those(Follower::is_cut_off);
+    let cut_off = those(Follower::is_disconnected);
     if !cut_off.is_empty() {
         let lags = || cut_off.iter().filter_map(|follower| follower.lag());
-        let (known, silence) = (lags().map(|lag| lag.0).fold(0, u64::saturating_add), lags().map(|lag| lag.1).fold(0.0, f64::max));
-        let (leader, known, silence) = (aliases(&cut_off), counted(known, "operation"), seconds(silence));
-        plan.warnings.push(if cut_off.iter().all(is_waited_for) {
+        let known = counted(lags().map(|lag| non_negative(lag.operations)).fold(0, u64::saturating_add), "operation");
+        let silence = seconds(lags().map(|lag| lag.seconds).fold(0.0, f64::max));
+        let leader = aliases(&cut_off);
+        plan.warnings.push(if cut_off.iter().all(was_in_sync) {
             format!("{leader} does not answer. At the last contact, {silence} ago, this cluster had every write up to then.")
         } else {
             format!("{leader} does not answer. Known to be missing: {known}. What it took in the last {silence} may be missing too.")
@@ -225,67 +220,20 @@ fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout
     if !halted.is_empty() {
         plan.warnings.push(format!("Not replicating, so everything since is missing: {}.", named(&halted)));
     }
-    let incomplete = those(|follower| matches!(follower.state(), "BOOTSTRAPPING" | "RUNNING"));
+    let incomplete = those(|follower| matches!(follower.state, ReplicationState::Bootstrapping | ReplicationState::Running));
     if !incomplete.is_empty() {
         plan.warnings.push(format!("Not completely copied, or without an active primary: {}.", named(&incomplete)));
     }
+    plan.warnings.extend(worst_data_loss(followers));
     plan
 }
 
-/// Adds a report of the `_promote` response.
-fn add_report(page: &mut Page, response: &Value) {
-    let (mut rows, mut notes) = (Vec::new(), Vec::new());
-    for (index, one) in entries(&response["indices"]) {
-        let missing = items(&one["shards"]).iter().map(|shard| number(&shard["missing_operations"])).fold(0, u64::saturating_add);
-        let is_exact = one["leader"] == "reachable" && one["warning"].is_null();
-        let (tone, result) = match one["promoted"] == true {
-            true if is_exact && missing == 0 => (Tone::Good, "promoted"),
-            true => (Tone::Warning, "promoted"),
-            false => (Tone::Bad, "failed"),
-        };
-        let missing = match is_exact {
-            true => grouped(missing),
-            false if missing == 0 && one["warning"].is_string() => "unknown".to_owned(),
-            false => format!("{} or more", grouped(missing)),
-        };
-        // An earlier state lacks the leader's later operations on purpose.
-        let is_earlier = entries(&response["groups"]).any(|(_, group)| !group["way_back"]["indices"][index].is_null());
-        let (leader, missing) = if is_earlier { Default::default() } else { (text(&one["leader"]).to_owned(), missing) };
-        rows.push((tone, vec![index.to_owned(), result.to_owned(), leader, missing]));
-        if !one["error"].is_null() {
-            notes.push((Tone::Bad, format!("{index}: {}", reason(&one["error"]))));
-        }
-        for shard in items(&one["shards"]).iter().filter(|shard| !is_earlier && !shard["missing_from_seq_no"].is_null()) {
-            notes.push((
-                Tone::Warning,
-                format!("{} lacks the operations from seq_no {} on", text(&shard["shard_id"]), shard["missing_from_seq_no"]),
-            ));
-        }
-        for (kind, lacking) in entries(&one["lacks"]) {
-            let lacking = lacking.as_str().map_or_else(|| texts(lacking).join(", "), str::to_owned);
-            notes
-                .extend((!lacking.is_empty()).then(|| (Tone::Warning, format!("{index} needs what this cluster lacks: {kind} {lacking}"))));
-        }
-    }
-    notes.extend(warnings(response).into_iter().map(|warning| (Tone::Warning, warning.to_owned())));
-    for (name, group) in entries(&response["groups"]) {
-        if !group["error"].is_null() {
-            notes.push((Tone::Bad, format!("the group {name} is not promoted: {}", reason(&group["error"]))));
-        }
-        notes.extend(entries(&group["not_promoted"]).map(|(index, why)| (Tone::Plain, format!("{index} is not opened: {}", text(why)))));
-        for (index, one) in entries(&group["way_back"]["indices"]).filter(|(_, one)| one["saved_in"].is_string()) {
-            let nodes: BTreeSet<&str> = items(&one["shards"]).iter().filter_map(|shard| shard["node"].as_str()).collect();
-            let (dropped, nodes) = (counted(number(&one["dropped_operations"]), "operation"), listed(&Vec::from_iter(nodes)));
-            notes.push((Tone::Warning, format!("{index}: {dropped} given up; saved in {} on {nodes}", text(&one["saved_in"]))));
-        }
-    }
-    page.table(&["INDEX", "RESULT", "LEADER", ">MISSING OPERATIONS"], &rows);
-    if !notes.is_empty() {
-        page.gap();
-    }
-    for (tone, note) in notes {
-        page.toned(tone, &note);
-    }
+/// Returns the server's words for the largest data loss among these followers, unless it proves that there is none.
+fn worst_data_loss(followers: &[Follower]) -> Option<String> {
+    let losses = followers.iter().filter_map(|follower| Some((&follower.index, &follower.own.protection.as_ref()?.data_loss)));
+    let (index, loss) =
+        losses.filter(|(_, loss)| loss.extent != LossExtent::None).max_by_key(|(_, loss)| (loss.extent, loss.operations))?;
+    Some(format!("Data loss if nothing more arrives, at worst in {index}: {}", loss.description))
 }
 
 #[cfg(test)]
@@ -295,8 +243,8 @@ mod tests {
     #[test]
     fn the_plan_warns_of_data_loss_if_the_leader_is_unreachable() {
         let tandem = json!({"leader": "unreachable", "lag": {"operations": 3, "bytes": 9, "seconds": 12.0}});
-        let status = json!({"indices": {"a": {"status": "SYNCING", "leader_alias": "east", "tandem": tandem}, "b": {"status": "PAUSED"}}});
-        let plan = plan(&Follower::list(&status), &[], &[], Duration::ZERO);
+        let followers = [follower::sample("a", "SYNCING", &tandem), follower::sample("b", "PAUSED", &json!({}))];
+        let plan = plan(&followers, &[], &[], Duration::ZERO);
         assert_eq!(plan.steps, ["End the replication of 2 indices, and open for writes here."]);
         assert!(plan.warnings[0].contains("3 operations") && plan.warnings[0].contains("the last 12s"), "{:?}", plan.warnings);
         assert!(plan.warnings[2].ends_with("missing: b."), "{:?}", plan.warnings);

@@ -2,13 +2,14 @@
 
 use super::operations::call_new;
 use super::{API, Group};
-use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::words::{counted, grouped, millis, parse_name, parse_time, quoted};
 use serde_json::Value;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::replication::{BranchActivityJson, RehearsalJson, RehearsalState, RehearsalsJson, WouldHaveLostJson};
+use tandem_api::text::non_negative;
 use tandem_common::Result;
 
 /// How much longer than the timeout of a rehearsal its response may take.
@@ -106,74 +107,84 @@ impl Rehearse {
                 output.print(&one, &report(&one));
                 return Ok(trouble_if(has_trouble(&one)));
             }
-            Rehearse::Forget { id } => output.print_line(&call_new(api, "DELETE", &report_path(id), None).await?, "The report is deleted."),
+            Rehearse::Forget { id } => {
+                output.print_line(&call_new::<Value>(api, "DELETE", &report_path(id), None).await?, "The report is deleted.")
+            }
             Rehearse::Schedule { terms, cron, timezone } => {
                 let mut body = terms.body();
                 body["schedule"]["cron"] = Value::from_iter([("expression", cron.as_str()), ("timezone", timezone.as_str())]);
-                output.print_line(&call_new(api, "PUT", &schedule_path(&terms.group), Some(&body)).await?, "The schedule is set.");
+                output.print_line(&call_new::<Value>(api, "PUT", &schedule_path(&terms.group), Some(&body)).await?, "The schedule is set.");
             }
             Rehearse::Unschedule { group } => {
-                output.print_line(&call_new(api, "DELETE", &schedule_path(group), None).await?, "The schedule is deleted.");
+                output.print_line(&call_new::<Value>(api, "DELETE", &schedule_path(group), None).await?, "The schedule is deleted.");
             }
         }
         Ok(ExitCode::SUCCESS)
     }
 }
 
-fn has_trouble(one: &Value) -> bool {
-    one["status"] == "failed"
+fn has_trouble(one: &RehearsalJson) -> bool {
+    one.status == RehearsalState::Failed
         || is_unassessed(one)
-        || one["would_have_lost"]["ready"] == false
-        || number(&one["branch"]["left_out_count"]) > 0
+        || one.would_have_lost.as_ref().is_some_and(|lost| !lost.ready)
+        || one.branch.as_ref().is_some_and(|branch| branch.left_out_count > 0)
 }
 
 /// Whether a rehearsal has ended before its readiness was known.
-fn is_unassessed(one: &Value) -> bool {
-    one["status"] == "ended" && one["would_have_lost"].is_null()
+fn is_unassessed(one: &RehearsalJson) -> bool {
+    one.status == RehearsalState::Ended && one.would_have_lost.is_none()
 }
 
-fn overview(all: &Value) -> Page {
-    let row = |one: &Value| {
-        let cells = ["id", "group", "prefix", "status", "started_at", "ended_at"].map(|key| text(&one[key]).to_owned());
-        (if has_trouble(one) { Tone::Warning } else { Tone::Plain }, cells.to_vec())
+fn overview(all: &RehearsalsJson) -> Page {
+    let row = |one: &RehearsalJson| {
+        let ended_at = one.ended_at.clone().unwrap_or_default();
+        let cells = vec![one.id.clone(), one.group.clone(), one.prefix.clone(), one.status.to_string(), one.started_at.clone(), ended_at];
+        (if has_trouble(one) { Tone::Warning } else { Tone::Plain }, cells)
     };
-    let (rows, mut page): (Vec<_>, _) = (items(&all["rehearsals"]).iter().map(row).collect(), Page::default());
+    let (rows, mut page): (Vec<_>, _) = (all.rehearsals.iter().map(row).collect(), Page::default());
     if rows.is_empty() {
         page.line("There has been no rehearsal.");
     } else {
         page.table(&["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], &rows);
     }
-    for one in items(&all["schedules"]) {
-        page.line(&format!("The next rehearsal of {} is at {}.", text(&one["group"]), text(&one["next_at"])));
+    for one in &all.schedules {
+        page.line(&format!("The next rehearsal of {} is at {}.", one.group, one.next_at));
     }
     page
 }
 
-fn report(one: &Value) -> Page {
-    let (mut page, field) = (Page::default(), |key: &str| text(&one[key]).to_owned());
-    let by = one["user"].as_str().map(|user| format!(" by {user}")).unwrap_or_default();
-    page.line(&format!("Rehearsal {} of the group {}, led by {}: {}", field("id"), field("group"), field("leader"), field("status")));
-    page.line(&format!("Started at {}{by}.", field("started_at")));
-    if let Some(took) = one["opened_in_millis"].as_u64() {
-        let (shards, moment) = (counted(number(&one["branch"]["shards"]), "shard"), text(&one["branch"]["moment_at"]));
-        page.line(&format!("The branch opened in {}, with {shards} as they were at {moment}.", millis(took)));
+fn report(one: &RehearsalJson) -> Page {
+    let mut page = Page::default();
+    let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
+    page.line(&format!("Rehearsal {} of the group {}, led by {}: {}", one.id, one.group, one.leader, one.status));
+    page.line(&format!("Started at {}{by}.", one.started_at));
+    if let Some(took) = one.opened_in_millis
+        && let Some(branch) = &one.branch
+    {
+        let shards = counted(branch.shards as u64, "shard");
+        let moment = &branch.moment_at;
+        page.line(&format!("The branch opened in {}, with {shards} as they were at {moment}.", millis(non_negative(took))));
     }
-    if let Some(at) = one["expires_at"].as_str() {
+    if let Some(at) = one.expires_at.as_deref() {
         page.line(&format!("It ends at {at}."));
     }
-    if let Some(at) = one["ended_at"].as_str() {
-        page.line(&format!("Ended at {at}: {}.", field("reason")));
+    if let Some(at) = one.ended_at.as_deref() {
+        page.line(&format!("Ended at {at}: {}.", one.reason.as_deref().unwrap_or("no reason is recorded")));
     }
-    entries(&one["branch"]["left_out"]).for_each(|(index, why)| page.toned(Tone::Warning, &format!("Left out: [{index}] {}", text(why))));
+    for (index, why) in one.branch.iter().flat_map(|branch| &branch.left_out) {
+        page.toned(Tone::Warning, &format!("Left out: [{index}] {why}"));
+    }
     if is_unassessed(one) {
         page.toned(Tone::Warning, "What a takeover would have lost is not known.");
     }
-    add_losses(&mut page, &one["would_have_lost"]);
-    let row = |(index, counts): (&str, &Value)| {
-        let counts = ["writes", "refused_writes", "gets", "shard_searches"].map(|key| grouped(number(&counts[key])));
+    if let Some(lost) = &one.would_have_lost {
+        add_losses(&mut page, lost);
+    }
+    let row = |(index, counts): (&String, &BranchActivityJson)| {
+        let counts = [counts.writes, counts.refused_writes, counts.gets, counts.shard_searches].map(grouped);
         (Tone::Plain, std::iter::once(index.to_owned()).chain(counts).collect::<Vec<_>>())
     };
-    let rows: Vec<_> = entries(&one["tried"]["indices"]).map(row).collect();
+    let rows: Vec<_> = one.tried.indices.iter().map(row).collect();
     if !rows.is_empty() {
         page.gap();
         page.table(&["TRIED", ">WRITES", ">REFUSED", ">GETS", ">SHARD SEARCHES"], &rows);
@@ -181,29 +192,21 @@ fn report(one: &Value) -> Page {
     page
 }
 
-fn add_losses(page: &mut Page, lost: &Value) {
-    match lost["acknowledged_writes"].as_bool() {
-        Some(true) if lost["leader_reachable"] == false => {
-            page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.")
-        }
-        Some(true) if lost["lag_known"] == false => {
-            page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
-        }
-        Some(true) if items(&lost["problems"]).iter().any(|problem| problem["kind"] == "not_covered") => {
-            page.toned(Tone::Warning, "A takeover would have lost the indices of the leader that are not covered, besides any lag.");
-        }
-        Some(true) => {
-            let operations = counted(number(&lost["lag_operations"]), "operation");
-            page.toned(
-                Tone::Warning,
-                &format!("A takeover would have lost {operations}, of the last {}.", millis(number(&lost["lag_millis"]))),
-            );
-        }
-        Some(false) => page.line("A takeover would have lost no acknowledged write of the group."),
-        None => {}
+fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
+    if !lost.acknowledged_writes {
+        page.line("A takeover would have lost no acknowledged write of the group.");
+    } else if !lost.leader_reachable {
+        page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.");
+    } else if !lost.lag_known {
+        page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
+    } else if lost.problems.iter().any(|problem| problem.kind == "not_covered") {
+        page.toned(Tone::Warning, "A takeover would have lost the indices of the leader that are not covered, besides any lag.");
+    } else {
+        let operations = counted(non_negative(lost.lag_operations), "operation");
+        page.toned(Tone::Warning, &format!("A takeover would have lost {operations}, of the last {}.", millis(lost.lag_millis)));
     }
-    if let Some(count) = lost["trials"]["count"].as_u64() {
-        page.line(&format!("The readiness rests on {} at {}.", counted(count, "trial"), text(&lost["trials"]["tried_at"])));
+    if let Some(trials) = &lost.trials {
+        page.line(&format!("The readiness rests on {} at {}.", counted(trials.count as u64, "trial"), trials.tried_at));
     }
-    items(&lost["problems"]).iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", text(&problem["reason"]))));
+    lost.problems.iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", problem.reason)));
 }

@@ -2,8 +2,7 @@
 
 use super::change::Outcomes;
 use super::wait::{self, WaitOptions};
-use super::{API, Follower, Roles, Selection, matches, one_selection, open_indices};
-use crate::answer::{items, number, text};
+use super::{API, Follower, Roles, Selection, follower, matches, one_selection, open_indices};
 use crate::api::{Api, segment};
 use crate::output::Output;
 use crate::plan::{Consent, Plan};
@@ -11,6 +10,7 @@ use crate::progress::{POLL_INTERVAL, Progress, Unit};
 use crate::words::{self, listed};
 use serde_json::{Value, json};
 use std::process::ExitCode;
+use tandem_api::replication::{BulkBegunJson, BulkTaskJson, ReplicationState};
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
@@ -48,7 +48,7 @@ impl Start {
         }
         let is_meant = |index: &str| asked.iter().any(|pattern| matches(pattern, index));
         let mut before = Follower::all(api).await?;
-        before.retain(|follower| follower.state() != "FAILED" && is_meant(&follower.index));
+        before.retain(|follower| follower.state != ReplicationState::Failed && is_meant(&follower.index));
         let mut existing = open_indices(api).await?;
         existing.retain(|index| is_meant(index) && !before.iter().any(|follower| follower.index == *index));
         let plan = self.plan(&asked, &existing);
@@ -84,7 +84,10 @@ impl Start {
             let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
             let followers = wait::until(api, &wanted, self.patience.timeout).await?;
             outcomes.settle(&followers);
-            followers.iter().filter(|follower| existing.contains(&follower.index)).for_each(|one| one.add_dropped(&mut outcomes.notes));
+            followers
+                .iter()
+                .filter(|follower| existing.contains(&follower.index))
+                .for_each(|one| follower::add_dropped(&mut outcomes.notes, one));
         }
         Ok(outcomes.print(output))
     }
@@ -102,7 +105,7 @@ impl Start {
     }
 
     fn is_same(&self, follower: &Follower) -> bool {
-        follower.alias() == self.from && follower.leader_index() == self.leader_index.as_deref().unwrap_or(&follower.index)
+        follower.alias() == self.from && follower.details.leader_index == self.leader_index.as_deref().unwrap_or(&follower.index)
     }
 
     fn body(&self, index: &str) -> Value {
@@ -116,13 +119,13 @@ impl Start {
     async fn start_matching(&self, api: &Api, pattern: &str, outcomes: &mut Outcomes) -> Result<Vec<String>> {
         let matching = async || -> Result<Vec<String>> {
             let followers = Follower::all(api).await?.into_iter();
-            let running = followers.filter(|follower| follower.state() != "FAILED" && self.is_same(follower));
+            let running = followers.filter(|follower| follower.state != ReplicationState::Failed && self.is_same(follower));
             Ok(running.map(|follower| follower.index).filter(|index| matches(pattern, index)).collect())
         };
         let before = matching().await?;
         let mut body = self.roles.body(&self.from);
         (body["pattern"], body["filters"]) = (pattern.into(), json!({"exclude_index": before}));
-        let task = match api.call("POST", &format!("{API}/_bulk_start"), Some(&body)).await {
+        let task: BulkBegunJson = match api.request("POST", &format!("{API}/_bulk_start"), Some(&body)).await {
             Ok(task) => task,
             Err(error) if error.is_resource_not_found() && !before.is_empty() => return Ok(Vec::new()),
             Err(error) => {
@@ -131,21 +134,22 @@ impl Start {
             }
         };
         // The server ends the task after `plugins.replication.follower.bulk_poll_timeout`.
-        let (path, mut progress) = (format!("{API}/_task_status/{}", segment(text(&task["task_id"]))), Progress::new("start"));
-        let (deadline, mut status) = (clock::now() + self.patience.timeout, api.poll(&path).await?);
-        while number(&status["num_pending"]) > 0 {
+        let (path, mut progress) = (format!("{API}/_task_status/{}", segment(&task.task_id)), Progress::new("start"));
+        let deadline = clock::now() + self.patience.timeout;
+        let mut status: BulkTaskJson = api.poll_as(&path).await?;
+        while status.num_pending > 0 {
             if clock::now() >= deadline {
                 return Err(Error::Timeout { reason: format!("the time is up; the start goes on, see GET {path}") });
             }
-            let done = number(&status["num_success"]).saturating_add(number(&status["num_failed"]));
-            progress.update(Unit::Things("indices"), done, done.saturating_add(number(&status["num_pending"])));
+            let done = status.num_success.saturating_add(status.num_failed as u64);
+            progress.update(Unit::Things("indices"), done, done.saturating_add(status.num_pending));
             clock::sleep(POLL_INTERVAL).await;
-            status = api.poll(&path).await?;
+            status = api.poll_as(&path).await?;
         }
-        for failure in items(&status["failed_indices"]) {
-            outcomes.failed(text(&failure["index"]), text(&failure["failure_reason"]));
+        for failure in &status.failed_indices {
+            outcomes.failed(&failure.index, &failure.failure_reason);
         }
-        if number(&status["num_cancelled"]) > 0 {
+        if status.num_cancelled > 0 {
             outcomes.failed(pattern, "the task was cancelled before it had started every index");
         }
         Ok(matching().await?.into_iter().filter(|index| !before.contains(index)).collect())

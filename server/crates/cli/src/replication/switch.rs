@@ -6,16 +6,20 @@ mod all;
 use super::operations;
 use super::side::Side;
 use super::{API, Follower, Group, Roles, Selection, follower, one_selection};
-use crate::answer::{entries, items, text, texts};
 use crate::api::Api;
 use crate::interruption::Interruption;
-use crate::output::{Output, Page};
+use crate::output::{Output, Page, to_json};
 use crate::plan::{Consent, Plan};
 use crate::target::{LeaderTarget, Target};
 use crate::words::{self, listed, quoted};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::Named;
+use tandem_api::replication::{
+    ContactJson, DetailsJson, LagJson, OperationJson, OperationKind, OperationState, OwnStatusJson, PairJson, PromotedShardJson,
+    Reachability, ReplicationState, ResyncState, ShardStatusJson, StartMethod, StatusJson, SyncingJson,
+};
 use tandem_common::{Error, ErrorKind, Result};
 
 #[derive(Debug, clap::Args)]
@@ -59,7 +63,7 @@ struct Clusters {
 struct Part {
     path: String,
     body: Value,
-    planned: Value,
+    planned: OperationJson,
 }
 
 impl Switch {
@@ -117,26 +121,29 @@ impl Switch {
     }
 
     /// `consents` says whether the command gives the leader's consent itself.
-    fn plan(&self, planned: &Value, here: &str, consents: bool) -> Plan {
-        let (there, all) = (text(&planned["peer"]["cluster_name"]), names(planned, "index", None));
-        let (existing, copied) = (names(planned, "index", Some("delta_resync")), names(planned, "index", Some("bootstrap")));
+    fn plan(&self, planned: &OperationJson, here: &str, consents: bool) -> Plan {
+        let there = &planned.peer.cluster_name;
+        let all = names(planned, None);
+        let existing = names(planned, Some(StartMethod::DeltaResync));
+        let copied = names(planned, Some(StartMethod::Bootstrap));
         let fields = json!({"indices": all, "delta_resync": existing, "bootstrap": copied, "operation": planned});
         let mut plan = Plan { fields, ..Plan::default() };
-        let what = planned["group"].as_str().map_or_else(|| listed(&all), |name| format!("the group {name}"));
-        let does = if planned["type"] == "rejoin" { "is to follow" } else { "takes over from" };
+        let what = planned.group.as_deref().map_or_else(|| listed(&all), |name| format!("the group {name}"));
+        let does = if planned.r#type == OperationKind::Rejoin { "is to follow" } else { "takes over from" };
         plan.subject.line(&format!("{here} {does} {there}: {what}"));
         for (how, indices) in [("By delta resync", existing), ("Copied", copied)].into_iter().filter(|(_, indices)| !indices.is_empty()) {
             plan.subject.line(&format!("{how}: {}", listed(&indices)));
         }
-        if !planned["id"].is_null() {
-            plan.subject.line(&format!("This is running already, as the operation {}.", text(&planned["id"])));
+        if let Some(id) = &planned.id {
+            plan.subject.line(&format!("This is running already, as the operation {id}."));
         }
-        plan.steps = items(&planned["steps"]).iter().map(|step| format!("{}.", text(&step["description"]))).collect();
-        if self.selection.all && planned["group"].is_null() {
+        plan.steps = planned.steps.iter().map(|step| format!("{}.", step.description)).collect();
+        if self.selection.all && planned.group.is_none() {
             plan.steps.push(format!("Turn the auto-follow rules between {here} and {there} round."));
         }
-        let is_settled = |position: usize| consents && planned["warning_types"][position] == "no_consent";
-        let warnings = texts(&planned["warnings"]).into_iter().enumerate().filter(|(position, _)| !is_settled(*position));
+        let warning_types = planned.warning_types.as_deref().unwrap_or_default();
+        let is_settled = |position: usize| consents && warning_types.get(position).is_some_and(|kind| kind == "no_consent");
+        let warnings = planned.warnings.iter().enumerate().filter(|(position, _)| !is_settled(*position));
         plan.warnings = warnings.map(|(_, warning)| warning.to_owned()).collect();
         plan
     }
@@ -145,25 +152,27 @@ impl Switch {
 impl Part {
     async fn plan(path: String, body: Value, clusters: &Clusters) -> Result<Part> {
         let Clusters { here, there } = clusters;
-        let planned = here.api.call("POST", &format!("{path}?dry_run=true"), Some(&body)).await;
+        let planned = here.api.request("POST", &format!("{path}?dry_run=true"), Some(&body)).await;
         Ok(Part { planned: planned.map_err(|error| with_way_out(error, here, there.as_ref()))?, path, body })
     }
 
     fn group(&self) -> Option<&str> {
-        self.planned["group"].as_str()
+        self.planned.group.as_deref()
     }
 
     fn alias(&self) -> &str {
-        text(&self.planned["leader_alias"])
+        &self.planned.leader_alias
     }
 
     fn is_done(&self) -> bool {
-        self.planned["state"] == "done"
+        self.planned.state == OperationState::Done
     }
 
     /// Returns the result of an operation that has nothing left to do.
     fn done_already(&self, verb: &str, here: &Side) -> (Value, Page) {
-        let (name, leader, mut page) = (&here.name, text(&self.planned["peer"]["cluster_name"]), Page::default());
+        let name = &here.name;
+        let leader = &self.planned.peer.cluster_name;
+        let mut page = Page::default();
         page.line(&if verb == "_rejoin" { format!("{name} follows {leader} already") } else { format!("{name} leads already") });
         (json!({"indices": [], "operation": self.planned}), page)
     }
@@ -177,41 +186,47 @@ impl Part {
         output: Output,
     ) -> Result<(Value, Page)> {
         let (Clusters { here, there }, planned, mut page) = (clusters, &self.planned, Page::default());
-        let (api, leader) = (&here.api, text(&planned["peer"]["cluster_name"]));
-        if let Some(there) = there.as_ref().filter(|_| verb != "_rejoin" && planned["id"].is_null()) {
-            let indices: Vec<&Value> =
-                items(&planned["indices"]).iter().map(|pair| &pair["leader_index"]).chain(planned.get("pattern")).collect();
+        let api = &here.api;
+        let leader = &planned.peer.cluster_name;
+        if let Some(there) = there.as_ref().filter(|_| verb != "_rejoin" && planned.id.is_none()) {
+            let indices: Vec<&String> = planned.indices.iter().flatten().map(|pair| &pair.leader_index).chain(&planned.pattern).collect();
             let consent = json!({"cluster_uuid": here.uuid, "indices": indices});
             there.api.call("POST", &format!("{API}/_allow_switchover"), Some(&consent)).await?;
         }
-        let mut operation = api.call("POST", &self.path, Some(&self.body)).await?;
+        let mut operation: OperationJson = api.request("POST", &self.path, Some(&self.body)).await?;
+        let Some(id) = operation.id.clone() else {
+            // Somebody else has done it since the plan.
+            operations::require_done(&operation)?;
+            return Ok(self.done_already(verb, here));
+        };
         let Some(interruption) = interruption else {
-            let watch = api.command(&format!("replication operations {} --wait", quoted(text(&operation["id"]))));
+            let watch = api.command(&format!("replication operations {} --wait", quoted(&id)));
             page.line(&format!("The operation has begun: {watch}"));
             return Ok((json!({"operation": operation}), page));
         };
-        let id = text(&operation["id"]).to_owned();
+
         operation = tokio::select! {
             ended = Box::pin(operations::watch(api, &here.name, operation, output)) => ended?,
             error = interruption.arrives() => return Err(operations::interrupt(api, &id, &error).await),
         };
         operations::require_done(&operation)?;
-        let names = names(&operation, "index", None);
+        let names = names(&operation, None);
         let mut followers = match there.as_ref().filter(|_| verb != "_rejoin") {
             Some(there) => Follower::all(&there.api).await?,
             None => Vec::new(),
         };
-        let reversed = self::names(&operation, "leader_index", None);
+        let reversed: Vec<&str> = operation.indices.iter().flatten().map(|pair| pair.leader_index.as_str()).collect();
         followers.retain(|one| reversed.contains(&one.index.as_str()) || (self.group().is_some() && one.group() == self.group()));
         page.line(&if verb == "_rejoin" {
             format!("{} is level with {leader}", here.name)
         } else {
             format!("{leader} follows {}", here.name)
         });
-        followers.iter().for_each(|follower| follower.add_dropped(&mut page));
+        followers.iter().for_each(|follower| follower::add_dropped(&mut page, follower));
         Box::pin(super::lost::add_reminder(api, &mut page)).await;
-        let (resync, followers) = (resync_json(&operation), follower::to_json(&followers));
-        let json = json!({"indices": names, "resync": resync, "promotion": operation["promotion"], "followers": followers, "operation": operation});
+        let (resync, followers) = (resync_json(&operation), follower::statuses(&followers));
+        let json =
+            json!({"indices": names, "resync": resync, "promotion": operation.promotion, "followers": followers, "operation": operation});
         Ok((json, page))
     }
 }
@@ -226,38 +241,54 @@ fn with_way_out(error: Error, here: &Side, there: Option<&Side>) -> Error {
     Error::named(error.type_name(), error.status(), format!("{error}: {add}"))
 }
 
-/// Returns the field `key` of the indices of an operation, of all or of those with this `start`.
-fn names<'a>(operation: &'a Value, key: &str, start: Option<&str>) -> Vec<&'a str> {
-    let pairs = items(&operation["indices"]).iter().filter(|pair| start.is_none_or(|start| pair["start"] == start));
-    pairs.map(|pair| text(&pair[key])).collect()
+/// Returns the indices of an operation: all, or those with this `start`.
+fn names(operation: &OperationJson, start: Option<StartMethod>) -> Vec<&str> {
+    let pairs = operation.indices.iter().flatten().filter(|pair| start.is_none_or(|start| pair.start == start));
+    pairs.map(|pair| pair.index.as_str()).collect()
 }
 
 /// Returns how the indices followed before the promotion, in the form of `_status`.
-fn resync_json(operation: &Value) -> Value {
-    let status = |pair: &Value| {
-        let index = text(&pair["index"]);
-        let mut status = operations::resynced(operation, index).status;
-        (status["status"], status["reason"], status["follower_index"]) = ("SYNCING".into(), "User initiated".into(), index.into());
-        (status["leader_alias"], status["leader_index"]) = (operation["leader_alias"].clone(), pair["leader_index"].clone());
-        if let Some(shards) = operation["promotion"]["indices"][index]["shards"].as_array() {
-            let shard = |one: &Value| {
-                let (details, tandem) = position_json(std::slice::from_ref(one));
-                json!({"shard_id": one["shard_id"], "syncing_task_details": details, "tandem": tandem})
-            };
-            let (details, tandem) = position_json(shards);
-            (status["syncing_details"], status["shard_replication_details"]) = (details, shards.iter().map(shard).collect());
-            entries(&tandem).for_each(|(key, value)| status["tandem"][key] = value.clone());
+fn resync_json(operation: &OperationJson) -> Named<Value> {
+    let status = |pair: &PairJson| {
+        let shards =
+            operation.promotion.as_ref().and_then(|promotion| promotion.indices.get(&pair.index)).map(|index| index.shards.as_slice());
+        let (syncing_details, contact) = shards.map(position).unzip();
+        let details = DetailsJson {
+            reason: "User initiated".to_owned(),
+            leader_alias: operation.leader_alias.clone(),
+            leader_index: pair.leader_index.clone(),
+            follower_index: pair.index.clone(),
+            syncing_details,
+            bootstrap_details: None,
+            shard_replication_details: shards.map(|shards| shards.iter().map(shard_status).collect()),
+        };
+        let tandem = contact.map(|contact| OwnStatusJson { contact: Some(contact), ..OwnStatusJson::default() });
+        let mut status = to_json(&StatusJson { status: ReplicationState::Syncing, details: Some(details), tandem });
+        // These shards have more fields than those of a status.
+        if let Some(shards) = operation.resynced.as_ref().and_then(|resynced| resynced.get(&pair.index)) {
+            status["tandem"]["delta"] = json!({"state": ResyncState::Done, "shards": shards});
         }
-        (index.to_owned(), status)
+        (pair.index.clone(), status)
     };
-    items(&operation["indices"]).iter().map(status).collect::<Map<_, _>>().into()
+    operation.indices.iter().flatten().map(status).collect()
 }
 
-/// Returns `syncing_details` and `tandem` of a `_status` for shards as a planned promotion found them: drained of a leader that answered.
-fn position_json(shards: &[Value]) -> (Value, Value) {
-    let sum = |key: &str| shards.iter().filter_map(|shard| shard[key].as_i64()).sum::<i64>();
-    let (leader, follower) = (sum("leader_checkpoint"), sum("follower_checkpoint"));
-    let next = shards.iter().fold(follower, |next, _| next + 1);
-    let details = json!({"leader_checkpoint": leader, "follower_checkpoint": follower, "seq_no": next});
-    (details, json!({"lag": {"operations": leader - follower, "bytes": 0, "seconds": 0.0}, "leader": "reachable"}))
+fn shard_status(shard: &PromotedShardJson) -> ShardStatusJson {
+    let (details, contact) = position(std::slice::from_ref(shard));
+    ShardStatusJson {
+        shard_id: shard.shard_id.clone(),
+        syncing_task_details: Some(details),
+        bootstrap_task_details: None,
+        tandem: Some(contact),
+    }
+}
+
+/// Returns the position of shards as a planned promotion found them: drained of a leader that answered.
+fn position(shards: &[PromotedShardJson]) -> (SyncingJson, ContactJson) {
+    let leader_checkpoint = shards.iter().map(|shard| shard.leader_checkpoint).sum();
+    let follower_checkpoint = shards.iter().map(|shard| shard.follower_checkpoint).sum();
+    let seq_no = shards.iter().map(|shard| shard.follower_checkpoint + 1).sum();
+    let details = SyncingJson { leader_checkpoint, follower_checkpoint, seq_no };
+    let lag = LagJson { operations: leader_checkpoint - follower_checkpoint, bytes: 0, seconds: 0.0 };
+    (details, ContactJson { lag, leader: Reachability::Reachable, last_answer_millis: None, last_failure: None })
 }

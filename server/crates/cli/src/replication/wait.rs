@@ -1,11 +1,12 @@
 //! Waits for followers, and shows their progress.
 
 use super::{API, Follower};
-use crate::answer::{items, number};
+use crate::answer::number;
 use crate::api::Api;
 use crate::progress::{POLL_INTERVAL, Progress, Unit};
 use crate::words::{self, counted, listed};
 use std::time::Duration;
+use tandem_api::replication::StatusesJson;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
@@ -25,7 +26,7 @@ pub(super) struct WaitOptions {
 /// Whether the bootstrap or delta resync is complete. The status omits a shard that has no primary or does not respond, so this needs
 /// `shards`, the shard count of the index.
 fn is_copied(follower: &Follower, shards: u64) -> bool {
-    follower.is_syncing() && items(&follower.status["shard_replication_details"]).len() as u64 >= shards
+    follower.is_syncing() && follower.details.shard_replication_details.as_ref().map_or(0, Vec::len) as u64 >= shards
 }
 
 /// Waits until each of `indices` is syncing, is paused, or has failed. Returns their last status.
@@ -40,7 +41,8 @@ pub(super) async fn until(api: &Api, indices: &[&str], timeout: Duration) -> Res
     let settings = api.poll(&format!("/*/_settings/{SHARDS}?flat_settings=true&expand_wildcards=all")).await.unwrap_or_default();
     let is_done = |follower: &Follower| is_copied(follower, number(&settings[&follower.index]["settings"][SHARDS]));
     loop {
-        let mut followers = Follower::list(&api.poll(&format!("{API}/_status?verbose=true")).await?);
+        let response: StatusesJson = api.poll_as(&format!("{API}/_status?verbose=true")).await?;
+        let mut followers = Follower::list(&response.indices)?;
         followers.retain(|follower| indices.contains(&follower.index.as_str()));
         if let Some(gone) = indices.iter().find(|index| !followers.iter().any(|follower| follower.index == **index)) {
             return Err(Error::ResourceNotFound { reason: format!("[{gone}] does not follow any more") });
@@ -51,12 +53,12 @@ pub(super) async fn until(api: &Api, indices: &[&str], timeout: Duration) -> Res
         }
         if clock::now() >= deadline {
             let names: Vec<&str> = open.iter().map(|follower| follower.index.as_str()).collect();
-            let why = open.iter().map(|follower| follower.failure()).find(|why| !why.is_empty()).map(|why| format!(" ({why})"));
+            let why = open.iter().find_map(|follower| follower.failure()).map(|why| format!(" ({why})"));
             let reason = format!("the time is up while [{}] is behind{}; replication goes on", listed(&names), why.unwrap_or_default());
             return Err(Error::Timeout { reason });
         }
-        let sum = |count: fn(&Follower) -> u64| followers.iter().map(count).fold(0, u64::saturating_add);
-        progress.update(Unit::Bytes, sum(|follower| follower.copied().0), sum(|follower| follower.copied().1));
+        let copies = followers.iter().filter_map(|follower| follower.details.bootstrap_details.as_ref());
+        progress.update(Unit::Bytes, copies.clone().map(|copy| copy.bytes_recovered).sum(), copies.map(|copy| copy.bytes_total).sum());
         clock::sleep(POLL_INTERVAL).await;
     }
 }
@@ -68,9 +70,8 @@ mod tests {
 
     #[test]
     fn a_follower_is_not_copied_while_a_shard_does_not_respond() {
-        let tandem = json!({"leader": "reachable", "lag": {"operations": 0, "seconds": 0.0}});
-        let status = json!({"status": "SYNCING", "tandem": tandem, "shard_replication_details": [{"syncing_task_details": {}}]});
-        let follower = Follower { index: "a".to_owned(), status };
+        let mut follower = crate::replication::follower::sample("a", "SYNCING", &json!({}));
+        follower.details.shard_replication_details = Some(vec![tandem_api::replication::ShardStatusJson::default()]);
         assert!(is_copied(&follower, 1));
         assert!(!is_copied(&follower, 2));
     }

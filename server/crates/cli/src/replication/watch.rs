@@ -1,8 +1,9 @@
 //! `tandem replication status`, once or repeatedly.
 
-use super::{Follower, Overview};
+use super::overview::{self, OverviewOutput};
+use super::{Follower, Overview, health};
 use crate::api::Api;
-use crate::output::{Output, Page, Tone, trouble_if, write};
+use crate::output::{Output, Page, Tone, to_json, trouble_if, write};
 use crate::{error_json, words};
 use console::Term;
 use serde_json::Value;
@@ -43,14 +44,14 @@ impl Status {
         if overview.is_empty() && !self.indices.is_empty() {
             return Err(Error::ResourceNotFound { reason: format!("[{}] neither follows nor is followed", self.indices.join(", ")) });
         }
-        output.print(&overview.to_json(), &page(&overview, &[]));
-        Ok(trouble_if(!overview.is_healthy()))
+        output.print(&OverviewOutput::from(&overview), &page(&overview, &[]));
+        Ok(trouble_if(!health::is_healthy(&overview)))
     }
 
     async fn fetch_overview(&self, api: &Api) -> Result<Overview> {
         match &self.group {
-            Some(name) => Overview::of_group(api, name).await,
-            None => Box::pin(Overview::of(api, &self.indices)).await,
+            Some(name) => overview::fetch_group(api, name).await,
+            None => Box::pin(overview::fetch_matching(api, &self.indices)).await,
         }
     }
 
@@ -68,7 +69,7 @@ impl Status {
                 Ok(overview) => {
                     let rates: Vec<Option<f64>> = overview.followers.iter().map(|follower| rate(follower, now, before.as_ref()?)).collect();
                     screen.append(&page(&overview, &rates));
-                    let json = overview.to_json();
+                    let json = to_json(&OverviewOutput::from(&overview));
                     before = Some((now, overview.followers));
                     json
                 }
@@ -99,7 +100,7 @@ impl Status {
 
 fn page(overview: &Overview, rates: &[Option<f64>]) -> Page {
     let mut page = Page::default();
-    overview.add_to(&mut page, rates);
+    overview::add_tables(&mut page, overview, rates);
     if overview.is_empty() {
         page.line("No index follows or is followed. To begin: tandem replication start INDEX --from ALIAS");
     }
@@ -109,5 +110,6 @@ fn page(overview: &Overview, rates: &[Option<f64>]) -> Page {
 /// Returns the operations per second that a follower has applied since the previous poll.
 fn rate(follower: &Follower, now: Instant, (then, before): &(Instant, Vec<Follower>)) -> Option<f64> {
     let earlier = before.iter().find(|earlier| earlier.index == follower.index).filter(|earlier| earlier.is_syncing())?;
-    Some(follower.checkpoint()?.saturating_sub(earlier.checkpoint()?).max(0) as f64 / (now - *then).as_secs_f64())
+    let checkpoint = |follower: &Follower| follower.details.syncing_details.as_ref().map(|details| details.follower_checkpoint);
+    Some(checkpoint(follower)?.saturating_sub(checkpoint(earlier)?).max(0) as f64 / (now - *then).as_secs_f64())
 }

@@ -20,7 +20,7 @@ parameters:
     wait_for_metadata_version
   number: min_score requests_per_second
   time: >
-    cancel_after_time_interval cluster_manager_timeout drain_timeout interval keep_alive master_timeout scroll search_timeout
+    answer_timeout cancel_after_time_interval cluster_manager_timeout drain_timeout interval keep_alive master_timeout scroll search_timeout
     task_execution_timeout timeout wait wait_for_checkpoint_timeout wait_for_timeout
   index: index indices
   field: _source_excludes _source_includes completion_fields df docvalue_fields fielddata_fields fields stored_fields suggest_field

@@ -1,21 +1,19 @@
 //! `tandem replication lost`: the writes and definitions that this cluster gave up.
 
+mod batches;
 mod pages;
 
 use super::API;
 use super::operations::call_new;
-use crate::answer::{entries, items, number, text};
 use crate::api::{Api, segment};
-use crate::output::{Output, Page, Tone, failure_if, trouble_if};
+use crate::output::{Output, Page, Tone, failure_if, to_json, trouble_if};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::words::{counted, parse_name, quoted};
 use serde_json::{Map, Value};
 use std::process::ExitCode;
+use tandem_api::replication::{LostListJson, LostNodeJson, LostPageJson, LostPurgeJson, LostReplayJson};
 use tandem_common::Result;
-
-/// The most conflicts and failures that the responses to one command add up to.
-const SHOWN_MAX: usize = 100;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Lost {
@@ -102,13 +100,12 @@ struct Replay {
 
 impl Lost {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let listing = call_new(api, "GET", &path_of(None), None).await?;
-        let pending_of =
-            |index: &str| items(&listing["indices"]).iter().find(|one| one["index"] == index).map_or(0, |one| number(&one["pending"]));
+        let listing: LostListJson = call_new(api, "GET", &path_of(None), None).await?;
+        let pending_of = |index: &str| listing.indices.iter().find(|one| one.index == index).map_or(0, |one| one.pending);
         match self.verb.as_ref().unwrap_or(&Verb::List) {
-            Verb::List => Ok(finish(output, &listing, pages::listing(api, &listing))),
+            Verb::List => Ok(finish(output, &listing, &listing.failures, pages::listing(api, &listing))),
             Verb::Definitions => {
-                output.print(&listing, &pages::definitions(api, items(&listing["definitions"])));
+                output.print(&listing, &pages::definitions(api, &listing.definitions));
                 Ok(ExitCode::SUCCESS)
             }
             Verb::Show(show) => Box::pin(show.run(api, output)).await,
@@ -119,10 +116,10 @@ impl Lost {
                 if !consent.is_given(&Plan { steps, ..Plan::default() }, output)? {
                     return Ok(ExitCode::SUCCESS);
                 }
-                let report = Box::pin(to_the_end(api, &format!("{}/_discard", path_of(Some(index))), body_with(ids))).await?;
+                let report = Box::pin(batches::discard(api, &format!("{}/_discard", path_of(Some(index))), body_with(ids))).await?;
                 let mut page = Page::default();
-                page.line(&format!("{} discarded", counted(number(&report["discarded"]), "lost write")));
-                Ok(finish(output, &report, page))
+                page.line(&format!("{} discarded", counted(report.discarded, "lost write")));
+                Ok(finish(output, &report, &report.failures, page))
             }
             Verb::Purge { index, force, consent } => {
                 let steps = vec![format!("Delete the files with the lost writes of {index}, of which {} are pending.", pending_of(index))];
@@ -130,10 +127,10 @@ impl Lost {
                 if !consent.is_given(&Plan { steps, warnings, ..Plan::default() }, output)? {
                     return Ok(ExitCode::SUCCESS);
                 }
-                let response = api.call("DELETE", &format!("{}?force={force}", path_of(Some(index))), None).await?;
+                let response: LostPurgeJson = api.request("DELETE", &format!("{}?force={force}", path_of(Some(index))), None).await?;
                 let mut page = Page::default();
                 page.line(&format!("the lost writes of {index} are purged"));
-                Ok(finish(output, &response, page))
+                Ok(finish(output, &response, &response.failures, page))
             }
         }
     }
@@ -145,73 +142,78 @@ impl Show {
         for (name, value) in [("id", &self.id), ("after", &self.after)] {
             path.extend(value.iter().map(|value| format!("&{name}={}", segment(value))));
         }
-        let (response, mut page) = (api.get(&path).await?, Page::default());
-        pages::add_writes(&mut page, items(&response["writes"]));
+        let response: LostPageJson = api.read(&path).await?;
+        let mut page = Page::default();
+        pages::add_writes(&mut page, &response.writes);
         page.gap();
-        if let Some(next) = response["next"].as_str() {
+        if let Some(next) = response.next.as_deref() {
             let settled = if self.include_settled { " --include-settled" } else { "" };
             let words = format!("replication lost show {} --size {}{settled} --after {}", quoted(&self.index), self.size, quoted(next));
             page.line(&format!("More: {}", api.command(&words)));
-        } else if items(&response["writes"]).is_empty() {
+        } else if response.writes.is_empty() {
             page.line("None is pending.");
         }
-        Ok(finish(output, &response, page))
+        Ok(finish(output, &response, &response.failures, page))
     }
 }
 
 impl Replay {
-    async fn run(&self, api: &Api, listing: &Value, output: Output) -> Result<ExitCode> {
+    async fn run(&self, api: &Api, listing: &LostListJson, output: Output) -> Result<ExitCode> {
         let mut body = body_with(&self.ids);
         (body["conflicts"], body["include_discarded"]) = (self.conflicts.as_str().into(), self.include_discarded.into());
         (body["if_seq_no"], body["target"]) = (self.if_seq_no.into(), self.into.clone().into());
         let path = format!("{}/_replay", path_of(self.index.as_deref()));
-        let planned = progress::during("comparing", Box::pin(to_the_end(api, &format!("{path}?dry_run=true"), body.clone()))).await?;
-        let has_work = ["written", "present", "discarded"].iter().any(|count| number(&planned[*count]) > 0);
+        let planned = progress::during("comparing", Box::pin(batches::replay(api, &format!("{path}?dry_run=true"), body.clone()))).await?;
+        let has_work = planned.written + planned.present + planned.discarded > 0;
         let mut report = planned;
         if has_work || self.consent.dry_run {
             if !self.consent.is_given(&self.plan(listing, &report), output)? {
                 return Ok(ExitCode::SUCCESS);
             }
-            report = progress::during("replaying", Box::pin(to_the_end(api, &path, body))).await?;
+            report = progress::during("replaying", Box::pin(batches::replay(api, &path, body))).await?;
         }
-        report["dry_run"] = false.into();
+        report.dry_run = false;
         let mut page = pages::problems(&report);
         page.gap();
         page.line(&pages::totals(&report));
-        if number(&report["conflicts"]) > 0 {
+        if report.conflicts > 0 {
             page.line("Decide conflicts with --conflicts overwrite or --conflicts discard, for all or for INDEX --id ID.");
         }
         output.print(&report, &page);
-        let has_failed = number(&report["failed"]) > 0 || !items(&report["errors"]).is_empty() || !items(&report["failures"]).is_empty();
-        Ok(if has_failed { failure_if(true) } else { trouble_if(number(&report["conflicts"]) > 0) })
+        let has_failed = report.failed > 0 || !report.errors.is_empty() || !report.failures.is_empty();
+        Ok(if has_failed { failure_if(true) } else { trouble_if(report.conflicts > 0) })
     }
 
-    fn plan(&self, listing: &Value, planned: &Value) -> Plan {
-        let count = |key: &str| counted(number(&planned[key]), "lost write");
-        let mut steps = vec![format!("Apply {} in the cluster that leads.", count("written"))];
-        for (key, step) in [("present", "Settle what the leader has already"), ("discarded", "Discard what is in conflict")] {
-            steps.extend((number(&planned[key]) > 0).then(|| format!("{step}: {}.", count(key))));
+    fn plan(&self, listing: &LostListJson, planned: &LostReplayJson) -> Plan {
+        let count = |writes: u64| counted(writes, "lost write");
+        let mut steps = vec![format!("Apply {} in the cluster that leads.", count(planned.written))];
+        for (writes, step) in [(planned.present, "Settle what the leader has already"), (planned.discarded, "Discard what is in conflict")]
+        {
+            steps.extend((writes > 0).then(|| format!("{step}: {}.", count(writes))));
         }
-        steps.extend((number(&planned["conflicts"]) > 0).then(|| format!("Leave {} in conflict.", count("conflicts"))));
+        steps.extend((planned.conflicts > 0).then(|| format!("Leave {} in conflict.", count(planned.conflicts))));
         let mut warnings = Vec::new();
         if self.conflicts == "overwrite" {
             warnings.push("Documents that have changed since are overwritten, and those versions are not kept.".to_owned());
         }
-        for one in items(&listing["indices"]).iter().filter(|one| one["rolled_back"] == true && number(&one["pending"]) > 0) {
-            let index = text(&one["index"]);
+        for one in listing.indices.iter().filter(|one| one.rolled_back && one.pending > 0) {
+            let index = &one.index;
             if self.index.as_deref().is_none_or(|named| named == index) {
                 warnings.push(format!("{index} was rolled back. If that undid a mistake, a replay repeats the mistake."));
             }
         }
-        Plan { subject: pages::problems(planned), fields: planned.clone(), steps, warnings }
+        Plan { subject: pages::problems(planned), fields: to_json(planned), steps, warnings }
     }
 }
 
 /// Adds the command that shows the lost writes of a cluster, if any wait for a person.
 pub(super) async fn add_reminder(api: &Api, page: &mut Page) {
-    let Ok(listing) = api.get(&path_of(None)).await else { return };
-    let writes: u64 = items(&listing["indices"]).iter().map(|one| number(&one["pending"])).sum();
-    let definitions = items(&listing["definitions"]).len() as u64;
+    let Ok(listing) = api.read::<LostListJson>(&path_of(None)).await else {
+        page.toned(Tone::Warning, &format!("Lost writes were not checked: {}", api.command("replication lost")));
+        return;
+    };
+    let writes: u64 = listing.indices.iter().map(|one| one.pending).sum();
+    let definitions = listing.definitions.len() as u64;
     if writes + definitions > 0 {
         let (writes, definitions) = (counted(writes, "lost write"), counted(definitions, "definition"));
         page.toned(Tone::Warning, &format!("{writes} and {definitions} can be brought back: {}", api.command("replication lost")));
@@ -231,29 +233,9 @@ fn body_with(ids: &[String]) -> Value {
     body
 }
 
-/// Repeats a request from where each response has ended. Returns the sum of the responses.
-async fn to_the_end(api: &Api, path: &str, mut body: Value) -> Result<Value> {
-    let mut total = api.call("POST", path, Some(&body)).await?;
-    while total["next"].is_string() {
-        body["after"] = total["next"].take();
-        let response = api.call("POST", path, Some(&body)).await?;
-        for (key, value) in entries(&response) {
-            total[key] = match value {
-                Value::Number(_) => (number(&total[key]) + number(value)).into(),
-                Value::Array(more) => {
-                    let known = items(&total[key]);
-                    known.iter().chain(more.iter().filter(|one| !known.contains(one))).take(SHOWN_MAX).cloned().collect()
-                }
-                other => other.clone(),
-            };
-        }
-    }
-    Ok(total)
-}
-
 /// Prints a result. It is a failure if a node is missing from it.
-fn finish(output: Output, response: &Value, mut page: Page) -> ExitCode {
-    pages::add_failures(&mut page, response);
+fn finish(output: Output, response: &impl serde::Serialize, failures: &[LostNodeJson], mut page: Page) -> ExitCode {
+    pages::add_failures(&mut page, failures);
     output.print(response, &page);
-    failure_if(!items(&response["failures"]).is_empty())
+    failure_if(!failures.is_empty())
 }

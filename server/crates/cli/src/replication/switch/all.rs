@@ -3,7 +3,6 @@
 //! They run one after the other, because a secured leader keeps only one consent for a cluster.
 
 use super::{Clusters, Part, Switch};
-use crate::answer::{items, text, texts};
 use crate::interruption::Interruption;
 use crate::output::{Output, Page, Tone, failure_if};
 use crate::plan::Plan;
@@ -13,6 +12,8 @@ use crate::{error_json, words};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
+use tandem_api::client::if_permitted;
+use tandem_api::replication::{GroupHeadJson, GroupRole, GroupsJson};
 use tandem_common::{Error, Result};
 
 /// Which cluster knows of a group.
@@ -39,17 +40,18 @@ impl Switch {
     /// Returns the groups that `--all` means.
     pub(super) async fn groups(&self, verb: &str, clusters: &Clusters) -> Result<BTreeMap<String, Known>> {
         let Clusters { here, there } = clusters;
-        let own = Group::listing(&here.api, "").await?;
+        let own = group_heads(here).await?;
         let Some(there) = there else {
-            let mut groups = chosen(verb, items(&own["groups"]), &[]);
+            let mut groups = chosen(verb, &own, &[]);
             if self.from.is_some() && verb != "_switchover" {
-                for name in texts(&Group::listing(&here.api, "?include_remembered=true").await?["remembered"]) {
-                    groups.entry(name.to_owned()).or_insert(Known::Remembered);
+                let listing: Option<GroupsJson> = if_permitted(here.api.read(&format!("{API}/_group?include_remembered=true")).await)?;
+                for name in listing.and_then(|listing| listing.remembered).into_iter().flatten() {
+                    groups.entry(name).or_insert(Known::Remembered);
                 }
             }
             return Ok(groups);
         };
-        let theirs = Group::listing(&there.api, "").await?;
+        let theirs = group_heads(there).await?;
         Ok(chosen(verb, &shared_with(&own, there), &shared_with(&theirs, here)))
     }
 
@@ -72,7 +74,7 @@ impl Switch {
         for (at, part) in parts.planned.iter().enumerate() {
             let later: Vec<String> =
                 parts.planned[at + 1..].iter().filter(|part| !part.is_done()).map(|part| label(part.group())).collect();
-            let needs_consent = texts(&part.planned["warning_types"]).contains(&"no_consent");
+            let needs_consent = part.planned.warning_types.iter().flatten().any(|kind| kind == "no_consent");
             let waits = !self.no_wait || (needs_consent && !later.is_empty());
             let mut heading = Page::default();
             heading.toned(Tone::Heading, &format!("For {}:", label(part.group())));
@@ -156,21 +158,24 @@ impl Switch {
     }
 }
 
+async fn group_heads(side: &Side) -> Result<Vec<GroupHeadJson>> {
+    Ok(Group::definitions(&side.api).await?.into_iter().map(|group| group.head).collect())
+}
+
 /// Returns the groups of a listing that `other` is the other cluster of. A rebuilt cluster has only the name of the lost one.
-fn shared_with(listing: &Value, other: &Side) -> Vec<Value> {
-    let is_its = |peer: &Value| text(&peer["cluster_uuid"]) == other.uuid || text(&peer["cluster_name"]) == other.name;
-    items(&listing["groups"]).iter().filter(|group| is_its(&group["peer"])).cloned().collect()
+fn shared_with(listing: &[GroupHeadJson], other: &Side) -> Vec<GroupHeadJson> {
+    listing.iter().filter(|group| group.peer.cluster_uuid == other.uuid || group.peer.cluster_name == other.name).cloned().collect()
 }
 
 /// Chooses among the groups of this cluster and of the other. A switchover is about followers, and a rejoin not about what the other
 /// cluster follows.
-fn chosen(verb: &str, own: &[Value], theirs: &[Value]) -> BTreeMap<String, Known> {
-    let is_followed = |group: &Value| group["role"] == "follower";
-    let is_followed_there = |group: &Value| theirs.iter().any(|twin| twin["name"] == group["name"] && is_followed(twin));
+fn chosen(verb: &str, own: &[GroupHeadJson], theirs: &[GroupHeadJson]) -> BTreeMap<String, Known> {
+    let is_followed = |group: &GroupHeadJson| group.role == GroupRole::Follower;
+    let is_followed_there = |group: &GroupHeadJson| theirs.iter().any(|twin| twin.name == group.name && is_followed(twin));
     let led_there = theirs.iter().filter(|group| verb != "_switchover" && !is_followed(group));
     let here = own.iter().filter(|group| is_followed(group) || verb == "_failback" || (verb == "_rejoin" && !is_followed_there(group)));
     let all = led_there.map(|group| (group, Known::There)).chain(here.map(|group| (group, Known::Here)));
-    all.map(|(group, known)| (text(&group["name"]).to_owned(), known)).collect()
+    all.map(|(group, known)| (group.name.clone(), known)).collect()
 }
 
 fn is_not_found(error: &Error) -> bool {
@@ -210,7 +215,9 @@ mod tests {
 
     #[test]
     fn each_verb_takes_the_groups_that_it_can_change() {
-        let group = |name: &str, role: &str| json!({"name": name, "role": role});
+        let peer = json!({"cluster_name": "east", "cluster_uuid": "1"});
+        let group =
+            |name: &str, role: &str| serde_json::from_value(json!({"name": name, "role": role, "peer": peer, "promotions": 0})).unwrap();
         let own = [group("followed", "follower"), group("kept", "leader"), group("taken", "leader")];
         let theirs = [group("followed", "leader"), group("kept", "follower"), group("taken", "leader"), group("unknown", "leader")];
         let names = |verb: &str| chosen(verb, &own, &theirs).into_keys().collect::<Vec<_>>();

@@ -1,14 +1,13 @@
 //! Tests of the checks, on responses in the format that nodes return.
 
 use super::*;
-use crate::client::Access;
-use crate::replication::{Follower, Group, Overview};
+use serde_json::{Value, from_value, json};
+use tandem_api::overview::{Follower, Group, Overview};
 
 /// Each finding as `severity check: message`, followed by its commands.
 fn found(facts: &Facts) -> Vec<String> {
-    let api = Api::new("http://node".to_owned(), Access::default());
-    let line = |one: &Finding| format!("{} {}: {} | {}", one.severity.word(), one.check, one.message, one.commands.join("; "));
-    examine(&api, facts, Duration::from_secs(60)).iter().map(line).collect()
+    let line = |one: &Finding| format!("{} {}: {} | {}", one.severity, one.check, one.message, one.commands.join("; "));
+    examine(facts, Duration::from_secs(60)).iter().map(line).collect()
 }
 
 #[track_caller]
@@ -95,17 +94,46 @@ fn only_the_last_snapshot_of_a_repository_counts() {
     assert_finds(&facts, &[&["problem snapshot", "b/s2, is FAILED: why", "tandem snapshot create b"]]);
 }
 
+fn follower(status: &str, reason: &str, alias: &str, own: &Value) -> Value {
+    json!({"status": status, "reason": reason, "leader_alias": alias, "leader_index": "a", "follower_index": "a", "tandem": own})
+}
+
+fn contact(leader: &str) -> Value {
+    json!({"lag": {"operations": 7, "bytes": 0, "seconds": 90.0}, "leader": leader})
+}
+
+/// Returns the `_followers` of one index.
+fn followed_by_west(shards: &Value, own: &Value) -> Value {
+    json!([{
+        "follower_cluster": "west", "follower_cluster_uuid": "2", "follower_index": "a", "retained_operations": 0, "retained_bytes": 0,
+        "shards": shards, "tandem": own,
+    }])
+}
+
+fn group_shop(role: &str, indices: &Value, own: &Value) -> Overview {
+    let peer = json!({"cluster_name": "east", "cluster_uuid": "1"});
+    let status =
+        json!({"name": "shop", "role": role, "peer": peer, "promotions": 0, "status": "SYNCING", "indices": indices, "tandem": own});
+    let group = Group::from_status(from_value(status).unwrap()).unwrap();
+    Overview { followers: group.followers.clone(), groups: vec![group], ..Overview::default() }
+}
+
 #[test]
 fn followers_and_leases_get_the_remedy_of_the_runbook() {
-    let lag = json!({"lag": {"operations": 7, "seconds": 90.0}, "leader": "reachable"});
-    let followers = Follower::list(&json!({"indices": {
-        "a;b": {"status": "PAUSED", "reason": "AutoPaused: HistoryMismatchException"},
-        "slow": {"status": "SYNCING", "tandem": lag},
-        "cut": {"status": "SYNCING", "leader_alias": "east", "tandem": {"leader": "unreachable"}},
-    }}));
-    let lease =
-        |age: u64, left: u64| json!([{"follower_cluster": "w", "shards": [{"renewed_millis_ago": age, "expires_in_millis": left}]}]);
-    let followed = [("old".to_owned(), lease(40_000, 10_000)), ("fresh".to_owned(), lease(1_000, 49_000))].into_iter().collect();
+    let statuses = json!({
+        "a;b": follower("PAUSED", "AutoPaused: HistoryMismatchException", "north", &json!({})),
+        "slow": follower("SYNCING", "", "north", &contact("reachable")),
+        "cut": follower("SYNCING", "", "east", &contact("unreachable")),
+    });
+    let followers = Follower::list(&from_value(statuses).unwrap()).unwrap();
+    let lease = |age: u64, left: u64| {
+        let shards = json!([{
+            "shard": 0, "retaining_seq_no": 0, "retained_operations": 0, "retained_bytes": 0,
+            "renewed_millis_ago": age, "expires_in_millis": left,
+        }]);
+        followed_by_west(&shards, &Value::Null)
+    };
+    let followed = from_value(json!({"old": lease(40_000, 10_000), "fresh": lease(1_000, 49_000)})).unwrap();
     let facts = Facts {
         replication: Overview { followers, followed, ..Overview::default() },
         remotes: json!({"east": {"connected": false}}),
@@ -122,19 +150,31 @@ fn followers_and_leases_get_the_remedy_of_the_runbook() {
 
 #[test]
 fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
-    let alone = json!([{"follower_cluster": "west", "shards": [], "tandem": {"synchronous": {"state": "alone"}}}]);
-    let followed = [("a".to_owned(), alone.clone()), ("b".to_owned(), alone)].into_iter().collect();
-    let voters = json!([{"name": "east", "role": "leader"}, {"name": "w", "role": "witness", "reachable": false, "error": "refused"}]);
-    let groups = vec![Group { name: "shop".to_owned(), status: json!({"tandem": {"lead": {"state": "leading", "voters": voters}}}) }];
-    let facts = Facts { replication: Overview { followed, groups, ..Overview::default() }, ..Facts::default() };
+    let synchronous = json!({
+        "state": "alone", "confirmed": 0, "shards": [], "unconfirmed_operations": 0, "connected": false, "waiting_writes": 0,
+        "alone_after": "1s",
+    });
+    let alone = followed_by_west(&json!([]), &json!({"synchronous": synchronous}));
+    let followed = from_value(json!({"a": alone, "b": alone})).unwrap();
+    let lead = json!({
+        "mode": "automatic", "leader": "north", "epoch": 1, "heirs": [], "lease": "6s", "max_loss": "0s", "rejoin": true,
+        "state": "leading", "lease_seconds_left": 1.0,
+        "voters": [{"name": "w", "uuid": "3", "role": "witness", "reachable": false, "error": "refused"}],
+    });
+    let facts =
+        Facts { replication: Overview { followed, ..group_shop("leader", &json!({}), &json!({"lead": lead})) }, ..Facts::default() };
     assert_finds(&facts, &[&["problem synchronous_alone", "west: a, b"], &["problem witness_lost", "[w] of the group shop"]]);
 }
 
 #[test]
 fn a_leader_repeats_what_its_standby_says_or_that_it_could_not_ask() {
-    let unready = json!({"group": "a", "cluster_name": "west", "problems": [{"reason": "it is paused"}], "only_in_standby": [".app"]});
-    let silent = json!({"group": "b", "cluster_name": "north", "not_asked": "refused"});
-    let facts = Facts { readiness: json!({"standbys": [unready, silent, {"group": "c", "ready": true}]}), ..Facts::default() };
+    let problems = json!([{"kind": "paused", "reason": "it is paused"}]);
+    let readiness = json!({"ready": false, "leaders": [], "retired": [], "standbys": [
+        {"group": "a", "cluster_name": "west", "ready": false, "problems": problems, "only_in_standby": [".app"]},
+        {"group": "b", "cluster_name": "north", "ready": false, "problems": [], "only_in_standby": [], "not_asked": "refused"},
+        {"group": "c", "cluster_name": "south", "ready": true, "problems": [], "only_in_standby": []},
+    ]});
+    let facts = Facts { readiness: from_value(readiness).unwrap(), ..Facts::default() };
     let expected: [&[&str]; 3] = [
         &["warning standby_not_ready", "west is not ready", "it is paused"],
         &["warning standby_not_ready", "north could not be asked: refused"],
@@ -145,12 +185,13 @@ fn a_leader_repeats_what_its_standby_says_or_that_it_could_not_ask() {
 
 #[test]
 fn the_advice_for_a_delayed_deletion_is_to_undo_it_not_to_resume() {
-    let member = json!({"status": "PAUSED", "reason": "AutoPaused: IndexNotFoundException", "tandem": {"group": {"name": "late"}}});
-    let status = json!({"role": "follower", "indices": {"a": member}, "tandem": {"delay": {"held_deletions": ["a"]}}});
-    let (followers, groups) = (Follower::list(&status), vec![Group { name: "late".to_owned(), status }]);
-    let facts = Facts { replication: Overview { followers, groups, ..Overview::default() }, ..Facts::default() };
-    assert_finds(&facts, &[&["warning held_deletion", "promote a --group late --before-deletion-of a"]]);
-    assert!(facts.replication.is_healthy());
+    let member = follower("PAUSED", "AutoPaused: IndexNotFoundException", "east", &json!({"group": {"name": "shop"}}));
+    let delay = json!({
+        "apply_delay": "1h", "released": null, "earliest": null, "resynced": [], "held_operations": 0, "held_bytes": 0,
+        "held_deletions": ["a"],
+    });
+    let facts = Facts { replication: group_shop("follower", &json!({"a": member}), &json!({"delay": delay})), ..Facts::default() };
+    assert_finds(&facts, &[&["warning held_deletion", "promote a --group shop --before-deletion-of a"]]);
 }
 
 #[test]
@@ -168,28 +209,19 @@ fn an_index_with_the_tokens_of_an_earlier_release_is_named() {
 }
 
 #[test]
-fn an_archive_is_judged_by_its_newest_time_and_its_last_check() {
-    const DAY: i64 = 86_400_000;
-    let cases: [(Value, &[&[&str]]); 9] = [
-        (json!({}), &[]),
-        (json!({"state": "standby", "last_check": {"problem": "old"}}), &[]),
-        (json!({"state": "stopped"}), &[&["warning archive_stopped", "tandem archive start vault"]]),
-        (json!({"state": "starting"}), &[&["warning archive_behind"]]),
-        (json!({"behind_millis": 180_000}), &[&["problem archive_behind", "3m ago"]]),
-        (json!({"last_check": {"problem": "[x] is missing"}}), &[&["problem archive_check_failed", "[x]", "vault --new-timeline"]]),
-        (json!({"last_check": {"at_millis": DAY}}), &[&["warning archive_unchecked", "9d"]]),
-        (
-            json!({"last_check": null, "timeline_began_millis": 0, "restorable_from_millis": 9 * DAY}),
-            &[&["warning archive_unchecked", "10d"]],
-        ),
-        (json!({"missing_timeline": "t1"}), &[&["problem archive_past_missing", "t1", "vault --new-timeline"]]),
-    ];
-    for (changes, expected) in cases {
-        let mut archive =
-            json!({"state": "running", "repository": "vault", "check_every_millis": DAY, "last_check": {"at_millis": 9 * DAY}});
-        archive.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
-        assert_finds(&Facts { now_millis: 10 * DAY, archive, ..Facts::default() }, expected);
-    }
-    let restored = Facts { archive_restores: json!({"off": ["policies"]}), ..Facts::default() };
+fn a_deletion_is_advised_only_where_it_is_known_to_stay_local() {
+    let advises_deletion = |knows_replication: bool, replication: Overview| {
+        let facts =
+            Facts { node_stats: json!({"nodes": {"1": node("a", 1, 9, 65_535)}}), knows_replication, replication, ..Facts::default() };
+        examine(&facts, Duration::ZERO)[0].advice.concat().contains("delete indices")
+    };
+    assert!(advises_deletion(true, group_shop("leader", &json!({}), &json!({}))));
+    assert!(!advises_deletion(true, group_shop("follower", &json!({}), &json!({}))));
+    assert!(!advises_deletion(false, Overview::default()));
+}
+
+#[test]
+fn what_is_off_since_a_restore_is_named() {
+    let restored = Facts { archive_restores: from_value(json!({"restores": [], "off": ["policies"]})).unwrap(), ..Facts::default() };
     assert_finds(&restored, &[&["warning restored_cluster", "policies", "turn-on"]]);
 }

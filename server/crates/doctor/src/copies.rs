@@ -2,13 +2,14 @@
 
 use super::Severity::Problem;
 use super::{Facts, Report};
-use crate::answer::{items, text};
 use std::collections::BTreeSet;
+use tandem_api::overview::Group;
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
-    let votes = items(&facts.votes["votes"]);
-    let leads = facts.replication.groups.iter().map(|group| group.lead());
-    let clones: BTreeSet<&str> = leads.chain(votes).flat_map(|one| items(&one["clones"])).map(|clones| text(&clones["reason"])).collect();
+pub(super) fn check(facts: &Facts, report: &mut Report) {
+    let votes = facts.votes.iter().flat_map(|votes| &votes.votes);
+    let recorded = votes.clone().flat_map(|vote| vote.clones.iter().flatten());
+    let clones: BTreeSet<&str> =
+        facts.replication.groups.iter().flat_map(Group::clones).chain(recorded).map(|clones| clones.reason.as_str()).collect();
     if !clones.is_empty() {
         report.add(Problem, "cluster_cloned", clones.into_iter().collect::<Vec<_>>().join("; "));
         report.advise(
@@ -16,8 +17,8 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
         );
         report.command("replication keep");
     }
-    for vote in votes.iter().filter(|vote| vote["abstains"] == true) {
-        let group = text(&vote["group"]);
+    for vote in votes.filter(|vote| vote.abstains == Some(true)) {
+        let group = &vote.group;
         report.add(Problem, "voter_copied", format!("this cluster was started from a copy of its data, and does not vote on {group}"));
         report.advise("It votes again once it has heard the other two voters. If one of them is lost for good and this copy is current:");
         report.command("replication keep");

@@ -2,10 +2,10 @@
 
 use super::facts::Facts;
 use super::{Report, Severity};
-use crate::answer::{entries, number, texts};
-use crate::api::{Api, segment};
-use crate::words::counted;
 use serde_json::{Value, json};
+use tandem_api::client::{Client, read, request, segment};
+use tandem_api::text::counted;
+use tandem_api::untyped::{entries, number, texts};
 use tandem_common::Result;
 
 /// The most multi-fields that are examined. Each costs a search.
@@ -20,18 +20,20 @@ pub(super) struct Unfilled {
 }
 
 /// Counts, for each multi-field of a target, the documents that have only the target.
-pub(super) async fn find(api: &Api) -> Result<Vec<Unfilled>> {
-    let mappings = api.get("/_mapping").await?;
+pub(super) async fn find(client: &dyn Client) -> Result<Vec<Unfilled>> {
+    let mappings = read::<Value>(client, "/_mapping").await?;
     let all = entries(&mappings).flat_map(|(index, mapping)| multi_fields(&mapping["mappings"]).into_iter().map(move |one| (index, one)));
     let mut found = Vec::new();
     for (index, (target, name, definition)) in all.take(EXAMINED_MAX).collect::<Vec<_>>() {
         let (field, path) = (format!("{target}.{name}"), format!("/{}/_count", segment(index)));
         let (has_target, has_field) = (json!({"exists": {"field": target}}), json!({"exists": {"field": field}}));
         let lacking = json!({"query": {"bool": {"filter": has_target, "must_not": has_field}}});
-        let documents = number(&api.call("POST", &path, Some(&lacking)).await?["count"]);
+        let documents = number(&request::<Value>(client, "POST", &path, Some(&lacking)).await?["count"]);
         // A multi-field that ignores some values is suspect only if it has none.
         let ignores = ["ignore_above", "ignore_malformed"].iter().any(|key| definition.get(key).is_some());
-        if documents > 0 && !(ignores && number(&api.call("POST", &path, Some(&json!({"query": has_field}))).await?["count"]) > 0) {
+        if documents > 0
+            && !(ignores && number(&request::<Value>(client, "POST", &path, Some(&json!({"query": has_field}))).await?["count"]) > 0)
+        {
             found.push(Unfilled { index: index.to_owned(), field, documents });
         }
     }
@@ -54,8 +56,9 @@ fn multi_fields(mapping: &Value) -> Vec<(&str, &str, &Value)> {
     targets.into_iter().flat_map(of_target).collect()
 }
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, report: &mut Report) {
     for Unfilled { index, field, documents } in &facts.unfilled {
+        let path = format!("/{}/_update_by_query?conflicts=proceed", segment(facts.name_at_leader(index)));
         report
             .add(
                 Severity::Warning,
@@ -65,6 +68,6 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             .advise(
                 "They were indexed by a release whose copy_to left multi-fields empty, or before the field was added. Index them again.",
             )
-            .request("POST", &format!("/{index}/_update_by_query?conflicts=proceed"), &json!({}));
+            .request_at(facts.leader_for(index), "POST", &path, &json!({}));
     }
 }

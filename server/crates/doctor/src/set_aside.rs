@@ -2,10 +2,10 @@
 
 use super::facts::Facts;
 use super::{Report, Severity};
-use crate::answer::{entries, items, number, text};
-use crate::api::{Api, segment};
-use crate::words::counted;
 use serde_json::{Value, json};
+use tandem_api::client::{Client, read, request, segment};
+use tandem_api::text::counted;
+use tandem_api::untyped::{entries, items, number, text};
 use tandem_common::Result;
 
 /// The most indices whose documents are named. Each costs a search.
@@ -26,8 +26,8 @@ fn search(size: usize) -> Value {
     json!({"query": {"term": {"_ignored": "_source"}}, "_source": false, "size": size})
 }
 
-pub(super) async fn find(api: &Api) -> Result<Vec<SetAside>> {
-    let stats = api.get("/_stats/docs?expand_wildcards=open,hidden").await?;
+pub(super) async fn find(client: &dyn Client) -> Result<Vec<SetAside>> {
+    let stats = read::<Value>(client, "/_stats/docs?expand_wildcards=open,hidden").await?;
     let mut found = Vec::new();
     for (index, stats) in entries(&stats["indices"]) {
         // A replica of an earlier release may have set aside what its primary has indexed.
@@ -35,7 +35,7 @@ pub(super) async fn find(api: &Api) -> Result<Vec<SetAside>> {
         let Some(documents) = counts.into_iter().find(|count| *count > 0) else { continue };
         let mut ids = Vec::new();
         if found.len() < SEARCHED_MAX
-            && let Ok(answer) = api.call("POST", &format!("/{}/_search", segment(index)), Some(&search(NAMED_MAX))).await
+            && let Ok(answer) = request::<Value>(client, "POST", &format!("/{}/_search", segment(index)), Some(&search(NAMED_MAX))).await
         {
             ids.extend(items(&answer["hits"]["hits"]).iter().map(|hit| text(&hit["_id"]).to_owned()));
         }
@@ -44,7 +44,7 @@ pub(super) async fn find(api: &Api) -> Result<Vec<SetAside>> {
     Ok(found)
 }
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, report: &mut Report) {
     for SetAside { index, documents, ids } in &facts.set_aside {
         let named = if ids.is_empty() { String::new() } else { format!(", such as [{}]", ids.join(", ")) };
         let message = format!("[{index}] has set aside {} whose fields could not be indexed{named}", counted(*documents, "document"));

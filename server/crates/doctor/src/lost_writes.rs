@@ -2,17 +2,17 @@
 
 use super::facts::Facts;
 use super::{Report, Severity};
-use crate::answer::{items, number, text};
-use crate::words::{counted, listed, quoted};
+use tandem_api::replication::LostIndexJson;
+use tandem_api::text::{counted, listed, quoted};
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
-    for one in items(&facts.lost_writes["indices"]) {
-        let (index, pending, unreadable) = (text(&one["index"]), number(&one["pending"]), number(&one["unreadable_lines"]));
+pub(super) fn check(facts: &Facts, report: &mut Report) {
+    let Some(lost) = &facts.lost_writes else { return };
+    for &LostIndexJson { ref index, pending, unreadable_lines: unreadable, .. } in &lost.indices {
         if pending > 0 {
             let message = format!("[{index}] has {} that nobody has replayed or discarded", counted(pending, "lost write"));
             report
                 .add(Severity::Warning, "lost_writes", message)
-                .advise("This cluster had them, and gave them up. Look at them, then `replay` or `discard` them:")
+                .advise("This cluster had them, and gave them up. Look at them, then `replay` them into the leader, or `discard` them:")
                 .command(&format!("replication lost show {}", quoted(index)));
         }
         if unreadable > 0 {
@@ -20,7 +20,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             report.add(Severity::Warning, "lost_writes", message).advise(&format!("They are in dropped/{index} of the data folders."));
         }
     }
-    let names: Vec<&str> = items(&facts.lost_writes["definitions"]).iter().map(|one| text(&one["name"])).collect();
+    let names: Vec<&str> = lost.definitions.iter().map(|one| one.name.as_str()).collect();
     if !names.is_empty() {
         let message =
             format!("this cluster gave up {} to follow its leader: {}", counted(names.len() as u64, "definition"), listed(&names));

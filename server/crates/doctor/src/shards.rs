@@ -2,18 +2,18 @@
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
-use crate::answer::{entries, items, number, text};
-use crate::api::segment;
-use crate::words::{counted, listed, quoted};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use tandem_api::client::segment;
+use tandem_api::text::{counted, listed, quoted};
+use tandem_api::untyped::{entries, items, number, text};
 
 const ALLOCATION: &str = "cluster.routing.allocation.enable";
 
 /// Indices with the same problem, and the allocation explanation of the first.
 type Alike<'a> = (Vec<&'a str>, Option<&'a Value>);
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, report: &mut Report) {
     if facts.no_manager.is_none() {
         health(facts, report);
     }
@@ -45,7 +45,7 @@ fn obstacle(explanation: &Value) -> (String, BTreeSet<&str>) {
     (why.to_owned(), deciders)
 }
 
-fn health(facts: &Facts, report: &mut Report<'_>) {
+fn health(facts: &Facts, report: &mut Report) {
     // Indices with the same problem are one finding.
     let mut alike: BTreeMap<(&str, String), Alike<'_>> = BTreeMap::new();
     for (index, health) in entries(&facts.health["indices"]).filter(|(_, health)| health["status"] != "green") {
@@ -77,14 +77,21 @@ fn health(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut Report<'_>) {
+fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut Report) {
     let (info, deciders) = (&explanation["unassigned_info"], obstacle(explanation).1);
     // The details say more than the reason, which is `ALLOCATION_FAILED` also where a resync has replaced a copy.
     let why = info["details"].as_str().map_or_else(|| text(&info["reason"]).to_lowercase().replace('_', " "), str::to_owned);
     report.advise(&format!("Unassigned since {}: {why}.", text(&info["at"])));
     if explanation["can_allocate"] == "no_valid_shard_copy" {
-        report
-            .advise("Start the node that had the shard. If it is lost for good, restore the index from a snapshot, or promote a follower.");
+        report.advise("Start the node that had the shard.");
+        if indices.iter().any(|index| facts.leader_for(index).is_none()) {
+            report.advise("If it is lost for good, restore the index from a snapshot, or promote a follower.");
+        }
+        if let Some(leader) = indices.iter().find_map(|index| facts.leader_for(index)) {
+            report.advise(&format!(
+                "The documents of a follower are also in {leader}. Do not delete it: a standby forwards that to its leader."
+            ));
+        }
     } else if explanation["can_allocate"] == "allocation_delayed" {
         report.advise(
             "Start that node again. After index.unassigned.node_left.delayed_timeout the copy is made elsewhere, if there is room.",
@@ -94,24 +101,43 @@ fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut 
     } else if deciders.contains("disk_threshold") {
         report.advise("Free or add disk space.");
     } else if deciders.iter().eq(&["same_shard"]) {
-        let replicas = number(&facts.health["number_of_data_nodes"]).saturating_sub(1);
-        let (body, followers) = (json!({"index.number_of_replicas": replicas}), &facts.replication.followers);
-        let (following, plain): (Vec<&str>, Vec<&str>) =
-            indices.iter().copied().partition(|index| followers.iter().any(|one| one.index == *index));
-        report.advise("Add a data node, or ask for fewer replicas:");
-        if !plain.is_empty() {
-            report.request("PUT", &format!("/{}/_settings", segment(&plain.join(","))), &body);
-        }
-        for index in following {
-            report.request("PUT", &format!("/_plugins/_replication/{}/_update", segment(index)), &body);
-        }
+        advise_fewer_replicas(indices, facts, report);
     } else {
         let body = json!({"index": explanation["index"], "shard": explanation["shard"], "primary": explanation["primary"]});
         report.advise("To see what each node says:").request("POST", "/_cluster/allocation/explain?pretty", &body);
     }
 }
 
-fn blocks(facts: &Facts, report: &mut Report<'_>) {
+/// A follower gets an override, because a change of its settings is refused, or is forwarded to the leader.
+fn advise_fewer_replicas(indices: &[&str], facts: &Facts, report: &mut Report) {
+    let body = json!({"index.number_of_replicas": number(&facts.health["number_of_data_nodes"]).saturating_sub(1)});
+    report.advise("Add a data node, or ask for fewer replicas.");
+    let own: Vec<&str> = indices.iter().copied().filter(|index| facts.leader_for(index).is_none()).collect();
+    if !own.is_empty() {
+        report.request("PUT", &format!("/{}/_settings", segment(&own.join(","))), &body);
+    }
+    let single: Vec<_> = indices.iter().filter_map(|index| facts.follower(index)).filter(|follower| follower.group().is_none()).collect();
+    if !single.is_empty() {
+        report.advise("`_update` replaces all overrides of a follower, so add those that it has.");
+    }
+    for follower in single {
+        report.request("PUT", &format!("/_plugins/_replication/{}/_update", segment(&follower.index)), &body);
+    }
+    for group in facts.replication.groups.iter().filter(|group| group.is_followed()) {
+        let wanted =
+            indices.iter().filter(|index| group.has(index)).map(|index| number(&facts.health["indices"][*index]["number_of_replicas"]));
+        let Some(wanted) = wanted.max() else { continue };
+        // A switchover takes the group's settings to the other cluster, where a fixed number would cost replicas.
+        report.advise(&format!(
+            "All followers in the group {} then get as many replicas as fit, up to {wanted}. {} keeps its own while it leads.",
+            group.name,
+            group.peer()
+        ));
+        report.command(&format!("replication group edit {} --setting index.auto_expand_replicas=0-{wanted}", quoted(&group.name)));
+    }
+}
+
+fn blocks(facts: &Facts, report: &mut Report) {
     for (id, block) in entries(&facts.state["blocks"]["global"]) {
         let key = match id {
             "6" => "cluster.blocks.read_only",
@@ -125,19 +151,33 @@ fn blocks(facts: &Facts, report: &mut Report<'_>) {
     for (id, name) in [("12", "read_only_allow_delete"), ("5", "read_only"), ("8", "write"), ("7", "read"), ("9", "metadata")] {
         let blocked = entries(&facts.state["blocks"]["indices"]).filter(|(_, blocks)| !blocks[id].is_null());
         let (indices, key): (Vec<&str>, _) = (blocked.map(|(index, _)| index).collect(), format!("index.blocks.{name}"));
-        let Some(first) = indices.first() else { continue };
+        let Some(first) = indices.iter().find(|index| facts.leader_for(index).is_none()).or(indices.first()) else { continue };
         let message = format!("{key} is set on {}: {}", counted(indices.len() as u64, "index"), listed(&indices));
         if id == "12" {
             report.add(Problem, "block", message);
-            report.advise("A full disk sets it, and it goes when the disk is below the high watermark. If it was set by hand:");
+            report.advise("A full disk sets it, and it goes when the disk is below the high watermark.");
+            // A follower never copies this block.
+            if facts.leader_for(first).is_some() {
+                continue;
+            }
+            report.advise("If it was set by hand:");
         } else {
             report.add(Warning, "block", message).advise("A person, a lifecycle policy or a failback has set it. If it is not wanted:");
         }
-        report.request("PUT", &format!("/{}/_settings", segment(first)), &json!({key: null}));
+        // Only the members of a group copy the other blocks.
+        if facts.follower(first).is_some_and(|follower| follower.group().is_none()) {
+            report.advise(&format!(
+                "Put the overrides of {first} again without it, with `PUT /_plugins/_replication/{}/_update`.",
+                segment(first)
+            ));
+        } else {
+            let path = format!("/{}/_settings", segment(facts.name_at_leader(first)));
+            report.request_at(facts.leader_for(first), "PUT", &path, &json!({key: null}));
+        }
     }
 }
 
-fn snapshots(facts: &Facts, report: &mut Report<'_>) {
+fn snapshots(facts: &Facts, report: &mut Report) {
     for (repository, response) in &facts.snapshots {
         let verify = format!("snapshot repositories verify {}", quoted(repository));
         let snapshots = match response {
@@ -164,6 +204,7 @@ fn snapshots(facts: &Facts, report: &mut Report<'_>) {
             || "There is no complete one.".to_owned(),
             |good| format!("The last complete one is of {}.", text(&good["start_time"])),
         ));
-        report.advise("Mend the cause, and take another:").command(&verify).command(&format!("snapshot create {}", quoted(repository)));
+        report.advise("Mend the cause, and take another:").command(&verify);
+        report.command_at(facts.standby_leader(), &format!("snapshot create {}", quoted(repository)));
     }
 }

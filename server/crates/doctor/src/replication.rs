@@ -2,13 +2,14 @@
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
-use crate::answer::{entries, items, number, text, texts};
-use crate::api::segment;
-use crate::remote;
-use crate::replication::{Follower, Overview};
-use crate::words::{counted, listed, millis, quoted, seconds};
 use serde_json::json;
 use std::time::Duration;
+use tandem_api::client::segment;
+use tandem_api::overview::{Follower, Overview};
+use tandem_api::remotes;
+use tandem_api::replication::{FollowerJson, ReplicationState, RetainedJson, RuleStatsJson};
+use tandem_api::text::{counted, listed, millis, non_negative, quoted, seconds};
+use tandem_api::untyped::entries;
 use tandem_common::units::format_bytes;
 use tandem_state::pause_cause::PauseCause;
 
@@ -38,10 +39,10 @@ fn remedy(cause: PauseCause) -> (&'static str, &'static str) {
     }
 }
 
-pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report) {
     connections(facts, report);
     // A paused group is one finding.
-    let is_paused = |name: &str| facts.replication.groups.iter().any(|group| group.name == name && group.state() == "PAUSED");
+    let is_paused = |name: &str| facts.replication.groups.iter().any(|group| group.name == name && group.is_paused());
     for follower in facts.replication.followers.iter().filter(|follower| !follower.group().is_some_and(is_paused)) {
         if facts.replication.is_held_deletion(follower) {
             continue;
@@ -55,12 +56,13 @@ pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report<'_>) {
     leases(&facts.replication, report);
 }
 
-fn connections(facts: &Facts, report: &mut Report<'_>) {
+fn connections(facts: &Facts, report: &mut Report) {
     for (alias, connection) in entries(&facts.remotes).filter(|(_, connection)| connection["connected"] != true) {
         let followers: Vec<&Follower> = facts.replication.followers.iter().filter(|follower| follower.alias() == alias).collect();
-        let message = format!("the cluster {alias} does not answer: {}", remote::failure(connection));
+        let message = format!("the cluster {alias} does not answer: {}", remotes::failure(connection));
         report.add(if followers.is_empty() { Warning } else { Problem }, "remote_unreachable", message);
-        report.advise(&format!("Check that it runs, and the network to its transport port at {}.", listed(&remote::addresses(connection))));
+        report
+            .advise(&format!("Check that it runs, and the network to its transport port at {}.", listed(&remotes::addresses(connection))));
         if !followers.is_empty() {
             let names: Vec<&str> = followers.iter().map(|follower| follower.index.as_str()).collect();
             report.advise(&format!("Its followers get nothing, and go on by themselves when it is back: {}.", listed(&names)));
@@ -80,14 +82,16 @@ fn selection(follower: &Follower) -> String {
     follower.group().map_or_else(|| quoted(&follower.index), |group| format!("--group {}", quoted(group)))
 }
 
-fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report<'_>) {
-    let (index, word, why) = (&follower.index, selection(follower), follower.reason());
+fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report) {
+    let index = &follower.index;
+    let word = selection(follower);
+    let why = &follower.details.reason;
     let failure = follower.failure();
-    if follower.state() == "FAILED" {
+    if follower.state == ReplicationState::Failed {
         report.add(Problem, "follower_failed", format!("the replication of {index} has failed: {why}"));
-        let leader = format!("--from {} --leader-index {}", quoted(follower.alias()), quoted(follower.leader_index()));
+        let leader = format!("--from {} --leader-index {}", quoted(follower.alias()), quoted(&follower.details.leader_index));
         report.advise("Mend the cause, and start it again:").command(&format!("replication start {} {leader}", quoted(index)));
-    } else if follower.state() == "PAUSED" {
+    } else if follower.state == ReplicationState::Paused {
         let cause = PauseCause::of(why);
         let severity = if cause == PauseCause::Requested { Warning } else { Problem };
         let (advice, options) = remedy(cause);
@@ -102,43 +106,44 @@ fn one_follower(follower: &Follower, lag_max: Duration, report: &mut Report<'_>)
         report.advise(&format!(
             "Start or add a node that can take it. If a setting of the index is the cause, override it with `{overrides}`."
         ));
-    } else if follower.is_cut_off() || !failure.is_empty() {
-        let why = if failure.is_empty() { "its leader does not answer" } else { failure.as_str() };
+    } else if follower.is_disconnected() || failure.is_some() {
+        let why = failure.as_deref().unwrap_or("its leader does not answer");
         report.add(Problem, "follower_interrupted", format!("the follower {index} gets nothing from {}: {why}", follower.alias()));
         report.advise("It tries again by itself. Run the doctor on the leader cluster, whose index may lack a primary.");
-    } else if let Some((operations, behind)) = follower.lag().filter(|lag| lag.1 > lag_max.as_secs_f64()) {
-        let message = format!("the follower {index} is {} and {} behind", seconds(behind), counted(operations, "operation"));
+    } else if let Some(lag) = follower.lag().filter(|lag| lag.seconds > lag_max.as_secs_f64()) {
+        let message =
+            format!("the follower {index} is {} and {} behind", seconds(lag.seconds), counted(non_negative(lag.operations), "operation"));
         report.add(Warning, "follower_lag", message);
         report.advise("If that does not shrink, the disks or processors here, or the link, are too slow for the leader's writes.");
         report.command(&format!("replication status {word} --watch"));
     }
 }
 
-fn rules(facts: &Facts, report: &mut Report<'_>) {
-    for rule in items(&facts.rules["autofollow_stats"]) {
-        let (name, own) = (text(&rule["name"]), &rule["tandem"]);
-        for index in texts(&rule["failed_indices"]) {
-            let why = text(&own["indices"][index]["reason"]);
+fn rules(facts: &Facts, report: &mut Report) {
+    for rule in facts.rules.iter().flat_map(|rules| &rules.autofollow_stats) {
+        let RuleStatsJson { name, tandem: own, .. } = rule;
+        for index in &rule.counters.failed_indices {
+            let why = own.indices.get(index).and_then(|attempt| attempt.reason.as_deref()).unwrap_or("no reason is recorded");
             report.add(Warning, "rule_failed", format!("the auto-follow rule {name} could not start {index}: {why}"));
-            let start = format!("replication start {} --from {}", quoted(index), quoted(text(&rule["leader_alias"])));
+            let start = format!("replication start {} --from {}", quoted(index), quoted(&rule.leader_alias));
             report.advise("A rule never replicates onto an index that exists. To start it by hand:").command(&start);
         }
-        if let Some(why) = own["template_failure"].as_str() {
+        if let Some(why) = &own.template_failure {
             report.add(Warning, "rule_failed", format!("the auto-follow rule {name} cannot copy templates and the like: {why}"));
             report.advise("Indices that are made after a failover would lack them. The rule tries again by itself.");
         }
     }
 }
 
-fn leases(replication: &Overview, report: &mut Report<'_>) {
+fn leases(replication: &Overview, report: &mut Report) {
     for (index, follower) in replication.leases() {
-        let (left, age) = Overview::lease_times(follower);
+        let Some(&RetainedJson { expires_in_millis: left, renewed_millis_ago: age, .. }) = follower.first_lease() else { continue };
         // Less than a quarter of the lease is left.
         let is_near = left.saturating_mul(3) < age;
         if !is_near && age < RENEWAL_MILLIS_MAX {
             continue;
         }
-        let (cluster, name) = (text(&follower["follower_cluster"]), text(&follower["follower_index"]));
+        let FollowerJson { follower_cluster: cluster, follower_index: name, .. } = follower;
         let message = format!(
             "the retention lease of {cluster}:{name} on {index} expires in {}; it was last renewed {} ago",
             millis(left),
@@ -147,8 +152,8 @@ fn leases(replication: &Overview, report: &mut Report<'_>) {
         report.add(if is_near { Problem } else { Warning }, "lease_expiring", message);
         report.advise(&format!("Resume or start that follower, or raise index.soft_deletes.retention_lease.period of {index}."));
         report.advise(&format!(
-            "If it will not come back, release the {} that are retained for it:",
-            format_bytes(number(&follower["retained_bytes"]))
+            "If it will not come back, release the {} that are retained for it. It then needs a resync to follow again:",
+            format_bytes(follower.retained_bytes)
         ));
         let path = format!("/_plugins/_replication/{}/_forget_follower", segment(index));
         report.request("POST", &path, &json!({"follower_cluster": cluster, "follower_index": name}));

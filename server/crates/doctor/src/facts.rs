@@ -3,12 +3,15 @@
 
 use super::copy_to::{self, Unfilled};
 use super::set_aside::{self, SetAside};
-use crate::answer::{entries, items, number, text};
-use crate::api::{Api, segment};
-use crate::archive;
-use crate::replication::{Overview, ask_readiness};
-use serde_json::{Map, Value, json};
+use tandem_api::Named;
+use tandem_api::archive::{ArchiveStatusJson, RestoresJson};
+use tandem_api::client::{Client, if_permitted, read, request, segment};
+use tandem_api::replication::{AutofollowStatsJson, LostListJson, OperationsJson, ReadinessJson, VotesJson};
+use tandem_api::untyped::{entries, items, number, text};
+
+use serde_json::{Value, json};
 use std::time::Duration;
+use tandem_api::overview::Overview;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, join_all};
 
@@ -27,7 +30,7 @@ pub(super) struct Facts {
     pub(super) no_manager: Option<String>,
     /// Its own view of the health, with that of each index.
     pub(super) health: Value,
-    /// Its nodes, blocks and voting configuration, and the `tandem` object of each index that has one.
+    /// Its nodes, blocks and voting configuration, and the `state` and the `tandem` object of each index.
     pub(super) state: Value,
     pub(super) node_stats: Value,
     pub(super) node_info: Value,
@@ -40,31 +43,33 @@ pub(super) struct Facts {
     pub(super) snapshots: Vec<(String, Result<Value>)>,
     pub(super) remotes: Value,
     pub(super) replication: Overview,
-    pub(super) rules: Value,
+    /// Whether `replication` was read, so that an empty one means that there is none.
+    pub(super) knows_replication: bool,
+    pub(super) rules: Option<AutofollowStatsJson>,
     /// `_readiness`, if the cluster follows another or has a group.
-    pub(super) readiness: Value,
+    pub(super) readiness: Option<ReadinessJson>,
     /// `_operations`.
-    pub(super) operations: Value,
+    pub(super) operations: Option<OperationsJson>,
     /// `_votes`.
-    pub(super) votes: Value,
+    pub(super) votes: Option<VotesJson>,
     /// `_lost_writes`.
-    pub(super) lost_writes: Value,
+    pub(super) lost_writes: Option<LostListJson>,
     /// The status of the archive.
-    pub(super) archive: Value,
+    pub(super) archive: Option<ArchiveStatusJson>,
     /// Its `_restores`.
-    pub(super) archive_restores: Value,
+    pub(super) archive_restores: Option<RestoresJson>,
     pub(super) unfilled: Vec<Unfilled>,
     pub(super) set_aside: Vec<SetAside>,
     /// The requests that failed, with their errors.
-    pub(super) missing: Map<String, Value>,
+    pub(super) missing: Named<String>,
 }
 
 impl Facts {
     /// # Errors
     /// The node responds, but rejects the credentials.
-    pub(super) async fn of(api: &Api) -> Result<Facts> {
+    pub(super) async fn collect(client: &dyn Client) -> Result<Facts> {
         let mut facts = Facts { now_millis: clock::wall_millis(), ..Facts::default() };
-        match api.get("/_cluster/health?local=true&level=indices&expand_wildcards=all").await {
+        match read::<Value>(client, "/_cluster/health?local=true&level=indices&expand_wildcards=all").await {
             Ok(health) => facts.health = health,
             Err(error) if error.status() == 401 => return Err(error),
             Err(error) if error.status() == 403 => facts.note("health", &error),
@@ -75,97 +80,102 @@ impl Facts {
         if facts.silence.is_some() || facts.no_manager.is_some() {
             return Ok(facts);
         }
-        let state = "/_cluster/state/blocks,nodes,metadata?local=true&filter_path=blocks,nodes,metadata.cluster_coordination,metadata.indices.*.tandem";
-        facts.state = facts.answer("blocks and voting nodes", api.get(state).await);
+        let state = "/_cluster/state/blocks,nodes,metadata?local=true&filter_path=blocks,nodes,metadata.cluster_coordination,metadata.indices.*.tandem,metadata.indices.*.state";
+        facts.state = facts.answer("blocks and voting nodes", read::<Value>(client, state).await);
         if facts.health["discovered_cluster_manager"] == false {
-            let why = api.get(&format!("/_cluster/health?cluster_manager_timeout={}ms", WHY_WAIT.as_millis())).await;
+            let why = read::<Value>(client, &format!("/_cluster/health?cluster_manager_timeout={}ms", WHY_WAIT.as_millis())).await;
             // An election may just have ended.
             if !why.as_ref().is_ok_and(|health| health["discovered_cluster_manager"] == true) {
                 facts.no_manager = Some(why.map_or_else(|error| error.to_string(), |_| "none is elected".to_owned()));
-                facts.node_stats = facts.answer("nodes", api.get("/_nodes/stats/fs,process").await);
+                facts.node_stats = facts.answer("nodes", read::<Value>(client, "/_nodes/stats/fs,process").await);
                 return Ok(facts);
             }
         }
-        Box::pin(facts.ask_the_cluster(api)).await;
+        Box::pin(facts.ask_the_cluster(client)).await;
         Ok(facts)
     }
 
-    async fn ask_the_cluster(&mut self, api: &Api) {
+    async fn ask_the_cluster(&mut self, client: &dyn Client) {
         let requests = [
             ("disks and file limits", "/_nodes/stats/fs,process"),
             ("versions", "/_nodes/http,jvm,settings?flat_settings=true"),
             ("settings", "/_cluster/settings?include_defaults=true&flat_settings=true"),
             ("remote clusters", "/_remote/info"),
-            ("auto-follow rules", "/_plugins/_replication/autofollow_stats"),
             ("snapshots", "/_snapshot"),
         ];
-        let (responses, replication) = tokio::join!(join_all(requests.iter().map(|(_, path)| api.get(path))), Overview::of(api, &[]));
+        let (responses, replication) =
+            tokio::join!(join_all(requests.iter().map(|(_, path)| read::<Value>(client, path))), Overview::fetch(client));
         let mut repositories = Value::Null;
         let mut found = Vec::new();
         for ((name, _), response) in requests.iter().zip(responses) {
             found.push(self.answer(name, response));
         }
-        let slots = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut self.rules, &mut repositories];
+        let slots = [&mut self.node_stats, &mut self.node_info, &mut self.settings, &mut self.remotes, &mut repositories];
         slots.into_iter().zip(found).for_each(|(slot, response)| *slot = response);
-        self.replication = replication.map_err(|error| self.note("replication", &error)).unwrap_or_default();
-        let readiness = ask_readiness(api, &self.replication).await;
-        self.readiness = self.answer("readiness", readiness);
-        if entries(&self.remotes).next().is_some() {
-            self.operations = self.answer("operations", api.get("/_plugins/_replication/_operations").await);
-        }
-        // The status of a group shows the same to a user without the permission for this.
-        self.votes = api.get("/_plugins/_replication/_votes").await.unwrap_or_default();
+        self.knows_replication = replication.is_ok();
+        self.replication = self.answer("replication", replication);
+        Box::pin(self.ask_about_replication(client)).await;
         if !self.health["tls"].is_null() {
-            self.certificates = self.answer("certificates of other nodes", api.get("/_plugins/_security/api/certificates").await);
+            self.certificates =
+                self.answer("certificates of other nodes", read::<Value>(client, "/_plugins/_security/api/certificates").await);
         }
         for (name, _) in entries(&repositories) {
-            match api.get(&format!("/_snapshot/{}/_all", segment(name))).await {
+            match read::<Value>(client, &format!("/_snapshot/{}/_all", segment(name))).await {
                 Err(error) if error.status() == 403 => self.note("snapshots", &error),
                 response => self.snapshots.push((name.to_owned(), response)),
             }
         }
-        self.lost_writes = self.answer_if_known("lost writes", api.get("/_plugins/_replication/_lost_writes").await);
-        self.archive = self.answer_if_known("archive", api.get(archive::API).await);
+        self.archive = self.answer("archive", read(client, "/_plugins/_archive").await.map(Some));
         // Only those who may restore see restores, so a user who monitors misses nothing here.
-        self.archive_restores = api.get(&format!("{}/_restores", archive::API)).await.unwrap_or_default();
-        for failure in items(&self.lost_writes["failures"]) {
-            self.missing.insert(format!("lost writes on {}", text(&failure["node"])), failure["error"]["reason"].clone());
-        }
-        self.unfilled = copy_to::find(api).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
-        self.set_aside = set_aside::find(api).await.map_err(|error| self.note("documents set aside", &error)).unwrap_or_default();
+        self.archive_restores = self.answer("restores", if_permitted(read(client, "/_plugins/_archive/_restores").await));
+        self.unfilled = copy_to::find(client).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
+        self.set_aside = set_aside::find(client).await.map_err(|error| self.note("documents set aside", &error)).unwrap_or_default();
         if matches!(text(&self.health["status"]), "red" | "yellow") {
-            self.explain(api).await;
+            self.explain(client).await;
         }
     }
 
-    async fn explain(&mut self, api: &Api) {
-        let copies = self.answer("allocation", api.get("/_cat/shards?format=json&h=index,shard,prirep,state&s=prirep,index").await);
+    async fn ask_about_replication(&mut self, client: &dyn Client) {
+        self.rules = self.answer("auto-follow rules", read(client, "/_plugins/_replication/autofollow_stats").await.map(Some));
+        let readiness = self.replication.fetch_readiness(client).await;
+        self.readiness = self.answer("readiness", readiness);
+        if entries(&self.remotes).next().is_some() {
+            self.operations = self.answer("operations", read(client, "/_plugins/_replication/_operations").await.map(Some));
+        }
+        // The status of a group shows the same to a user without the permission for this.
+        self.votes = self.answer("votes", if_permitted(read(client, "/_plugins/_replication/_votes").await));
+        self.lost_writes = self.answer("lost writes", read(client, "/_plugins/_replication/_lost_writes").await.map(Some));
+        for failure in self.lost_writes.iter().flat_map(|lost| &lost.failures) {
+            self.missing.insert(format!("lost writes on {}", failure.node), failure.error.reason());
+        }
+    }
+
+    async fn explain(&mut self, client: &dyn Client) {
+        let copies =
+            self.answer("allocation", read::<Value>(client, "/_cat/shards?format=json&h=index,shard,prirep,state&s=prirep,index").await);
         for copy in items(&copies).iter().filter(|copy| copy["state"] == "UNASSIGNED") {
             if self.explanations.len() >= EXPLAINED_MAX || self.explanations.iter().any(|known| known["index"] == copy["index"]) {
                 continue;
             }
             let body = json!({"index": copy["index"], "shard": number(&copy["shard"]), "primary": copy["prirep"] == "p"});
-            match api.call("POST", "/_cluster/allocation/explain", Some(&body)).await {
+            match request::<Value>(client, "POST", "/_cluster/allocation/explain", Some(&body)).await {
                 Ok(explanation) => self.explanations.push(explanation),
                 Err(error) => return self.note("allocation", &error),
             }
         }
     }
 
-    fn answer(&mut self, name: &str, response: Result<Value>) -> Value {
+    fn answer<T: Default>(&mut self, name: &str, response: Result<T>) -> T {
         response.map_err(|error| self.note(name, &error)).unwrap_or_default()
     }
 
-    /// As [`Self::answer`], for a route that a cluster lacks if it is of an earlier release, or is being upgraded.
-    fn answer_if_known(&mut self, name: &str, response: Result<Value>) -> Value {
-        match response {
-            Err(error) if matches!(error.status(), 400 | 404 | 405) => Value::Null,
-            response => self.answer(name, response),
-        }
+    fn note(&mut self, name: &str, error: &Error) {
+        self.missing.insert(name.to_owned(), error.to_string());
     }
 
-    fn note(&mut self, name: &str, error: &Error) {
-        self.missing.insert(name.to_owned(), error.to_string().into());
+    /// The name of the cluster; empty if the user may not see its health.
+    pub(super) fn cluster_name(&self) -> &str {
+        text(&self.health["cluster_name"])
     }
 
     /// The value of a cluster setting, and whether it is `transient`, `persistent` or one of the `defaults`.

@@ -1,10 +1,10 @@
 //! The checks of nodes: quorum, responsiveness, disks, file limits, host names, versions, certificates.
 
 use super::Severity::{Problem, Warning};
-use super::{Facts, Report};
-use crate::answer::{entries, items, number, reason, text, texts};
-use crate::words::{counted, grouped, listed};
+use super::{Facts, Finding, Report};
 use std::collections::BTreeMap;
+use tandem_api::text::{counted, grouped, listed};
+use tandem_api::untyped::{entries, items, number, reason, text, texts};
 use tandem_common::Settings;
 use tandem_common::env::machine::MemoryMaps;
 use tandem_common::settings::catalogue::{DISK_FLOOD, DISK_HIGH, DISK_LOW, HTTP_ALLOWED_HOSTS};
@@ -20,11 +20,9 @@ const DAY_MILLIS: i64 = 24 * 3_600_000;
 /// The days before a certificate expires at which it becomes a warning (as in `_cluster/health`) and a problem.
 const CERTIFICATE_DAYS: (i64, i64) = (30, 7);
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, report: &mut Report) {
     if let Some(why) = &facts.silence {
-        report.add(Problem, "node_unreachable", format!("the node cannot be asked: {why}"));
-        report.advise("Check that it runs, and that this is its REST port (http.port, 9200), not its transport port (9300).");
-        report.advise("If it has ended, its log says why. The other nodes may be well: ask one of them with --url.");
+        report.findings.push(Finding::node_unreachable(why));
     }
     quorum(facts, report);
     for failure in items(&facts.node_stats["_nodes"]["failures"]).iter().filter(|_| facts.no_manager.is_none()) {
@@ -43,7 +41,7 @@ fn name_of<'a>(facts: &'a Facts, id: &'a str) -> &'a str {
     facts.state["nodes"][id]["name"].as_str().unwrap_or(id)
 }
 
-fn quorum(facts: &Facts, report: &mut Report<'_>) {
+fn quorum(facts: &Facts, report: &mut Report) {
     let voters = texts(&facts.state["metadata"]["cluster_coordination"]["last_committed_config"]);
     // The name of a voter that has left the cluster is unknown, so list the voters that respond.
     let mut present: Vec<&str> = voters.iter().filter_map(|id| facts.node_stats["nodes"][*id]["name"].as_str()).collect();
@@ -51,12 +49,11 @@ fn quorum(facts: &Facts, report: &mut Report<'_>) {
     let (all, needed, is_known) = (voters.len(), voters.len() / 2 + 1, !facts.node_stats.is_null() && !voters.is_empty());
     let count = format!("{} of {} ({}), and a quorum is {needed}", present.len(), counted(all as u64, "voting node"), listed(&present));
     if let Some(why) = &facts.no_manager {
-        report.add(Problem, "no_quorum", format!("there is no cluster manager: {why}"));
         if voters.is_empty() {
-            report.advise("This node has not joined a cluster. Start the nodes of cluster.initial_cluster_manager_nodes.");
-            report.advise("Check that discovery.seed_hosts names their transport ports, and that cluster.name is the same on all.");
+            report.findings.push(Finding::never_joined(why));
             return;
         }
+        report.add(Problem, "no_quorum", format!("there is no cluster manager: {why}"));
         if is_known {
             report.advise(&format!("This node reaches {count}."));
         }
@@ -70,7 +67,7 @@ fn quorum(facts: &Facts, report: &mut Report<'_>) {
     report.advise("Start the other nodes with their data, or mend the network to them.");
 }
 
-fn disks(facts: &Facts, report: &mut Report<'_>) {
+fn disks(facts: &Facts, report: &mut Report) {
     let mut watermarks = Settings::new();
     for setting in [DISK_LOW, DISK_HIGH, DISK_FLOOD] {
         // Default watermarks have a maximum headroom on large disks, so a default must not be treated as explicitly set.
@@ -88,12 +85,24 @@ fn disks(facts: &Facts, report: &mut Report<'_>) {
         };
         let (name, available, total) = (text(&node["name"]), format_bytes(available), format_bytes(total));
         report.add(severity, "disk", format!("the disk of {name} has {available} of {total} free, {effect}"));
-        report.advise("Free or add space, add a node, or delete indices. History that is retained for absent followers takes space too.");
-        report.command("cat indices --sort store.size:desc");
+        advise_on_space(facts, report);
     }
 }
 
-fn files(facts: &Facts, report: &mut Report<'_>) {
+fn advise_on_space(facts: &Facts, report: &mut Report) {
+    if facts.keeps_deletions_local() {
+        report.advise("Free or add space, add a node, or delete indices. History that is retained for absent followers takes space too.");
+        report.command("cat indices --sort store.size:desc");
+        return;
+    }
+    report.advise("Free or add space, or add a node. A deletion at the address of a standby deletes on its leader.");
+    if facts.groups_led_elsewhere().next().is_some() {
+        report.advise("Retired and deleted indices take space only here. A purge frees it, and they can then no longer be restored:");
+        report.command("replication retired purge '*'");
+    }
+}
+
+fn files(facts: &Facts, report: &mut Report) {
     for (_, node) in entries(&facts.node_stats["nodes"]) {
         let (open, limit) = (number(&node["process"]["open_file_descriptors"]), number(&node["process"]["max_file_descriptors"]));
         let is_near = open.saturating_mul(100) >= limit.saturating_mul(FILES_USED_MAX);
@@ -106,7 +115,7 @@ fn files(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-fn memory_maps(facts: &Facts, report: &mut Report<'_>) {
+fn memory_maps(facts: &Facts, report: &mut Report) {
     for (_, node) in entries(&facts.node_stats["nodes"]) {
         let own = &node["process"]["tandem"];
         let maps = MemoryMaps { count: number(&own["memory_maps"]), max: number(&own["max_memory_maps"]) };
@@ -122,7 +131,7 @@ fn memory_maps(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-fn hosts(facts: &Facts, report: &mut Report<'_>) {
+fn hosts(facts: &Facts, report: &mut Report) {
     for (_, node) in entries(&facts.node_info["nodes"]).filter(|(_, node)| node["settings"][HTTP_ALLOWED_HOSTS.key] == "*") {
         let message = format!("{} answers under any host name, so a web page can reach it by DNS rebinding", text(&node["name"]));
         report.add(Warning, "any_host", message);
@@ -130,7 +139,7 @@ fn hosts(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-fn versions(facts: &Facts, report: &mut Report<'_>) {
+fn versions(facts: &Facts, report: &mut Report) {
     let mut by_version: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for (_, node) in entries(&facts.node_info["nodes"]) {
         let (version, hash) = (text(&node["jvm"]["version"]), text(&node["build_hash"]));
@@ -144,7 +153,7 @@ fn versions(facts: &Facts, report: &mut Report<'_>) {
     }
 }
 
-fn certificates(facts: &Facts, report: &mut Report<'_>) {
+fn certificates(facts: &Facts, report: &mut Report) {
     // Times in this form compare as text.
     let in_days = |days: i64| iso_time(facts.now_millis + days * DAY_MILLIS);
     let (now, warning, problem) = (in_days(0), in_days(CERTIFICATE_DAYS.0), in_days(CERTIFICATE_DAYS.1));

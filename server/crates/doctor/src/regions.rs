@@ -2,27 +2,30 @@
 
 use super::Severity::{Problem, Warning};
 use super::{Facts, Report};
-use crate::answer::{items, text};
-use crate::api::segment;
-use crate::replication::{Group, Overview, last_known, of_standby, only_in_standby, subjects};
-use crate::words::{listed, quoted};
 use serde_json::json;
 use std::collections::BTreeMap;
+use tandem_api::client::segment;
+use tandem_api::overview::ReadinessSubject;
+use tandem_api::replication::{
+    LeadJson, LeadershipState, OperationKind, OperationState, StandbyReadinessJson, StepName, SyncState, VoterRole,
+};
+use tandem_api::text::{listed, quoted};
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_state::pause_cause::PauseCause;
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, report: &mut Report) {
     synchronous(facts, report);
     for group in &facts.replication.groups {
         let name = &group.name;
-        if group.state() == "PAUSED" && PauseCause::of(text(&group.status["reason"])) == PauseCause::LeaderPutBack {
-            report.add(Problem, "leader_put_back", format!("the group {name} is paused: {}", text(&group.status["reason"])));
+        let reason = group.status.reason.as_deref().unwrap_or_default();
+        if group.is_paused() && PauseCause::of(reason) == PauseCause::LeaderPutBack {
+            report.add(Problem, "leader_put_back", format!("the group {name} is paused: {reason}"));
             report
                 .advise("This cluster has the newer state. To go on with it:")
                 .command(&format!("replication promote --group {}", quoted(name)));
             report.advise("If the older state is what you want, resume the group with --force. What it gives up can be restored.");
-        } else if group.state() == "PAUSED" {
-            report.add(Warning, "group_paused", format!("the group {name} is paused: {}", text(&group.status["reason"])));
+        } else if group.is_paused() {
+            report.add(Warning, "group_paused", format!("the group {name} is paused: {reason}"));
             report.advise("Resume it before its retention leases at the leader expire:");
             report.command(&format!("replication resume --group {}", quoted(name)));
         }
@@ -30,12 +33,13 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             report.add(Problem, "group_incomplete", format!("the group {name} does not follow {index}: {why}"));
             report.advise("A promotion would lack that index. The group tries again by itself once the cause is gone.");
         }
-        for (index, why) in group.missing().into_iter().filter(|(index, _)| facts.health["indices"][*index].is_null()) {
+        for (index, why) in group.missing().filter(|(index, _)| facts.health["indices"][*index].is_null()) {
             report.add(Warning, "missing_index", format!("the group {name} was promoted without {index}: {why}"));
             report.advise("Make it again, or take it from the former leader, which retires it when it follows.");
         }
         for index in group.held_deletions() {
-            let (word, delay) = (quoted(index), text(&group.status["tandem"]["delay"]["apply_delay"]));
+            let word = quoted(index);
+            let delay = group.delay().and_then(|delay| delay.apply_delay.as_deref()).unwrap_or_default();
             report.add(
                 Warning,
                 "held_deletion",
@@ -44,69 +48,70 @@ pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
             report.advise("If that was a mistake, open it here as it was before:");
             report.command(&format!("replication promote {word} --group {} --before-deletion-of {word}", quoted(name)));
         }
-        if !group.lead().is_null() {
-            failover(group, report);
+        if let Some(lead) = group.leadership() {
+            failover(name, lead, report);
         }
     }
     readiness(facts, report);
     operations(facts, report);
 }
 
-fn readiness(facts: &Facts, report: &mut Report<'_>) {
-    for one in subjects(&facts.readiness) {
+fn readiness(facts: &Facts, report: &mut Report) {
+    let Some(readiness) = &facts.readiness else { return };
+    for one in readiness.subjects() {
         // `--max-lag` decides about the lag.
-        let problems = items(&one["problems"]).iter().filter(|problem| problem["kind"] != "lag");
-        let reasons: Vec<&str> = problems.map(|problem| text(&problem["reason"])).collect();
-        let of = one["group"].as_str().map(|name| format!(" of the group {name}")).unwrap_or_default();
-        if let Some(known) = last_known(one) {
+        let problems = one.findings.problems.iter().filter(|problem| problem.kind != "lag");
+        let reasons: Vec<&str> = problems.map(|problem| problem.reason.as_str()).collect();
+        let of = one.group_name().map(|name| format!(" of the group {name}")).unwrap_or_default();
+        if let Some(known) = one.describe_last_known() {
             report.add(Warning, "not_ready", format!("the leader{of} cannot be compared now. {known}")).command("replication readiness");
         } else if !reasons.is_empty() {
-            let message =
-                format!("if {} were lost now, something{of} would be missing: {}", text(&one["leader_alias"]), reasons.join("; "));
+            let message = format!("if {} were lost now, something{of} would be missing: {}", one.findings.leader_alias, reasons.join("; "));
             report
                 .add(Warning, "not_ready", message)
                 .advise("Follow or copy what is missing, unless that is meant.")
                 .command("replication readiness");
         }
     }
-    let standbys = items(&facts.readiness["standbys"]);
-    for trouble in standbys.iter().filter_map(of_standby) {
+    let standbys = readiness.standbys.as_deref().unwrap_or_default();
+    for trouble in standbys.iter().filter_map(StandbyReadinessJson::describe_not_ready) {
         report.add(Warning, "standby_not_ready", trouble).advise("Run the doctor on that cluster, which says what to do.");
     }
-    for stranded in subjects(&facts.readiness).into_iter().chain(standbys).filter_map(only_in_standby) {
+    let in_standbys = standbys.iter().filter_map(StandbyReadinessJson::describe_only_in_standby);
+    for stranded in readiness.subjects().iter().filter_map(ReadinessSubject::describe_only_in_standby).chain(in_standbys) {
         report.add(Warning, "only_in_standby", stranded);
         report.advise("Nothing replicates them. Copy what you need to the leader, or name them in the group's filters.exclude_index.");
     }
-    let retired: Vec<&str> = items(&facts.readiness["retired"]).iter().map(|one| text(&one["index"])).collect();
+    let retired: Vec<&str> = readiness.retired.iter().map(|one| one.index.as_str()).collect();
     if !retired.is_empty() {
         report.add(Warning, "retired_index", format!("retired indices take up disk space: {}", listed(&retired)));
         report.advise("Restore what you need of them, and purge the rest:").command("replication retired list");
     }
 }
 
-fn operations(facts: &Facts, report: &mut Report<'_>) {
-    for operation in items(&facts.operations["operations"]).iter().filter(|operation| operation["state"] == "running") {
-        let Some(step) = items(&operation["steps"]).iter().find(|step| step["state"] == "running") else { continue };
-        let is_fence = operation["type"] == "handover" && matches!(text(&step["name"]), "stop_writes" | "hand_over" | "follow");
+fn operations(facts: &Facts, report: &mut Report) {
+    for operation in facts.operations.iter().flat_map(|all| &all.operations).filter(|operation| operation.state == OperationState::Running)
+    {
+        let Some(step) = operation.steps.iter().find(|step| step.state == OperationState::Running) else { continue };
+        let Some(id) = &operation.id else { continue };
+        let is_fence = operation.r#type == OperationKind::Handover
+            && matches!(step.name, StepName::StopWrites | StepName::HandOver | StepName::Follow);
         let (severity, effect) = if is_fence { (Problem, "writes are stopped by the") } else { (Warning, "there is a running") };
-        let waits = step["detail"].as_str().unwrap_or_else(|| text(&step["description"]));
-        report.add(
-            severity,
-            "operation_running",
-            format!("{effect} {} with {}: {waits}", text(&operation["type"]), text(&operation["peer"]["cluster_name"])),
-        );
+        let waits = step.detail.as_deref().unwrap_or(&step.description);
+        report.add(severity, "operation_running", format!("{effect} {} with {}: {waits}", operation.r#type, operation.peer.cluster_name));
         report.advise("It goes on by itself. If the other cluster is lost, cancel it:");
-        report.command(&format!("replication operations {} --cancel", quoted(text(&operation["id"]))));
+        report.command(&format!("replication operations {} --cancel", quoted(id)));
     }
 }
 
-fn synchronous(facts: &Facts, report: &mut Report<'_>) {
-    let here = text(&facts.health["cluster_name"]);
-    let led = facts.replication.leases().map(|(index, follower)| (index, text(&follower["follower_cluster"]), follower));
-    let followed = facts.replication.followers.iter().map(|follower| (follower.index.as_str(), here, &follower.status));
+fn synchronous(facts: &Facts, report: &mut Report) {
+    let here = facts.cluster_name();
+    let led = facts.replication.leases().map(|(index, follower)| (index, follower.follower_cluster.as_str(), follower.sync_word()));
+    let followed =
+        facts.replication.followers.iter().map(|follower| (follower.index.as_str(), here, follower.sync_state().map(SyncState::as_str)));
     let mut alike: BTreeMap<(&str, &str), Vec<&str>> = BTreeMap::new();
     for (index, cluster, status) in led.chain(followed) {
-        alike.entry((Overview::part(status), cluster)).or_default().push(index);
+        alike.entry((status.unwrap_or_default(), cluster)).or_default().push(index);
     }
     for ((state, cluster), indices) in alike {
         let (names, indices) = (&indices, listed(&indices));
@@ -132,11 +137,13 @@ fn synchronous(facts: &Facts, report: &mut Report<'_>) {
 }
 
 /// Adds the commands that let writes to these indices go on without `follower`. That of a group also holds for its future indices.
-fn advise_going_alone(facts: &Facts, follower: &str, indices: &[&str], report: &mut Report<'_>) {
+fn advise_going_alone(facts: &Facts, follower: &str, indices: &[&str], report: &mut Report) {
     let mut rest = indices.to_vec();
-    for group in facts.replication.groups.iter().filter(|group| !group.is_followed() && group.status["peer"]["cluster_name"] == follower) {
+    for group in facts.replication.groups.iter().filter(|group| !group.is_followed() && group.peer() == follower) {
         // A group that cannot have the option does not show it. If it has one, the settings of these indices say otherwise.
-        if group.status["tandem"]["synchronous"]["alone_after"] == "-1" && rest.iter().any(|index| group.has(index)) {
+        if group.status.tandem.synchronous.as_ref().is_some_and(|synchronous| synchronous.alone_after.as_deref() == Some("-1"))
+            && rest.iter().any(|index| group.has(index))
+        {
             report.command(&format!("replication group edit {} --alone-after 1s --accept-data-loss", quoted(&group.name)));
             rest.retain(|index| !group.has(index));
         }
@@ -166,29 +173,29 @@ fn advice_on_objection(kind: &str) -> &'static str {
     }
 }
 
-fn failover(group: &Group, report: &mut Report<'_>) {
-    let (name, lead) = (&group.name, group.lead());
-    match text(&lead["state"]) {
-        "no_quorum" => {
+fn failover(name: &str, lead: &LeadJson, report: &mut Report) {
+    match lead.state {
+        LeadershipState::NoQuorum => {
             report.add(Problem, "lead_lost", format!("the group {name} takes no writes, because no other voter renews its lead"));
             report
                 .advise("Bring back the follower or the witness. Another cluster may lead by now: do not force this one before you know.");
         }
-        "deposed" => {
+        LeadershipState::Deposed => {
             report.add(
                 Problem,
                 "lead_lost",
-                format!("the group {name} is led by {}, and this cluster does not follow", text(&lead["leader"])),
+                format!("the group {name} is led by {}, and this cluster does not follow", lead.record.leader),
             );
             report.advise("With failover.rejoin it follows by itself once it reaches the new leader. Otherwise:");
             report.command(&format!("replication rejoin --group {}", quoted(name)));
         }
         _ => {}
     }
-    for voter in items(&lead["voters"]).iter().filter(|voter| voter["reachable"] == false) {
-        let (role, why) = (text(&voter["role"]), text(&voter["error"]));
-        let message = format!("the {role} [{}] of the group {name} does not answer: {why}", text(&voter["name"]));
-        if role == "witness" {
+    for voter in lead.voters.iter().filter(|voter| voter.reachable == Some(false)) {
+        let role = voter.voter.role;
+        let why = voter.error.as_deref().unwrap_or_default();
+        let message = format!("the {role} [{}] of the group {name} does not answer: {why}", voter.voter.name);
+        if role == VoterRole::Witness {
             report.add(Problem, "witness_lost", message);
             report
                 .advise("Without it no cluster can take over, and writes stop if the follower is lost too. Start it again with its data.");
@@ -196,13 +203,14 @@ fn failover(group: &Group, report: &mut Report<'_>) {
             report.add(Warning, "voter_unreachable", message).advise("Check that it runs, and the network to it.");
         }
     }
-    for voter in items(&lead["voters"]).iter().filter(|voter| voter["objection"].is_string()) {
-        let message = format!("the {} [{}] of the group {name} refuses this cluster", text(&voter["role"]), text(&voter["name"]));
-        report.add(Warning, "voter_objects", format!("{message}: {}", text(&voter["objection"])));
-        report.advise(advice_on_objection(text(&voter["objection_type"])));
+    for voter in &lead.voters {
+        let (Some(objection), Some(kind)) = (&voter.objection, &voter.objection_type) else { continue };
+        let message = format!("the {} [{}] of the group {name} refuses this cluster", voter.voter.role, voter.voter.name);
+        report.add(Warning, "voter_objects", format!("{message}: {objection}"));
+        report.advise(advice_on_objection(kind));
     }
-    if lead["takeover"]["eligible"] == false {
-        let message = format!("this cluster would not take over the group {name}: {}", text(&lead["takeover"]["reason"]));
+    if let Some(takeover) = lead.takeover.as_ref().filter(|takeover| !takeover.eligible) {
+        let message = format!("this cluster would not take over the group {name}: {}", takeover.reason);
         report.add(Warning, "no_takeover", message).advise("If the leader is lost now, a person has to promote it.");
     }
 }

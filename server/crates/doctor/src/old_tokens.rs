@@ -2,9 +2,9 @@
 
 use super::facts::Facts;
 use super::{Report, Severity};
-use crate::answer::{entries, texts};
+use tandem_api::untyped::{entries, texts};
 
-pub(super) fn check(facts: &Facts, report: &mut Report<'_>) {
+pub(super) fn check(facts: &Facts, report: &mut Report) {
     for (index, metadata) in entries(&facts.state["metadata"]["indices"]) {
         let components = texts(&metadata["tandem"]["old_tokens"]);
         if components.is_empty() {
