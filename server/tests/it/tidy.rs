@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 27] = [
+const CRATES: [&str; 28] = [
     "macros",
     "common",
+    "api",
     "tls",
     "config",
     "mapping",
@@ -57,7 +58,7 @@ const PURE: [&str; 9] = [
 ];
 
 /// How often the product builds JSON with `json!` instead of a type. This number may only fall.
-const JSON_MACROS: usize = 795;
+const JSON_MACROS: usize = 788;
 
 pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
