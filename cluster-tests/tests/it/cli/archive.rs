@@ -133,7 +133,7 @@ fn a_check_names_a_damaged_or_missing_object_until_the_advice_is_followed() {
     let steps: Vec<&str> = advice.lines().filter_map(|line| line.strip_prefix("  tandem ")).collect();
     assert_eq!(steps.len(), 4, "{advice}");
     for (step, code) in steps.into_iter().zip([3, 0, 0, 0]) {
-        at(&node, &step.replace("LOCATION", "vault")).ends_with(code);
+        at(&node, &step.replace("LOCATION", "vault").replace("archive stop", "archive stop --yes")).ends_with(code);
     }
     at(&node, "archive check").ends_with(0);
     at(&node, "archive status").ends_with(0);
