@@ -90,13 +90,10 @@ fn the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that() {
 }
 
 fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, .. }: &Clusters) {
+    set(west, &json!({"plugins.replication.replicate.delete_index": true}));
     east.must(201, "PUT", "/old/_doc/1?refresh=true", Some(&json!({})));
     east.must(200, "DELETE", "/old", None);
-    let is_kept = || {
-        ["_retired", "_deleted"]
-            .iter()
-            .any(|list| west.must(200, "GET", &format!("/_plugins/_replication/{list}"), None).to_string().contains("\"old\""))
-    };
+    let is_kept = || west.must(200, "GET", "/_plugins/_replication/_deleted", None).to_string().contains("\"old\"");
     eventually(LIMIT, "the standby keeps the index", is_kept);
     let watermarks = ["low", "high", "flood_stage"].map(|level| (format!("cluster.routing.allocation.disk.watermark.{level}"), "1pb"));
     set(west, &Value::from_iter(watermarks));
@@ -104,6 +101,8 @@ fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, 
     assert!(!disk.to_string().contains("delete indices"), "{disk}");
     let purge = disk["commands"][0].as_str().unwrap();
     in_shell(west, purge).ends_with(4);
+    in_shell(west, "tandem replication deleted purge 'other*' --yes").ends_with(0);
+    assert!(is_kept());
     in_shell(west, &format!("{purge} --yes")).ends_with(0);
     assert!(!is_kept());
     east.must(200, "GET", "/pages/_doc/1", None);

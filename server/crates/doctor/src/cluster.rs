@@ -96,8 +96,15 @@ fn advise_on_space(facts: &Facts, report: &mut Report) {
         return;
     }
     report.advise("Free or add space, or add a node. A deletion at the address of a standby deletes on its leader.");
-    if facts.groups_led_elsewhere().next().is_some() {
-        report.advise("Retired and deleted indices take space only here. A purge frees it, and they can then no longer be restored:");
+    let has_deleted = facts.deleted.iter().flat_map(|list| &list.deleted).any(|one| one.index.is_some());
+    let has_retired = facts.readiness.as_ref().is_some_and(|readiness| !readiness.retired.is_empty());
+    if has_deleted || has_retired {
+        report.advise("Deleted and retired indices take space here. A purge frees it only here, and they can then no longer be restored:");
+    }
+    if has_deleted {
+        report.command("replication deleted purge '*'");
+    }
+    if has_retired {
         report.command("replication retired purge '*'");
     }
 }

@@ -6,7 +6,7 @@ use super::set_aside::{self, SetAside};
 use tandem_api::Named;
 use tandem_api::archive::{ArchiveStatusJson, RestoresJson};
 use tandem_api::client::{Client, if_permitted, read, request, segment};
-use tandem_api::replication::{AutofollowStatsJson, LostListJson, OperationsJson, ReadinessJson, VotesJson};
+use tandem_api::replication::{AutofollowStatsJson, DeletedListJson, LostListJson, OperationsJson, ReadinessJson, VotesJson};
 use tandem_api::untyped::{entries, items, number, text};
 
 use serde_json::{Value, json};
@@ -50,6 +50,8 @@ pub(super) struct Facts {
     pub(super) readiness: Option<ReadinessJson>,
     /// `_operations`.
     pub(super) operations: Option<OperationsJson>,
+    /// `_deleted`, if the cluster has a group.
+    pub(super) deleted: Option<DeletedListJson>,
     /// `_votes`.
     pub(super) votes: Option<VotesJson>,
     /// `_lost_writes`.
@@ -141,6 +143,9 @@ impl Facts {
         self.readiness = self.answer("readiness", readiness);
         if entries(&self.remotes).next().is_some() {
             self.operations = self.answer("operations", read(client, "/_plugins/_replication/_operations").await.map(Some));
+        }
+        if !self.replication.groups.is_empty() {
+            self.deleted = self.answer("deleted indices", read(client, "/_plugins/_replication/_deleted").await.map(Some));
         }
         // The status of a group shows the same to a user without the permission for this.
         self.votes = self.answer("votes", if_permitted(read(client, "/_plugins/_replication/_votes").await));

@@ -87,10 +87,8 @@ fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut 
         if indices.iter().any(|index| facts.leader_for(index).is_none()) {
             report.advise("If it is lost for good, restore the index from a snapshot, or promote a follower.");
         }
-        if let Some(leader) = indices.iter().find_map(|index| facts.leader_for(index)) {
-            report.advise(&format!(
-                "The documents of a follower are also in {leader}. Do not delete it: a standby forwards that to its leader."
-            ));
+        for explanation in facts.explanations.iter().filter(|explanation| indices.contains(&text(&explanation["index"]))) {
+            advise_new_copy(explanation, facts, report);
         }
     } else if explanation["can_allocate"] == "allocation_delayed" {
         report.advise(
@@ -106,6 +104,17 @@ fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut 
         let body = json!({"index": explanation["index"], "shard": explanation["shard"], "primary": explanation["primary"]});
         report.advise("To see what each node says:").request("POST", "/_cluster/allocation/explain?pretty", &body);
     }
+}
+
+/// Tells how a follower gets a lost shard back. A raw request cannot ask, so the operator has to complete this one.
+fn advise_new_copy(explanation: &Value, facts: &Facts, report: &mut Report) {
+    let index = text(&explanation["index"]);
+    let Some(leader) = facts.leader_for(index) else { return };
+    let allocation = json!({"index": index, "shard": explanation["shard"], "node": "NODE", "accept_data_loss": true});
+    let body = quoted(&json!({"commands": [{"allocate_empty_primary": allocation}]}).to_string());
+    report.advise(&format!("Do not delete {index}: a standby forwards that to its leader."));
+    report.advise(&format!("If the node is lost for good and {leader} has the shard, give up the lost copy, and copy it anew to NODE:"));
+    report.advise(&format!("`tandem req POST /_cluster/reroute --body {body}`"));
 }
 
 /// A follower gets an override, because a change of its settings is refused, or is forwarded to the leader.

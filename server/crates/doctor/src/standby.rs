@@ -37,7 +37,7 @@ impl Facts {
     }
 
     /// A former leader forwards requests before it follows.
-    pub(super) fn groups_led_elsewhere(&self) -> impl Iterator<Item = &Group> {
+    fn groups_led_elsewhere(&self) -> impl Iterator<Item = &Group> {
         self.replication
             .groups
             .iter()

@@ -1,13 +1,13 @@
 //! `tandem replication deleted`: the indices and definitions that replication has deleted, while they can be restored.
 
-use super::API;
 use super::operations::call_new;
+use super::{API, Group, matches};
 use tandem_api::replication::{DeletedJson, DeletedListJson, UndeletedJson};
 
 use crate::api::{Api, segment};
-use crate::output::{Output, Page, Tone};
+use crate::output::{Output, Page, Tone, to_json};
 use crate::plan::{Consent, Plan};
-use crate::words::{listed, parse_name};
+use crate::words::{counted, listed, parse_name};
 use serde_json::json;
 use std::process::ExitCode;
 use tandem_common::units::format_bytes;
@@ -35,9 +35,9 @@ pub(super) enum Deleted {
         #[arg(long, value_name = "DIGEST", requires = "overwrite")]
         if_digest: Option<String>,
     },
-    /// Deletes one for good
+    /// Deletes one for good, or all indices that match a pattern
     Purge {
-        /// Its id, or the name that it had
+        /// Its id, the name that it had, or a pattern of indices such as 'logs-*'
         #[arg(allow_hyphen_values = true)]
         id: String,
         #[command(flatten)]
@@ -49,7 +49,7 @@ impl Deleted {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let response: DeletedListJson = call_new(api, "GET", &format!("{API}/_deleted"), None).await?;
         let all = &response.deleted;
-        let path = |one: &DeletedJson| format!("{API}/_deleted/{}", segment(&one.id));
+
         match self {
             Deleted::List if all.is_empty() => output.print_line(&response, "Nothing that was deleted can be restored."),
             Deleted::List => output.print(&response, &table(all)),
@@ -63,6 +63,9 @@ impl Deleted {
                 let restored: UndeletedJson = api.request("POST", &format!("{}/_restore", path(find(all, id)?)), Some(&body)).await?;
                 let outcome = if find(all, id)?.deletion == Some(true) { "deleted again" } else { "restored" };
                 output.print_line(&restored, &format!("{} is {outcome}", label(&restored.r#type, &restored.name)));
+            }
+            Deleted::Purge { id, consent } if id.contains('*') && all.iter().all(|one| one.name != *id) => {
+                Box::pin(purge_matching(api, all, id, consent, output)).await?;
             }
             Deleted::Purge { id, consent } => {
                 let one = find(all, id)?;
@@ -80,6 +83,37 @@ impl Deleted {
         }
         Ok(ExitCode::SUCCESS)
     }
+}
+
+fn path(one: &DeletedJson) -> String {
+    format!("{API}/_deleted/{}", segment(&one.id))
+}
+
+/// Purges by id what the plan has shown. It spares the source of an unfinished copy, which a failover falls back to.
+async fn purge_matching(api: &Api, all: &[DeletedJson], pattern: &str, consent: &Consent, output: Output) -> Result<()> {
+    let groups = Group::fetch_each(api, &Group::definitions(api).await?).await?;
+    let is_source = |name: &String| groups.iter().flat_map(Group::replacing).any(|(_, sources)| sources.contains(name));
+    let chosen = all.iter().filter(|one| one.index.is_some() && matches(pattern, &one.name) && !is_source(&one.name));
+    let chosen = DeletedListJson { deleted: chosen.cloned().collect() };
+    if chosen.deleted.is_empty() {
+        output.print_line(&chosen, "No deleted index that can be purged matches.");
+        return Ok(());
+    }
+    let count = counted(chosen.deleted.len() as u64, "deleted index");
+    let warnings = vec!["The documents may exist nowhere else.".to_owned()];
+    let plan = Plan { subject: table(&chosen.deleted), fields: to_json(&chosen), steps: vec![format!("Purge {count}.")], warnings };
+    if consent.is_given(&plan, output)? {
+        for one in &chosen.deleted {
+            // It may have expired since the plan.
+            if let Err(error) = api.call("DELETE", &path(one), None).await
+                && error.status() != 404
+            {
+                return Err(error);
+            }
+        }
+        output.print_line(&chosen, &format!("Purged {count}."));
+    }
+    Ok(())
 }
 
 /// Finds an entry by its id, or by a name that only one has.
