@@ -19,6 +19,7 @@ pub mod status;
 pub mod write;
 
 use tandem_action::ask::Handler;
+use tandem_failover::pair_status::set_archive_reporter;
 use tandem_failover::readiness::trials::set_archive_trial;
 use tandem_following::CcrServices;
 
@@ -29,6 +30,7 @@ pub const REQUESTS: &[&[Handler<CcrServices>]] =
 /// Starts the background tasks.
 pub fn start(services: &CcrServices) {
     set_archive_trial(services, |services, leader| Box::pin(standby::trial(services, leader)));
+    set_archive_reporter(services, |services| Box::pin(status::report_for_pair(services)));
     write::start(services);
     check::start(services);
 }

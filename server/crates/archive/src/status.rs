@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::ask;
+use tandem_api::protection::ArchiveSummary;
 use tandem_common::env::clock;
 use tandem_common::{Context, Error};
+use tandem_failover::pair_status::ArchiveReport;
 use tandem_following::CcrServices;
 use tandem_security::access::{self, AccessControl};
 use tandem_state::archive::{ArchiveConfig, Check};
@@ -140,4 +142,19 @@ impl Progress {
             (None, Some(_)) => Phase::Incomplete,
         }
     }
+}
+
+/// Returns the archive's part in the status of a protected pair.
+pub(crate) async fn report_for_pair(services: CcrServices) -> ArchiveReport {
+    let status = get(&services, &Context::background(tandem_common::Action("internal:archive/status"))).await;
+    let summary = status.config.as_ref().map(|config| ArchiveSummary {
+        state: status.phase.as_str().to_owned(),
+        repository: config.repository.clone(),
+        restorable_to: status.progress.restorable_to_millis.map(tandem_common::units::iso_time),
+    });
+    let state = services.cluster.state();
+    // The leader speaks for the archive.
+    let problems =
+        if state.followed_standby_group().is_some() { Vec::new() } else { problems(&status, &state.cluster_name, clock::wall_millis()) };
+    ArchiveReport { summary, problems }
 }

@@ -3,6 +3,7 @@
 //! Only the voters can rule them out, by counting this cluster as an heir. What a follower noted at the last contact cannot: even a strict
 //! leader can be told to go on alone while its follower is away.
 
+use crate::assessment::data_loss;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, feature_level, log};
@@ -21,17 +22,7 @@ const COMMIT_LIMIT: Duration = Duration::from_secs(2);
 
 /// Returns the warning for a followed group of which this cluster is not known to be an heir. Pure.
 pub(crate) fn of_group(state: &ClusterState, group: &Group) -> String {
-    let options = &group.options;
-    let why = if state.seat(&group.name).is_some_and(|seat| seat.record().is_automatic()) {
-        "the voters do not vouch for this cluster"
-    } else if !options.synchronous {
-        "the leader does not wait for this cluster"
-    } else if options.alone_after.limit.is_some() {
-        "the leader goes on alone while this cluster is away"
-    } else {
-        "there are none unless this cluster was still joining, or the leader was told to go on alone"
-    };
-    explained(group, why)
+    explained(group, data_loss::why_unproven(state, group))
 }
 
 /// Returns the warning for a group that is taken over by a cluster which need not be an heir.

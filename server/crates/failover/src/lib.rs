@@ -6,10 +6,11 @@
 //! - **Invariants**: with automatic failover, at most one cluster takes the writes of a group. A follower is called complete only on
 //!   evidence. Every step of a workflow bears being repeated.
 //! - *How it fails*: a leader that cannot reach a quorum or its synchronous follower refuses writes. A workflow retreats at its timeout.
-//! - *How it is tested*: decisions by tables, the whole by the simulation and with three clusters in `cluster-tests`.
+//! - *How it is tested*: decisions by tables, transitions and the assessment by a model checker, the whole by the simulation and with three clusters in `cluster-tests`.
 #![warn(missing_docs)]
 
 mod activity;
+mod assessment;
 mod consents;
 pub mod delay;
 pub mod deleted;
@@ -19,7 +20,10 @@ pub mod groups;
 mod late_writes;
 pub mod lead;
 pub mod lost_writes;
+#[cfg(test)]
+mod model_check;
 pub mod operations;
+pub mod pair_status;
 mod peers;
 pub mod promotions;
 pub mod protect;

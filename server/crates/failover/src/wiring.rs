@@ -1,9 +1,12 @@
 //! What a node takes from failover: its tasks, and what it adds to following.
 
+use crate::assessment::{data_loss, replica};
 use crate::{delay, deleted, groups, late_writes, lead, operations, readiness, rehearsal, synchronous, two_leaders};
+use tandem_api::protection::IndexProtection;
 use tandem_common::{Context, Result};
 use tandem_following::promote::Promoted;
 use tandem_following::sections::{DelayStatus, SynchronousStatus};
+use tandem_following::status::ReplicationStatus;
 use tandem_following::{CcrServices, Failover};
 use tandem_state::synchronous::NotedPart;
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
@@ -18,6 +21,7 @@ pub fn start(services: &CcrServices) {
     readiness::trials::start(services);
     deleted::start(services);
     readiness::start_keeping(services);
+    crate::pair_status::start(services);
     two_leaders::start(services);
     rehearsal::start(services);
     groups::start(services);
@@ -65,6 +69,10 @@ impl Failover for Hooks {
         tokio::join!(synchronous::status_of(services, context, index), delay::index_status(services, context, index))
     }
 
+    fn protection(&self, state: &ClusterState, index: &str, status: &ReplicationStatus) -> IndexProtection {
+        replica::assess(state, index, Some(&status.into()), readiness::LAG_MAX).summary()
+    }
+
     async fn note_silent_leader(&self, services: &CcrServices, alias: &str) {
         late_writes::note(services, alias.to_owned(), late_writes::outside_groups(alias)).await;
     }
@@ -72,7 +80,7 @@ impl Failover for Hooks {
     fn add_note(&self, services: &CcrServices, before: &ClusterState, promoted: &mut Promoted) {
         promoted.synchronous = synchronous::noted_state(before, &promoted.index);
         // `before` may be the stored state of a cluster that was still starting.
-        if let Some(why) = synchronous::doubt(before, &promoted.index, services.cluster.state().incarnations.current().id) {
+        if let Some(why) = data_loss::promotion_warning(before, &promoted.index, services.cluster.state().incarnations.current().id, None) {
             promoted.doubt_last_contact(why);
         }
     }

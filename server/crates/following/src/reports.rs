@@ -3,6 +3,7 @@
 use crate::sections::{DelayStatus, RestLeaderStatus, SynchronousState, SynchronousStatus};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use tandem_api::protection::IndexProtection;
 use tandem_common::Error;
 use tandem_state::allocation::unplaced::Unplaced;
 use tandem_state::definitions::Lacks;
@@ -87,6 +88,8 @@ pub struct StatusDetails {
     pub group: Option<String>,
     /// `tandem.synchronous`, if the leader lists this follower as synchronous.
     pub synchronous: Option<SynchronousStatus>,
+    /// `tandem.protection`.
+    pub protection: Option<IndexProtection>,
     /// `tandem.delay`, if operations are held back.
     pub delay: Option<DelayStatus>,
     /// `tandem.rest_leader`, if the leader is followed over its REST API.

@@ -21,7 +21,9 @@ const INDICES_AT_ONCE: usize = 256;
 #[tandem_common::boxed]
 pub async fn status(services: &CcrServices, context: &Context, index: &str) -> Result<ReplicationStatus> {
     let (mut status, added) = tokio::join!(progress(services, context, index), services.failover.status(services, context, index));
+    let protection = services.failover.protection(&services.cluster.state(), index, &status);
     if let Some(details) = &mut status.details {
+        details.protection = Some(protection);
         (details.synchronous, details.delay) = added;
     }
     Ok(status)

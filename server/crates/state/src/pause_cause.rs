@@ -56,6 +56,29 @@ const MARKS: [(&str, PauseCause); 10] = [
 ];
 
 impl PauseCause {
+    /// Whether the follower can only go on by giving up what its leader does not have.
+    pub fn needs_forced_resume(self) -> bool {
+        matches!(self, Self::LeaderMissing | Self::LeaderRestored | Self::HistoryLost | Self::LeaderPutBack)
+    }
+
+    /// Returns what an operator does about such a pause.
+    pub fn advice(self) -> &'static str {
+        match self {
+            Self::LeaderMissing => "The leader index is gone or was made anew. Promote this copy to keep it, or take the new one.",
+            Self::LeaderRestored => "The leader index was restored. Promote this copy to keep the newer documents, or take the leader's.",
+            Self::HistoryLost | Self::LeaderPutBack => {
+                "The leader has lost writes. Promote this copy to keep them, or take the leader's state."
+            }
+            Self::LeaseExpired => "Its retention lease has expired. Resume it; if that is refused, add --force.",
+            Self::PermissionMissing => "Grant its role the permission again, and resume it.",
+            Self::LeaderClosed => "Open the leader index, and resume it.",
+            Self::ConnectionMissing => "Add the connection again with `tandem remote add`, and resume it.",
+            Self::NotAllowed => "Allow this cluster in plugins.replication.leader.allowed_followers of the leader, and resume it.",
+            Self::Lacking => "Give this cluster what it lacks, and resume it.",
+            Self::Requested | Self::Other => "Resume it before its retention lease at the leader expires.",
+        }
+    }
+
     /// Returns the cause of a pause with this reason.
     pub fn of(reason: &str) -> Self {
         if !reason.starts_with(AUTOMATIC) {

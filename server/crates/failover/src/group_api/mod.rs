@@ -8,4 +8,4 @@ pub mod status;
 pub use define::{GroupRequest, Joined, delete, put};
 pub use prerequisites::missing;
 pub use promote::promote;
-pub use status::{GroupState, GroupStatus, status};
+pub use status::{GroupStatus, status};

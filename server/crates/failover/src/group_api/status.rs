@@ -1,51 +1,30 @@
 //! The status of a group, from its members, its moments and its lead.
 
+use crate::assessment::activity::Progress;
+use crate::assessment::assess;
 use crate::groups::progress::{age, progress};
 use crate::groups::{GroupProgress, get, leader_takes_part};
-use crate::lead::{self, LeadStatus};
+use crate::lead::LeadStatus;
+use crate::readiness;
 use crate::{delay, synchronous};
 use std::sync::Arc;
+use tandem_api::protection::GroupProtection;
+use tandem_api::replication::ReplicationState;
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_following::sections::DelayStatus;
-use tandem_following::status::{FollowerState, ReplicationStatus, of_each};
+use tandem_following::status::{ReplicationStatus, of_each};
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, IndexPosition};
-
-/// What a group is doing in this cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum GroupState {
-    /// This cluster leads the group.
-    Leading,
-    /// The group is paused.
-    Paused,
-    /// A member is paused, has failed, could not be started, or has a primary that no node can take.
-    Degraded,
-    /// A member is being copied, or the group has no common checkpoint yet.
-    Bootstrapping,
-    /// All members follow.
-    Syncing,
-}
-
-impl GroupState {
-    /// Returns the name of the state in responses.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Leading => "LEADING",
-            Self::Paused => "PAUSED",
-            Self::Degraded => "DEGRADED",
-            Self::Bootstrapping => "BOOTSTRAPPING",
-            Self::Syncing => "SYNCING",
-        }
-    }
-}
 
 /// The status of a group.
 pub struct GroupStatus {
     /// The group.
     pub group: Arc<Group>,
-    /// The worst state of its components.
-    pub status: GroupState,
+    /// What it is doing in this cluster.
+    pub status: ReplicationState,
+    /// `tandem.protection`.
+    pub protection: GroupProtection,
     /// The members by name.
     pub indices: Vec<(String, ReplicationStatus)>,
     /// The age of the common checkpoint, and what holds it back.
@@ -71,12 +50,11 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
         // A failed start has an entry and no index.
         members = services.cluster.state().followers_of(&group).into_iter().map(|(name, _)| name.clone()).collect();
     }
-    let (indices, mut all, synchronous, delay, lead) = tokio::join!(
+    let (indices, mut all, mut seen, delay) = tokio::join!(
         of_each(services, context, members),
         progress(services),
-        synchronous::group_status(services, context, &group),
+        readiness::observe_peer(services, context, &group),
         delay::status(services, context, &group),
-        lead::status(services, context, name)
     );
     let (indices, mut progress) = (indices?, all.remove(name).unwrap_or_default());
     progress.age = age(&group, Some(&progress));
@@ -88,8 +66,28 @@ pub async fn status(services: &CcrServices, context: &Context, name: &str) -> Re
     progress.not_followed.extend(indices.iter().filter_map(|(name, index)| Some((name.clone(), unplaced_primary(index)?))));
     let retired = tandem_following::retired::list(services, context, Some(name)).await;
     let awaits_moment = group.moments.common.is_none() && leader_takes_part(services, &group);
-    let status = summary(&group, &indices, &progress, awaits_moment);
-    Ok(GroupStatus { group, status, indices, progress, retired, synchronous, delay, lead })
+    let task = if !progress.not_followed.is_empty() {
+        Progress::Stuck
+    } else if awaits_moment || !group.replacements.is_empty() {
+        Progress::Starting
+    } else {
+        Progress::Steady
+    };
+    seen.streams = indices.iter().map(|(name, status)| (name.clone(), status.into())).collect();
+    let assessment = assess(&services.cluster.state(), &group, &seen);
+    let status = assessment.activity(&group, task);
+    let protection = assessment.summary();
+    Ok(GroupStatus {
+        group,
+        status,
+        protection,
+        indices,
+        progress,
+        retired,
+        synchronous: assessment.sync,
+        delay,
+        lead: assessment.election,
+    })
 }
 
 fn unplaced_primary(index: &ReplicationStatus) -> Option<Error> {
@@ -108,26 +106,4 @@ fn blocked_successors(state: &ClusterState, group: &Group) -> Vec<(String, Error
         Some((name, Error::illegal_argument(reason)))
     };
     group.moments.newest().into_iter().flat_map(|moment| moment.indices.values()).filter_map(blocked).collect()
-}
-
-/// Returns the overall state of a group, which is the worst state of its components. Pure.
-fn summary(group: &Group, indices: &[(String, ReplicationStatus)], progress: &GroupProgress, awaits_moment: bool) -> GroupState {
-    let any = |wanted: &[FollowerState]| indices.iter().any(|(_, index)| wanted.contains(&index.status));
-    let mut deltas = indices.iter().filter_map(|(_, index)| index.details.as_ref()).flat_map(|index| index.deltas.values());
-    let is_resyncing = deltas.any(|delta| delta.wanted().is_some());
-    if !group.is_followed() {
-        GroupState::Leading
-    } else if group.is_paused() {
-        GroupState::Paused
-    } else if any(&[FollowerState::Paused, FollowerState::Failed]) || !progress.not_followed.is_empty() {
-        GroupState::Degraded
-    } else if any(&[FollowerState::Bootstrapping, FollowerState::Running])
-        || is_resyncing
-        || awaits_moment
-        || !group.replacements.is_empty()
-    {
-        GroupState::Bootstrapping
-    } else {
-        GroupState::Syncing
-    }
 }

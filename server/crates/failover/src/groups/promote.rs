@@ -9,12 +9,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::copy_stats;
+use tandem_common::IndexUuid;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, PrimaryTerm, Result, join_in_batches, log, planted};
 use tandem_following::promote::{OPEN_LIMIT, PROMOTE, Promoted};
 use tandem_following::{CcrServices, Sink, api, promote as single};
 use tandem_state::command::groups::{GroupCommand, OpenedIndex, PromoteGroup};
 use tandem_state::groups::Group;
 use tandem_state::lead::Phase;
+use tandem_state::promotions::PromotionCost;
 use tandem_state::retired::RetiredReason;
 use tandem_state::{ClusterState, IndexMetadata, resolve};
 
@@ -44,6 +47,21 @@ pub struct GroupPromotion {
     pub pushes_back: bool,
     /// Whether that push keeps the documents' versions.
     pub keeps_versions: bool,
+    /// When a switchover asked the leader to stop its writes.
+    pub writes_stopped_at: Option<Instant>,
+}
+
+/// What is known of the cost of a promotion before it is committed.
+#[derive(Clone, Copy)]
+struct Outage {
+    began: Option<Instant>,
+    is_lossless: bool,
+}
+
+/// Returns when the leader of a group last answered this cluster's manager.
+async fn last_heard(services: &CcrServices, name: &str) -> Option<Instant> {
+    let (_, ago) = progress::progress(services).await.remove(name)?.heard?;
+    clock::now().checked_sub(ago)
 }
 
 /// The report of a promotion.
@@ -100,10 +118,13 @@ pub(crate) async fn prepare(
 pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
     let state = services.cluster.state();
     // Without `max_loss`, only an heir is elected.
-    if state.seat(name).is_some_and(|seat| seat.record().phase == Phase::Taken && !seat.record().terms.max_loss.is_zero()) {
+    let may_lack_writes =
+        state.seat(name).is_some_and(|seat| seat.record().phase == Phase::Taken && !seat.record().terms.max_loss.is_zero());
+    if may_lack_writes {
         late_writes::note(services, Group::rule_name(name), late_writes::within_max_loss(state.followed_group(name)?)).await;
     }
-    let (planned, after) = commit(services, context, name, &GroupPromotion::default()).await?;
+    let outage = Outage { began: last_heard(services, name).await, is_lossless: !may_lack_writes };
+    let (planned, after) = commit(services, context, name, &GroupPromotion::default(), outage).await?;
     let (services, context) = (services.clone(), context.within(OPEN_LIMIT));
     // If the old leader is still up, it need not retain history for these followers.
     services.tasks.clone().spawn("promoted-group", async move {
@@ -129,6 +150,7 @@ pub(crate) async fn drain_and_open(
     request: &GroupPromotion,
     if_silent: Option<String>,
 ) -> Result<PromotedGroup> {
+    let drain_began = clock::now();
     let waits = request.target.is_none() && !request.dry_run;
     let (seen, mut unfollowed) =
         drain(services, context, name, &request.indices, if waits { request.drain_timeout } else { Duration::ZERO }).await;
@@ -138,14 +160,31 @@ pub(crate) async fn drain_and_open(
     if request.target.is_none() && request.indices.is_empty() {
         unfollowed.extend(unknown_while_paused(services, name).await);
     }
-    if let Some(warning) = if_silent.filter(|_| !request.dry_run && !seen.iter().any(|seen| seen.leader_answered)) {
+    let is_silent = !seen.iter().any(|seen| seen.leader_answered);
+    let is_vouched_for = if_silent.is_none();
+    if is_silent
+        && !request.dry_run
+        && let Some(warning) = if_silent
+    {
         late_writes::note(services, Group::rule_name(name), warning).await;
     }
     let context = &context.within(OPEN_LIMIT);
     let (planned, after) = if request.dry_run {
         (plan(services, context, name, request).await?, None)
     } else {
-        commit(services, context, name, request).await.map(|(planned, after)| (planned, Some(after)))?
+        // Only a leader that has lost a vote is known to have stopped before the drain.
+        let is_stopped = !request.accept_two_leaders && services.cluster.state().seat(name).is_some_and(|seat| seat.is_holder());
+        let has_all = |index: &Promoted| index.leader_answered && index.shards.iter().all(|shard| shard.missing() == 0);
+        let is_drained = is_stopped && !is_silent && unfollowed.is_empty() && seen.iter().all(has_all);
+        let began = if request.takes_up_claim {
+            request.writes_stopped_at
+        } else if is_silent {
+            last_heard(services, name).await
+        } else {
+            is_stopped.then_some(drain_began)
+        };
+        let outage = Outage { began, is_lossless: request.target.is_none() && (is_vouched_for || is_drained) };
+        commit(services, context, name, request, outage).await.map(|(planned, after)| (planned, Some(after)))?
     };
     let reports = planned.opened.iter().map(|index| report(services, context, (&planned.before, after.as_deref()), index, &seen));
     let indices = join_in_batches(AT_ONCE, reports).await;
@@ -165,14 +204,22 @@ pub(crate) async fn drain_and_open(
 }
 
 /// Plans and commits the promotion. Returns the plan and the state after it.
-async fn commit(services: &CcrServices, context: &Context, name: &str, request: &GroupPromotion) -> Result<(Planned, Arc<ClusterState>)> {
+async fn commit(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: &GroupPromotion,
+    outage: Outage,
+) -> Result<(Planned, Arc<ClusterState>)> {
     let mut attempts = 1;
     loop {
         let planned = plan(services, context, name, request).await?;
         if request.pushes_back {
             prepare_pushes(services, context, &planned, request).await?;
         }
-        let mut command = planned.command.clone();
+        let paused_millis = outage.began.and_then(|began| u64::try_from(clock::now().saturating_duration_since(began).as_millis()).ok());
+        let mut command =
+            PromoteGroup { cost: Some(PromotionCost { paused_millis, is_lossless: outage.is_lossless }), ..planned.command.clone() };
         planted!(GroupOneByOne, {
             while command.indices.len() > 1 {
                 let one = PromoteGroup { indices: vec![command.indices.remove(0)], whole: false, ..command.clone() };
@@ -230,18 +277,8 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
             Some(delay::plan(services, context, name, (target, contact), &request.indices, limit).await?)
         }
     };
-    let is_opened = |index: &IndexMetadata| cut.as_ref().map_or(before.can_be_promoted(index), |cut| cut.indices.contains(&index.name));
-    // All that has arrived includes the deletions, except those of indices that take the place of an unfinished copy.
-    let unfinished = before.unfinished_replacements(group);
-    let is_deleted = |index: &IndexMetadata| {
-        cut.is_none()
-            && !unfinished.values().any(|replacement| replacement.sources.contains_key(&index.uuid))
-            && before.replications.get(&index.name).is_some_and(|entry| entry.is_marked_deleted())
-    };
-    let (deleted, mut opened): (Vec<Arc<IndexMetadata>>, Vec<_>) =
-        before.members_of(group).into_iter().cloned().partition(|index| is_deleted(index));
-    opened.retain(|index| is_opened(index));
-    let deleted = deleted.iter().map(|index| (index.uuid.clone(), Some(RetiredReason::Deleted))).collect();
+    let (opened, deleted) = members_to_open(&before, group, cut.as_ref().map(|cut| cut.indices.as_slice()));
+    let deleted = deleted.into_iter().map(|uuid| (uuid, Some(RetiredReason::Deleted))).collect();
     opened.iter().try_for_each(|index| synchronous::check_promote(&before, &index.name))?;
     let copies = copy_stats(services, context, opened.iter().map(|index| index.uuid.clone()).collect()).await;
     let with_term = |index: &Arc<IndexMetadata>| {
@@ -255,8 +292,26 @@ async fn plan(services: &CcrServices, context: &Context, name: &str, request: &G
         whole: request.indices.is_empty(),
         way_back: cut.as_ref().map(|cut| cut.way_back.clone()),
         removed: super::metadata::removals(services, context, deleted).await,
+        cost: None,
     };
     Ok(Planned { before: Arc::clone(&before), command, opened, way_back: cut })
+}
+
+/// Returns the members that a promotion opens, and those that it retires. Without `chosen` it applies all that has arrived. That includes
+/// the deletions, except those of indices that take the place of an unfinished copy. Pure.
+pub(crate) fn members_to_open(state: &ClusterState, group: &Group, chosen: Option<&[String]>) -> (Vec<Arc<IndexMetadata>>, Vec<IndexUuid>) {
+    let unfinished = state.unfinished_replacements(group);
+    let mut opened = Vec::new();
+    let mut deleted = Vec::new();
+    for index in state.members_of(group) {
+        let is_source = unfinished.values().any(|replacement| replacement.sources.contains_key(&index.uuid));
+        if chosen.is_none() && !is_source && state.replications.get(&index.name).is_some_and(|entry| entry.is_marked_deleted()) {
+            deleted.push(index.uuid.clone());
+        } else if chosen.map_or(state.can_be_promoted(index), |chosen| chosen.contains(&index.name)) {
+            opened.push(Arc::clone(index));
+        }
+    }
+    (opened, deleted)
 }
 
 /// Waits until a promoted member accepts writes, and reports on it. `after` is `None` in a dry run.
@@ -286,7 +341,7 @@ async fn report(
 fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
     let Planned { before, command, opened, .. } = planned;
     let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };
-    let why = |follower: &tandem_common::IndexUuid| match command.way_back {
+    let why = |follower: &IndexUuid| match command.way_back {
         _ if command.removed.iter().any(|removal| removal.uuid == *follower) => "the leader has deleted it, and it is retired",
         Some(_) => "it is not in the chosen moment, and stays as a paused follower",
         None => "its first copy was not complete, and is dropped",

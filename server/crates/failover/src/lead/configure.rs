@@ -3,6 +3,7 @@
 
 use super::calls::{self, Call, Configuration};
 use super::{background, commit, submit};
+use crate::assessment::fitness::DELAY_MAX;
 use crate::peers;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,8 +24,6 @@ pub(super) const CHANGE_LIMIT: Duration = Duration::from_secs(25);
 const CALL_LIMIT: Duration = Duration::from_secs(30);
 /// The timeout of a call that only checks.
 pub(super) const CHECK_LIMIT: Duration = Duration::from_secs(10);
-/// The maximum apply delay with which a follower can still be promoted quickly enough to take over.
-pub(super) const DELAY_MAX: Duration = Duration::from_secs(60);
 
 /// Checks a group that is about to be stored as a follower. Its `options.failover` is what the user asks for.
 ///

@@ -1,9 +1,10 @@
 //! The task of a group that this cluster may lead. It feeds the cluster state and the time to the [`Contender`] state machine, and executes
 //! the steps that it returns.
 
-use super::status::Report;
+use super::Report;
 use super::voting::Voters;
 use super::{Reports, background, calls, commit, situation, voting};
+use crate::assessment::fitness;
 use crate::{groups, peers, synchronous};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -58,6 +59,8 @@ struct Task<'a> {
     situation: Situation,
     lag: Option<(Instant, Duration)>,
     report: Report,
+    /// When the last request was sent to which the witness knew no newer record.
+    witness_asked: Option<Instant>,
     running: FuturesUnordered<BoxFuture<'a, Done>>,
     /// For each job, when it may begin again; `None` while it runs.
     jobs: BTreeMap<Job, Option<Instant>>,
@@ -76,6 +79,7 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
         situation: Situation::default(),
         lag: None,
         report: Report::default(),
+        witness_asked: None,
         running: FuturesUnordered::new(),
         jobs: BTreeMap::new(),
     };
@@ -106,10 +110,9 @@ impl<'a> Task<'a> {
         self.contender.introduce(state.presence(&self.services.cluster.local_node().http_address));
         self.situation.is_copy = self.contender.is_copy(seat);
         let group = state.groups.get(self.group);
-        self.report.unfit = group.map_or_else(|| Some("the group does not exist".to_owned()), |group| situation::unfitness(state, group));
-        self.situation.follows = group.is_some_and(|group| group.is_followed());
-        self.situation.is_fit = self.report.unfit.is_none();
-        self.situation.is_complete = state.is_group_complete(self.group, seat.other());
+
+        self.situation = situation::from_state(state, self.group, clock::wall_millis(), self.situation);
+        self.report.unfit = if self.situation.is_fit { None } else { group.and_then(|group| fitness::unfitness(state, group)) };
     }
 
     fn poll(&mut self, seat: Seat<'_>) {
@@ -138,7 +141,7 @@ impl<'a> Task<'a> {
         self.report.objections = record.voters().filter_map(objection).collect();
         self.report.clones = self.contender.clones(record);
         (self.report.is_copy, self.report.is_stranger) = (self.situation.is_copy, self.contender.is_stranger(seat));
-        services.memory::<Reports>().0.lock().insert(self.id.to_owned(), self.report.clone());
+        services.memory::<Reports>().0.lock().insert(self.id.to_owned(), (self.report.clone(), self.witness_asked));
     }
 
     fn start(&mut self, step: Step, seat: Seat<'_>, now: Instant) {
@@ -187,6 +190,9 @@ impl<'a> Task<'a> {
         let (job, pause_millis) = match done {
             Done::Call(request, sent, reply) => {
                 self.contender.hear(&request, reply.as_ref().ok(), sent, now);
+                if request.to == request.record.terms.witness.uuid && reply.as_ref().is_ok_and(|reply| reply.newer.is_none()) {
+                    self.witness_asked = Some(sent);
+                }
                 let failure = reply.err().map(|error| error.to_string());
                 if failure.is_none() && !self.report.replied.contains(&request.to) {
                     self.report.replied.insert(request.to.clone());

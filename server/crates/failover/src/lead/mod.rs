@@ -11,18 +11,20 @@ mod promote;
 mod rejoin_check;
 pub mod requests;
 mod serve;
-mod situation;
+pub(crate) mod situation;
 pub mod status;
 mod voting;
 
+pub use crate::assessment::election::{LeadStatus, Report, Takeover, accepted_in_sync, describe_objection};
+pub use crate::assessment::fitness::is_ready;
 pub use configure::{check, configure, reconfigure, switch_off};
 pub(crate) use configure::{check_here, check_witness, is_among};
-pub use copies::{accepted_heirs, describe_clones, describe_objection, keep, objection_type};
+pub use copies::{describe_clones, keep, objection_type};
 pub(crate) use promote::{claim, confirm};
 pub(crate) use rejoin_check::check_rejoin;
 pub use serve::answer;
-pub use situation::is_ready;
-pub use status::{LeadStatus, Leader, Report, Takeover, leader, status, takeover};
+pub use status::{Leader, leader, status};
+pub(crate) use status::{lease, report};
 pub use tandem_cluster::lead::Clones;
 
 use parking_lot::Mutex;
@@ -40,9 +42,16 @@ use tandem_state::lead::Change;
 
 const ACTION: Action = Action("internal:replication/lead");
 
-/// The latest report of each contender's task, by the id of its record.
+/// The latest report of each candidate's task and the time behind its `witness_answer_age`, by the id of its record.
 #[derive(Default)]
-struct Reports(Mutex<BTreeMap<String, Report>>);
+struct Reports(Mutex<BTreeMap<String, (Report, Option<clock::Instant>)>>);
+
+impl Reports {
+    fn get(&self, id: &str) -> Option<Report> {
+        let (report, witness_asked) = self.0.lock().get(id).cloned()?;
+        Some(Report { witness_answer_age: witness_asked.map(|asked| clock::lease_now().saturating_duration_since(asked)), ..report })
+    }
+}
 
 /// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
 pub fn start(services: &CcrServices) {

@@ -1,6 +1,6 @@
 //! The requests about automatic failover that the cluster manager handles.
 
-use super::status::Report;
+use super::Report;
 use super::{Reports, voting};
 use tandem_action::ask::{self, ask};
 use tandem_cluster::lead::{Reply, Request};
@@ -13,7 +13,7 @@ tandem_action::requests! {
     /// A request to the voter from the cluster with this UUID.
     RequestVote(caller: String, request: Request) -> Reply, "Lead/Vote" => "Lead/Vote" { voting::decide(services, &caller, &request).await }
     /// The report of the task for the lead record with this id, if the task runs.
-    GetReport(id: String) -> Option<Report>, "Lead/Report" => "Lead/Report" { Ok(services.memory::<Reports>().0.lock().get(&id).cloned()) }
+    GetReport(id: String) -> Option<Report>, "Lead/Report" => "Lead/Report" { Ok(services.memory::<Reports>().get(&id)) }
 }
 
 /// Asks the cluster manager, until the context's deadline.

@@ -1,6 +1,7 @@
 //! The steps that make this cluster a follower, and wait until it can be relied on as one.
 
 use super::Attempt;
+use crate::assessment::replica;
 use crate::group_api::{self, GroupRequest};
 use crate::peers::calls::CALL_LIMIT;
 use crate::{lead, peers, readiness};
@@ -127,22 +128,25 @@ pub(super) async fn pause_rules(services: &CcrServices, context: &Context, alias
 pub(super) async fn catch_up(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
     let listed = readiness::list_leader(services, context, (&operation.alias, &operation.peer), operation.scope.roles()).await?;
     let state = services.cluster.state();
-    let members = match &operation.scope {
+    let source = readiness::Source::Leader(tandem_common::env::clock::now());
+    let replicas = match &operation.scope {
         Scope::Group(definition) => {
             let group = state.followed_group(&definition.group.name)?;
             readiness::refuse_halted(&state, group)?;
-            readiness::Members::of_group(services, &state, group, &listed, readiness::Source::Leader).await
+            let names: Vec<String> = state.followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
+            replica::assess_members(&state, group, &listed, &readiness::streams(services, &names, source).await, readiness::LAG_MAX)
         }
         Scope::Indices(_) => {
             let names = operation.scope.names();
             names.iter().try_for_each(|name| readiness::refuse_halted_index(name, api::entry_of(&state, name)?))?;
-            readiness::Members::of_followers(services, &state, &names, readiness::Source::Leader).await
+            replica::assess_each(&state, &names, &readiness::streams(services, &names, source).await, readiness::LAG_MAX)
         }
     };
-    if let Some((index, why)) = members.not_followed.first_key_value() {
+    if let Some((index, why)) = replicas.blockers().first_key_value() {
         return Ok(Attempt::Waiting(format!("[{index}] {why}")));
     }
-    if let Some((index, lag)) = members.lags.iter().find(|(_, lag)| lag.operations > 0 && lag.seconds > CLOSE_SECONDS) {
+    let mut lags = replicas.0.iter().filter_map(|(index, replica)| Some((index, replica.lag?)));
+    if let Some((index, lag)) = lags.find(|(_, lag)| lag.operations > 0 && lag.seconds > CLOSE_SECONDS) {
         return Ok(Attempt::Waiting(format!("[{index}] is {} operations behind", lag.operations)));
     }
     Ok(Attempt::Done(Some(Report { resynced: resynced(&services.cluster.state(), operation), ..operation.report.clone() })))

@@ -3,7 +3,7 @@
 //! A cluster with a full disk cannot lead. It can hand over, which is how its writers get going again: its indices then do not join as
 //! synchronous followers until they have room, so no write of the new leader waits for them.
 
-use crate::synchronous::{block_set_by_hand, is_on_full_disk};
+use crate::assessment::fitness::{block_set_by_hand, is_on_full_disk};
 use tandem_common::{Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::operations::Scope;

@@ -4,15 +4,35 @@ use super::{ACTION, Attempt, follow, full_disk, handover};
 use crate::group_api;
 use crate::groups::GroupPromotion;
 use crate::peers::calls::{self, BeginHandover, Credentials, GetStatus, GetStopped, Handover, Release, Status, Stopped};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_action::requests::primary_stats;
+use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_following::drain::{has_versions, is_copied};
 use tandem_following::promote::PromoteRequest;
 use tandem_following::{CcrServices, promote as single, withheld, write_aliases};
 use tandem_state::operations::{Operation, Outcome, Pair, Pairs, Report, Scope, Start, Step};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
+
+/// For each group: its last switchover on this cluster manager, and when that began to stop the writes.
+#[derive(Default)]
+struct WriteStops(Mutex<BTreeMap<String, (String, Instant)>>);
+
+impl WriteStops {
+    fn get(&self, operation: &Operation) -> Option<Instant> {
+        self.0.lock().get(operation.scope.group()?).filter(|(id, _)| *id == operation.id).map(|(_, at)| *at)
+    }
+
+    fn record(&self, operation: &Operation) {
+        if let Some(group) = operation.scope.group()
+            && self.get(operation).is_none()
+        {
+            self.0.lock().insert(group.to_owned(), (operation.id.clone(), clock::now()));
+        }
+    }
+}
 
 /// Asks the leader to begin its handover. For a plan, which has no id, it only checks.
 pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Option<Status>> {
@@ -36,6 +56,7 @@ pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, 
 
 /// Makes the leader stop its writes.
 pub(super) async fn stop_writes(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
+    services.memory::<WriteStops>().record(operation);
     let status = ask_to_hand_over(services, context, operation).await?.ok_or_else(|| Error::internal("a handover has not begun"))?;
     refuse_ended(operation, &status)?;
     Ok(if status.is_ready {
@@ -165,7 +186,12 @@ pub(super) async fn promote(services: &CcrServices, context: &Context, operation
     let indices = match &operation.scope {
         Scope::Group(_) if is_promoted(&state, operation) => return Ok(Attempt::Done(None)),
         Scope::Group(definition) => {
-            let request = GroupPromotion { drain_timeout: operation.drain_timeout, takes_up_claim: true, ..GroupPromotion::default() };
+            let request = GroupPromotion {
+                drain_timeout: operation.drain_timeout,
+                takes_up_claim: true,
+                writes_stopped_at: services.memory::<WriteStops>().get(operation),
+                ..GroupPromotion::default()
+            };
             return group_api::promote(services, context, &definition.group.name, request).await.map(|_| Attempt::Done(None));
         }
         Scope::Indices(indices) => indices,

@@ -1,6 +1,7 @@
 //! Compares the definitions of this cluster with its leader's, by name and digest. No contents leave a cluster.
 
 use super::ASK_LIMIT;
+use super::Differences;
 use crate::peers::calls::{GetDigests, GetStandbyDigests, GetTemplateDigests, call};
 use crate::standby;
 use std::collections::BTreeMap;
@@ -8,19 +9,6 @@ use tandem_common::Result;
 use tandem_following::{CcrServices, lineage};
 use tandem_state::definitions::{Difference, Digests, Guard, Kind, Mismatch, plural};
 use tandem_state::groups::Peer;
-
-/// How the definitions of one kind differ from the leader's.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Differences {
-    /// Only the leader has these.
-    pub missing: Vec<String>,
-    /// Both have these, with other contents.
-    pub different: Vec<String>,
-    /// Only this cluster has these.
-    pub extra: Vec<String>,
-    /// How many more are missing or different, whose names the caller may not see.
-    pub withheld: usize,
-}
 
 /// Asks a leader for its digests under `role`, and returns the differences by kind. `position` is the one that it has just sent.
 pub(super) async fn compare(

@@ -4,6 +4,8 @@
 //! something else than the kept one, if that has grown old, or if it turns out to be the last before the leader fell silent.
 
 use super::{ACTION, ASK_LIMIT, Findings, GroupReadiness, LAG_MAX, LeaderReadiness, last_seen, leaders_of, members, missing};
+use crate::assessment::findings::describe_not_followed;
+use crate::assessment::replica::DISCONNECTED;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -57,11 +59,11 @@ impl Look {
 /// nodes one by one, so the last look often finds some. Pure.
 fn to_keep(findings: &Findings, not_covered: &[String], at_millis: i64) -> LastReadiness {
     let mut not_followed = findings.not_followed.clone();
-    not_followed.retain(|_, why| why != members::CUT_OFF);
+    not_followed.retain(|_, why| why != DISCONNECTED);
     let others = findings.problems.iter().filter(|problem| problem.kind != "not_followed");
     let mut problems: Vec<(String, String)> = others.map(|problem| (problem.kind.to_owned(), problem.reason.clone())).collect();
     if !not_followed.is_empty() {
-        problems.push(("not_followed".to_owned(), missing::describe_not_followed(&not_followed, not_followed.len())));
+        problems.push(("not_followed".to_owned(), describe_not_followed(&not_followed, not_followed.len())));
     }
     LastReadiness {
         at_millis,
@@ -78,14 +80,19 @@ fn is_news(found: &LastReadiness, kept: Option<&LastReadiness>) -> bool {
     kept.is_none_or(|kept| !kept.agrees_with(found) || kept.at_millis.abs_diff(found.at_millis) >= RENEWAL_MILLIS)
 }
 
+/// Returns the pause between two polls of this many indices.
+pub(crate) fn poll_interval(indices: usize) -> Duration {
+    PAUSE_PER_FOLLOWER.saturating_mul(u32::try_from(indices).unwrap_or(u32::MAX)).clamp(PAUSE_MIN, PAUSE_MAX)
+}
+
 /// Starts the looks of the cluster manager.
 pub(crate) fn start_keeping(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("last-readiness", async move {
         let mut newest = BTreeMap::new();
         loop {
-            let followers = u32::try_from(services.cluster.state().replications.len()).unwrap_or(u32::MAX);
-            clock::sleep(PAUSE_PER_FOLLOWER.saturating_mul(followers).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+            let followers = services.cluster.state().replications.len();
+            clock::sleep(poll_interval(followers)).await;
             if services.cluster.is_manager() && services.cluster.state().feature_level >= feature_level::LAST_READINESS {
                 look(&services, &mut newest).await;
             }
@@ -197,12 +204,12 @@ mod tests {
             findings.add("not_followed", format!("[a] {why}"));
             to_keep(&findings, not_covered, at_millis)
         };
-        let kept = look(40, members::CUT_OFF, &[], 0);
+        let kept = look(40, DISCONNECTED, &[], 0);
         assert_eq!((kept.problems.len(), kept.not_followed.len()), (1, 0));
         assert!(is_news(&kept, None));
-        assert!(!is_news(&look(45, members::CUT_OFF, &[], 5_000), Some(&kept)));
-        assert!(is_news(&look(40, members::CUT_OFF, &[], 60_000), Some(&kept)));
+        assert!(!is_news(&look(45, DISCONNECTED, &[], 5_000), Some(&kept)));
+        assert!(is_news(&look(40, DISCONNECTED, &[], 60_000), Some(&kept)));
         assert!(is_news(&look(40, "is paused", &[], 5_000), Some(&kept)));
-        assert!(is_news(&look(40, members::CUT_OFF, &["b".to_owned()], 5_000), Some(&kept)));
+        assert!(is_news(&look(40, DISCONNECTED, &["b".to_owned()], 5_000), Some(&kept)));
     }
 }

@@ -4,6 +4,7 @@
 //! The cluster manager also looks for the last readiness, through [`look_now`].
 
 use super::{ACTION, LeaderReadiness, Survey, digests, leaders_of, of_cluster_as_last_heard, survey};
+use crate::assessment::observations::Observed;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::monitor::remote_info::{self, RemoteInfo};
@@ -36,28 +37,31 @@ struct Seen {
     /// Whether the first look has ended.
     has_looked: bool,
     remotes: Vec<RemoteInfo>,
-    /// By the alias of the leader.
-    surveys: BTreeMap<String, Result<Survey>>,
+    /// By the alias of the leader, each with the time of the question.
+    surveys: BTreeMap<String, (Instant, Result<Survey>)>,
 }
 
 /// Starts the task that looks at other clusters for the metrics.
 pub fn start(services: &CcrServices) {
     let services = services.clone();
     services.tasks.clone().spawn("last-seen", async move {
-        let mut scrapes = services.memory::<LastSeen>().scraped_at.subscribe();
         loop {
-            let scraped_at: Option<Instant> = *scrapes.borrow_and_update();
-            if scraped_at.is_some_and(|at| clock::now() < at + WANTED_FOR) {
-                look(&services).await;
-                clock::sleep(INTERVAL).await;
-            } else {
-                services.memory::<LastSeen>().seen.send_replace(Seen::default());
-                if scrapes.changed().await.is_err() {
-                    return;
-                }
-            }
+            until_scraped(&services, || drop(services.memory::<LastSeen>().seen.send_replace(Seen::default()))).await;
+            look(&services).await;
+            clock::sleep(INTERVAL).await;
         }
     });
+}
+
+/// Returns at once if this node was scraped recently. Otherwise it calls `forget`, and waits for the next scrape.
+pub(crate) async fn until_scraped(services: &CcrServices, forget: impl FnOnce()) {
+    let mut scrapes = services.memory::<LastSeen>().scraped_at.subscribe();
+    let scraped_at: Option<Instant> = *scrapes.borrow_and_update();
+    if scraped_at.is_none_or(|at| clock::now() >= at + WANTED_FOR) {
+        forget();
+        // `services` holds the sender, so the channel stays open.
+        _ = scrapes.changed().await;
+    }
 }
 
 #[tandem_common::boxed]
@@ -82,10 +86,11 @@ pub(super) async fn look_now(services: &CcrServices) -> Vec<LeaderReadiness> {
 
 #[tandem_common::boxed]
 async fn look_at_leader(services: &CcrServices, context: &Context, alias: &str, use_roles: Option<&UseRoles>) {
+    let asked = clock::now();
     let found = clock::timeout(LOOK_LIMIT, survey(services, context, alias, use_roles)).await;
     let found = found.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] does not answer in time"))));
     services.memory::<LastSeen>().seen.send_modify(|seen| {
-        seen.surveys.insert(alias.to_owned(), found);
+        seen.surveys.insert(alias.to_owned(), (asked, found));
     });
 }
 
@@ -106,11 +111,11 @@ pub async fn remotes_as_last_seen(services: &CcrServices) -> Vec<RemoteInfo> {
 }
 
 /// Returns what a leader last answered, as far as the caller may see it.
-pub(super) fn last_survey(services: &CcrServices, context: &Context, alias: &str) -> Result<Survey> {
+pub(super) fn last_survey(services: &CcrServices, context: &Context, alias: &str) -> Observed<Survey> {
     let known = services.memory::<LastSeen>().seen.borrow().surveys.get(alias).cloned();
-    let mut found = known.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] has not answered yet"))))?;
+    let (asked, mut outcome) = known.unwrap_or_else(|| (clock::now(), Err(Error::unreachable(format!("[{alias}] has not answered yet")))));
     if !access::is_unlimited(&services.access, context) {
-        found.differences.iter_mut().for_each(digests::withhold_security);
+        outcome.iter_mut().flat_map(|survey| &mut survey.differences).for_each(digests::withhold_security);
     }
-    Ok(found)
+    Observed { outcome, age: clock::now().saturating_duration_since(asked) }
 }

@@ -1,8 +1,8 @@
 //! Says what will be missing after a promotion or a switchover: from what the leader answers, or else from the last readiness.
 
-use super::{Findings, GroupReadiness, LAG_MAX, LeaderReadiness, NAMED_MAX, named, of_cluster, with_rest};
+use super::{Findings, GroupReadiness, LAG_MAX, LeaderReadiness, of_cluster};
+use crate::assessment::findings::{describe_not_followed, named};
 use crate::late_writes;
-use std::collections::BTreeMap;
 use tandem_common::{Context, units, wording};
 use tandem_following::{CcrServices, roles};
 use tandem_security::access;
@@ -17,7 +17,8 @@ const ABOUT_WRITES: [&str; 2] = ["lag", "synchronous"];
 /// Fills in [`Findings::last_known`], [`Findings::late_writes`] and [`Findings::will_be_missing`] of a group.
 pub(super) fn add_to_group(services: &CcrServices, context: &Context, found: &mut GroupReadiness) {
     let state = services.cluster.state();
-    let late_writes = state.groups.get(&found.name).filter(|_| !found.takeover.is_heir).map(|group| late_writes::of_group(&state, group));
+    let late_writes =
+        state.groups.get(&found.name).filter(|_| !found.takeover.is_in_sync).map(|group| late_writes::of_group(&state, group));
     add(services, context, &Group::rule_name(&found.name), late_writes, &mut found.findings);
 }
 
@@ -73,12 +74,6 @@ pub(crate) fn withhold(kept: &mut LastReadiness, is_shown: &dyn Fn(&str) -> bool
             _ => format!("there was a problem of the kind [{kind}], whose reason only an administrator sees"),
         };
     }
-}
-
-/// Lists the first of `count` indices that do not follow, with their reasons.
-pub(super) fn describe_not_followed(shown: &BTreeMap<String, String>, count: usize) -> String {
-    let each: Vec<String> = shown.iter().take(NAMED_MAX).map(|(index, why)| format!("[{index}] {why}")).collect();
-    with_rest(each.join("; "), count - each.len())
 }
 
 /// Returns what will be missing of the leader behind `alias` once `group` is promoted, or indices outside groups are.

@@ -73,12 +73,11 @@ async fn ask(services: &CcrServices, group: &Group) -> Result<Verdict> {
 #[tandem_common::boxed]
 pub(crate) async fn answer_leader(services: &CcrServices, caller: &Peer, name: &str) -> Result<Verdict> {
     let state = services.cluster.state();
-    let Some(group) = state.groups.get(name).filter(|group| group.is_followed() && group.peer.uuid == caller.uuid) else {
+    if !state.followed_group(name).is_ok_and(|group| group.peer.uuid == caller.uuid) {
         let (here, there) = (&state.cluster_name, &caller.name);
         return Err(Error::illegal_argument(format!("cluster [{here}] does not follow replication group [{name}] of [{there}]")));
-    };
+    }
     let found = of_group(services, &Context::background(ACTION), name, LAG_MAX).await?;
-    let paused = group.is_paused().then(|| ("not_followed".to_owned(), format!("the group is paused: {}", group.reason)));
-    let others = found.findings.problems.into_iter().map(|problem| (problem.kind.to_owned(), problem.reason));
-    Ok(Verdict { problems: paused.into_iter().chain(others).collect(), only_in_standby: found.only_in_standby })
+    let problems = found.findings.problems.into_iter().map(|problem| (problem.kind.to_owned(), problem.reason));
+    Ok(Verdict { problems: problems.collect(), only_in_standby: found.only_in_standby })
 }

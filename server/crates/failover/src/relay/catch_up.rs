@@ -41,7 +41,7 @@ pub(super) enum CatchUp {
 #[tandem_common::boxed]
 pub async fn show_on_standby(services: &CcrServices, context: &Context, purpose: &Purpose) {
     let state = services.cluster.state();
-    let Some(group) = state.relaying_group().filter(|group| Role::of(services, context, &state, group) == Role::Leads) else { return };
+    let Some(group) = state.relaying_group().filter(|group| Role::of(services, context, group) == Role::Leads) else { return };
     let Some(wanted) = CatchUp::after(services, group, purpose).await else { return };
     if let Err(error) = calls::send_if_there(services, group, Call::CatchUp(wanted)).await {
         context.warnings.extend([format!("cluster [{}] may not show the result yet: {error}", group.peer.name)]);

@@ -23,9 +23,7 @@ use std::sync::Arc;
 use tandem_common::Context;
 use tandem_common::security::User;
 use tandem_following::CcrServices;
-use tandem_state::ClusterState;
 use tandem_state::groups::Group;
-use tandem_state::standby::SAVED_OBJECTS_INDEX;
 
 /// A REST request, without its credentials.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -67,12 +65,10 @@ enum Role {
 }
 
 impl Role {
-    fn of(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Self {
+    fn of(services: &CcrServices, context: &Context, group: &Group) -> Self {
         if group.is_followed() {
             return Self::Follows;
         }
-        // The group of a standby always covers this name.
-        let is_fenced = state.refuse_fenced(SAVED_OBJECTS_INDEX).is_err();
-        if is_fenced || lead::leader(services, context, &group.name, None).refusal.is_some() { Self::Between } else { Self::Leads }
+        if lead::leader(services, context, &group.name, None).refusal.is_some() { Self::Between } else { Self::Leads }
     }
 }

@@ -35,7 +35,7 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
         Kind::Change | Kind::Deletion => change(services, context, purpose, request).await,
         Kind::Context => use_context(services, context, group, Call::run(purpose, request)).await,
         Kind::Refresh | Kind::Read => {
-            let is_due = match Role::of(services, context, &state, group) {
+            let is_due = match Role::of(services, context, group) {
                 Role::Leads => false,
                 Role::Follows => purpose.kind == Kind::Refresh || !is_readable(&state, group, purpose),
                 Role::Between => true,
@@ -76,7 +76,7 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
     loop {
         let state = services.cluster.state();
         let Some(group) = state.relaying_group().filter(|group| purpose.is_within(&state, group)) else { return Ok(None) };
-        let obstacle = match Role::of(services, context, &state, group) {
+        let obstacle = match Role::of(services, context, group) {
             Role::Leads => return Ok(None),
             // In the end the handler refuses with the state of the lead. But it would let a former leader delete its own copy, and tell
             // the client that an index is gone which the leader still has.

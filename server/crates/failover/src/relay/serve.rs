@@ -50,7 +50,7 @@ pub async fn answer<H: Handler>(
         Call::CatchUp(wanted) => return wanted.reach(services, &group.name).await.and_then(|()| encode(&Reply::CaughtUp)),
     };
     require_forwarder(services, context, &state, &group.peer)?;
-    if purpose.kind != Kind::Context && Role::of(services, context, &state, group) != Role::Leads {
+    if purpose.kind != Kind::Context && Role::of(services, context, group) != Role::Leads {
         return encode(&Reply::NotLeading);
     }
     refuse_outside(&state, group, &purpose)?;

@@ -2,6 +2,9 @@
 
 use super::requests::{Goal, LinkReport, ShardReport};
 use std::time::Duration;
+use tandem_common::IndexUuid;
+use tandem_state::command::FenceRelease;
+use tandem_state::command::synchronous::SetFollowerPart;
 use tandem_state::groups::HELD_PREFIX;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
 
@@ -67,6 +70,17 @@ impl Case<'_> {
             }
             PartState::Complete => Decision::Keep,
         }
+    }
+
+    /// Returns the decision as a change to commit, if it is one.
+    pub(super) fn change(&self, index: &IndexUuid, reports: &[ShardReport], awaited_for: Duration) -> Option<SetFollowerPart> {
+        let (next, release) = match self.decide(reports, awaited_for) {
+            Decision::Keep => return None,
+            Decision::Set(next, follower) => (Some((next, follower)), None),
+            // An in-sync follower is removed only when it has answered.
+            Decision::Remove => (None, Some(FenceRelease::FollowerAnswered)),
+        };
+        Some(SetFollowerPart { index: index.clone(), cluster: self.key.to_owned(), epoch: self.part.map(|part| part.epoch), next, release })
     }
 
     /// Whether the follower has just shown on every shard that it still follows.

@@ -14,7 +14,7 @@ use tandem_proto::history as wire;
 use tandem_proto::history::change_synchronous_request::Change;
 use tandem_state::command::synchronous::{NotePart, SynchronousCommand};
 use tandem_state::synchronous::NotedPart;
-use tandem_state::view::{StaleCause, SyncState};
+use tandem_state::view::SyncState;
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
 use tokio::sync::watch;
 
@@ -24,36 +24,11 @@ const CHANGE_LIMIT: Duration = Duration::from_secs(20);
 const ASK_LIMIT: Duration = Duration::from_secs(5);
 /// The pause before a note that could not be committed is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// Why a follower that is paused cannot trust its note.
-pub(crate) const PAUSED_DOUBT: &str =
-    "this cluster may lack acknowledged writes: replication is paused, and the leader may have gone on alone";
 
 /// Returns the replication entry of an index and its note, if it has one.
 fn noted<'a>(state: &'a ClusterState, index: &str) -> Option<(&'a ReplicationEntry, NotedPart)> {
     let entry = state.replications.get(index)?;
     Some((&**entry, state.last_sync_report(index)?))
-}
-
-/// Returns a warning for a member of a synchronous group that the leader has not called complete. Voters know better whether the cluster
-/// is an heir, also before a new index has its note. Pure.
-pub(crate) fn doubt_of_member(state: &ClusterState, index: &str) -> Option<&'static str> {
-    let is_synchronous =
-        state.group_of_follower(index).is_some_and(|group| group.options.synchronous && !state.has_automatic_failover(group));
-    let has_leader_index = state.replications.get(index).is_some_and(|entry| !entry.is_marked_deleted());
-    let is_complete = matches!(state.sync_state(index), Some(SyncState::InSync | SyncState::Stale(_)));
-    (is_synchronous && has_leader_index && !is_complete)
-        .then_some("this cluster may lack acknowledged writes: the leader has not counted this index as complete")
-}
-
-/// Returns why the note of a synchronous follower does not show that it has every acknowledged write. Pure.
-pub(crate) fn doubt(state: &ClusterState, index: &str, incarnation: u64) -> Option<&'static str> {
-    let Some((entry, _)) = noted(state, index) else { return doubt_of_member(state, index) };
-    if state.cached_sync_in(index, incarnation).is_some_and(|sync| sync.state == SyncState::Stale(StaleCause::Restarted)) {
-        return Some(
-            "this cluster may lack acknowledged writes if it runs on an old copy of its data: it has not caught up since it started",
-        );
-    }
-    (entry.is_paused()).then_some(PAUSED_DOUBT).or_else(|| doubt_of_member(state, index))
 }
 
 /// Commits each state that the leader reports through `told`, for as long as the future is polled.

@@ -1,30 +1,11 @@
-//! Decides whether an index is on a full disk, and keeps such a follower from joining. A shard that lacks nothing would become complete,
+//! Keeps a follower on a full disk from joining. A shard that lacks nothing would become complete,
 //! and then confirm no write.
 
+use crate::assessment::fitness::is_on_full_disk;
 use tandem_cluster::ClusterService;
 use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{Error, Result};
-use tandem_state::{ClusterState, DISK_BLOCK, DiskLevel, IndexMetadata, ReplicationEntry, resolve};
-
-/// Whether an index takes no writes until there is room on a node that holds it. Pure.
-///
-/// The flood-stage block lasts until the disks are below the high watermark. An index that is created on a full disk has no block.
-pub(crate) fn is_on_full_disk(state: &ClusterState, index: &IndexMetadata) -> bool {
-    let full = if BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings) { DiskLevel::High } else { DiskLevel::Flood };
-    let mut nodes = state.shards(&index.uuid).iter().flatten().filter_map(|copy| copy.node.as_ref());
-    !state.disks.is_empty() && nodes.any(|node| state.disks.get(node).is_some_and(|disk| disk.level >= full))
-}
-
-/// Returns the cause and the cure if an index has the flood-stage block although its disks have room, as when it was set by hand. Pure.
-pub(crate) fn block_set_by_hand(state: &ClusterState, index: &IndexMetadata) -> Option<String> {
-    let is_by_hand = BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings) && !is_on_full_disk(state, index);
-    is_by_hand.then(|| {
-        format!(
-            "has [{BLOCKS_READ_ONLY_ALLOW_DELETE}] although its disks have room; set it to null with PUT /{}/_settings in cluster [{}]",
-            index.name, state.cluster_name
-        )
-    })
-}
+use tandem_state::{DISK_BLOCK, ReplicationEntry, resolve};
 
 /// Checks the follower `name`, for which no write of the leader waits yet. It runs for each batch.
 ///

@@ -1,7 +1,7 @@
 //! The loop on the cluster manager that reconciles the state (the "part") of each synchronous follower with the settings, the rules and the
 //! reports of the primaries.
 
-use super::decide::{Case, Decision};
+use super::decide::Case;
 use super::requests::{Goal, reports};
 use super::{ACTION, command};
 use crate::activity;
@@ -10,8 +10,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, IndexUuid, Result, log};
 use tandem_following::CcrServices;
-use tandem_state::command::FenceRelease;
-use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
+use tandem_state::command::synchronous::SynchronousCommand;
 use tandem_state::groups::Waited;
 use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
 use tandem_state::{ClusterState, IndexMetadata};
@@ -124,17 +123,12 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
             awaited.insert(part.epoch, since);
             awaited_for = clock::now().saturating_duration_since(since);
         }
-        let next = match case.decide(reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for) {
-            Decision::Keep => continue,
-            Decision::Set(next, follower) => Some((next, follower)),
-            Decision::Remove => None,
-        };
-        if changes.len() < CHANGES_MAX {
-            log(index, &key, case.part, next.as_ref().map(|(next, _)| *next));
-            let epoch = case.part.map(|part| part.epoch);
-            // An in-sync follower is removed only when it has answered.
-            let release = next.is_none().then_some(FenceRelease::FollowerAnswered);
-            changes.push(SetFollowerPart { index: index.uuid.clone(), cluster: key.clone(), epoch, next, release });
+        let change = case.change(&index.uuid, reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for);
+        if changes.len() < CHANGES_MAX
+            && let Some(change) = change
+        {
+            log(index, &key, case.part, change.next.as_ref().map(|(next, _)| *next));
+            changes.push(change);
         }
     }
     if !changes.is_empty() {

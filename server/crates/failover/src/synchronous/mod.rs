@@ -8,22 +8,23 @@ mod decide;
 mod follower;
 mod full_disk;
 mod manager;
+#[cfg(test)]
+pub(crate) mod modelled;
 mod proof;
 pub mod requests;
 mod serve;
 pub mod settings;
 mod status;
 
-pub(crate) use follower::{
-    PAUSED_DOUBT, check_promote, check_stop, delete_rule, doubt, doubt_of_member, drop_note, give_up, give_up_copy, keep_note, put_rule,
-};
-pub(crate) use full_disk::{block_set_by_hand, is_on_full_disk, refuse_to_join_when_full};
+pub use crate::assessment::sync::GroupSynchronous;
+pub(crate) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up, give_up_copy, keep_note, put_rule};
+pub(crate) use full_disk::refuse_to_join_when_full;
 pub use manager::start;
 pub(crate) use proof::has_caught_up;
 pub use serve::answer_follower;
 pub(crate) use serve::check_group;
-pub use status::{GroupSynchronous, PartStatus};
-pub(crate) use status::{group_status, is_peer_connected, noted_state, parts, status_of};
+pub use status::PartStatus;
+pub(crate) use status::{is_peer_connected, links, noted_state, parts, status_of};
 
 use tandem_common::Action;
 use tandem_state::command::Command;

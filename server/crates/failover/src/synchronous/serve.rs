@@ -112,16 +112,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
     let mut state = services.cluster.read_index(context).await?;
     for _ in 0..ATTEMPTS_MAX {
         let Some(index) = state.index_by_uuid(leader) else { return Ok(()) };
-        let held = state.synchronous.parts_of(leader).filter(|(_, part)| part.state.holds_writes() && part.follower.is(follower));
-        let changes: Vec<SetFollowerPart> = held
-            .map(|(key, part)| SetFollowerPart {
-                index: leader.clone(),
-                cluster: key.clone(),
-                epoch: Some(part.epoch),
-                next: Some((PartState::Joining, part.follower.clone())),
-                release: Some(FenceRelease::PeerDecided),
-            })
-            .collect();
+        let changes = ended_waits(&state, leader, follower);
         if changes.is_empty() {
             // The synchronous follower may be another index of that cluster, and an heir needs no copy of an unwritten index.
             let group = state.group_of_leader(index).filter(|group| group.peer.uuid == follower.cluster_uuid);
@@ -134,4 +125,17 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
         state = services.cluster.submit(context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
     }
     Err(Error::Timeout { reason: "the part of the follower keeps changing".into() })
+}
+
+/// Returns the changes after which no write waits for a follower index. Pure.
+pub(super) fn ended_waits(state: &ClusterState, leader: &IndexUuid, follower: &FollowerIndex) -> Vec<SetFollowerPart> {
+    let held = state.synchronous.parts_of(leader).filter(|(_, part)| part.state.holds_writes() && part.follower.is(follower));
+    held.map(|(key, part)| SetFollowerPart {
+        index: leader.clone(),
+        cluster: key.clone(),
+        epoch: Some(part.epoch),
+        next: Some((PartState::Joining, part.follower.clone())),
+        release: Some(FenceRelease::PeerDecided),
+    })
+    .collect()
 }

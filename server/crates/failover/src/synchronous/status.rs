@@ -1,17 +1,18 @@
 //! Reports the state (the "part") of synchronous followers, on the leader and on the follower.
 
 use super::requests::{Goal, reports};
+use crate::assessment::observations::Links;
 use crate::peers;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::primary_stats;
-use tandem_common::{Context, IndexUuid, feature_level};
+use tandem_common::{Context, IndexUuid};
 use tandem_following::CcrServices;
 use tandem_following::sections::{SynchronousState, SynchronousStatus};
 use tandem_indices::history::confirmations::WaitStats;
 use tandem_state::groups::Group;
-use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_state::synchronous::{FollowerIndex, FollowerPart};
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The synchronous state of a follower cluster for one index, as the leader sees it.
@@ -36,23 +37,6 @@ impl PartStatus {
     pub fn is_of(&self, follower: &FollowerIndex) -> bool {
         if self.part.state.holds_writes() { self.part.follower.is(follower) } else { follower.is_in(&self.key) }
     }
-}
-
-/// The synchronous state of a group.
-#[derive(Clone, Debug)]
-pub struct GroupSynchronous {
-    /// The weakest state among its indices and its metadata.
-    pub weakest: SynchronousState,
-    /// The indices that are not complete.
-    pub incomplete: BTreeSet<String>,
-    /// `alone_after`, if it is an option of this group; `Some(None)` for a strict group.
-    pub alone_after: Option<Option<Duration>>,
-    /// What an operator has to do, if the follower cannot come back by itself.
-    pub reason: Option<String>,
-    /// On the leader: whether the follower is connected to every primary that responded.
-    pub is_connected: Option<bool>,
-    /// On the leader: how many writes wait.
-    pub waiting_writes: Option<u64>,
 }
 
 /// Returns the parts of those indices that have any.
@@ -112,49 +96,22 @@ pub(crate) async fn is_peer_connected(services: &CcrServices, context: &Context,
     links.any(|link| link.is_connected && link.follower.cluster_uuid == group.peer.uuid)
 }
 
-/// Returns `tandem.synchronous` of a group: the weakest state among its indices, and those that are not complete.
+/// Asks the primaries of a led group about its follower.
 #[tandem_common::boxed]
-pub(crate) async fn group_status(services: &CcrServices, context: &Context, group: &Group) -> Option<GroupSynchronous> {
-    let state = services.cluster.state();
-    let members: Vec<Arc<IndexMetadata>> = state.members_of(group).into_iter().cloned().collect();
-    let led = if group.is_followed() { BTreeMap::new() } else { parts(services, context, &members).await };
-    let peer = FollowerIndex { cluster_uuid: group.peer.uuid.clone(), cluster_name: group.peer.name.clone(), ..FollowerIndex::default() };
-    let led_part = |index: &IndexMetadata| led.get(&index.uuid)?.iter().find(|status| peer.is_in(&status.key)).cloned();
-    let part = |index: &IndexMetadata| match state.cached_sync(&index.name) {
-        Some(sync) => Some((sync.state.shown(), sync.since_millis)),
-        None => led_part(index).map(|status| (status.part.state, status.part.since_millis)),
-    };
-    let each: Vec<(&str, Option<(PartState, i64)>)> = members.iter().map(|index| (index.name.as_str(), part(index))).collect();
-    if !group.options.synchronous && each.iter().all(|(_, part)| part.is_none()) {
-        return None;
+pub(crate) async fn links(services: &CcrServices, context: &Context, group: &Group) -> Links {
+    let members: Vec<Arc<IndexMetadata>> = services.cluster.state().members_of(group).into_iter().cloned().collect();
+    let mut links = Links::default();
+    let statuses = parts(services, context, &members).await;
+    for index in &members {
+        let mut of_index = statuses.get(&index.uuid).into_iter().flatten();
+        let Some(status) = of_index.find(|status| status.key == group.peer.uuid || status.key == group.peer.name) else { continue };
+        links.waiting_writes += status.waits.waiting;
+        if !status.is_connected {
+            links.disconnected.insert(index.name.clone());
+        } else if status.shards.len() == index.shards.len() {
+            links.connected.insert(index.name.clone());
+        }
     }
-    let is_in = |part: &Option<(PartState, i64)>, state| part.is_some_and(|(is, _)| is == state);
-    let mut incomplete: BTreeSet<String> = match group.is_followed() {
-        true => state.members_out_of_sync(group),
-        false => each.iter().filter(|(_, part)| !is_in(part, PartState::Complete)).map(|(name, _)| (*name).to_owned()).collect(),
-    };
-    let is_connected = members.iter().filter_map(|index| led_part(index)).all(|status| status.is_connected);
-    let is_replaced = !is_connected && peers::is_replaced(services, &group.peer).await;
-    if is_replaced {
-        incomplete.extend(members.iter().map(|index| index.name.clone()));
-    }
-    let metadata = group.awaited_metadata();
-    incomplete.extend(metadata.iter().flat_map(|part| part.refused_indices().iter().cloned()));
-    let weakest = match each.iter().any(|(_, part)| is_in(part, PartState::Alone)) {
-        true => PartState::Alone,
-        false if incomplete.is_empty() && metadata.is_none_or(|part| part.is_complete()) => PartState::Complete,
-        false => PartState::Joining,
-    };
-    let times = each.iter().filter_map(|(_, part)| *part).filter(|(is, _)| is.as_str() == weakest.as_str()).map(|(_, since)| since);
-    let since = if weakest == PartState::Complete { times.max() } else { times.min() };
-    let has_alone_after = group.options.synchronous && state.feature_level >= feature_level::GROUP_ALONE_AFTER;
-    let waiting_writes: u64 = members.iter().filter_map(|index| led_part(index)).map(|status| status.waits.waiting).sum();
-    Some(GroupSynchronous {
-        weakest: SynchronousState::new(weakest, since),
-        incomplete,
-        alone_after: has_alone_after.then_some(group.options.alone_after.limit),
-        reason: is_replaced.then(|| format!("another cluster answers in the place of [{}]; send _rejoin there", group.peer.name)),
-        is_connected: (!group.is_followed()).then_some(is_connected),
-        waiting_writes: (!group.is_followed()).then_some(waiting_writes),
-    })
+    links.is_replaced = !links.disconnected.is_empty() && peers::is_replaced(services, &group.peer).await;
+    links
 }

@@ -2,7 +2,9 @@
 
 use super::CcrServices;
 use crate::reports::Promoted;
+use crate::reports::ReplicationStatus;
 use crate::sections::{DelayStatus, SynchronousStatus};
+use tandem_api::protection::IndexProtection;
 use tandem_common::{Context, Result};
 use tandem_state::synchronous::NotedPart;
 use tandem_state::{ClusterState, FollowRule, ReplicationEntry};
@@ -37,6 +39,9 @@ pub trait Failover: Sync {
 
     /// Returns `tandem.synchronous` and `tandem.delay` of a follower's status.
     async fn status(&self, services: &CcrServices, context: &Context, index: &str) -> (Option<SynchronousStatus>, Option<DelayStatus>);
+
+    /// Returns the assessment of a follower whose shards have reported `status`.
+    fn protection(&self, state: &ClusterState, index: &str, status: &ReplicationStatus) -> IndexProtection;
 
     /// Notes for the record of a promotion outside groups that the leader behind `alias` has not said what it has.
     async fn note_silent_leader(&self, services: &CcrServices, alias: &str);

@@ -22,7 +22,7 @@ use tandem_state::lead::{Mode, Record, Vote};
 const LEASE: Duration = Duration::from_secs(6);
 
 const FAILOVER_PATH: &str = "/_plugins/_replication/_group/{name}/_failover";
-const MONITOR: Action = Action("cluster:monitor/plugins/replication/lead");
+pub(super) const MONITOR: Action = Action("cluster:monitor/plugins/replication/lead");
 const UPDATE: Action = Action("cluster:admin/plugins/replication/autofollow/update");
 
 /// Returns the routes of this module.
@@ -86,7 +86,7 @@ async fn votes(app: App, _call: Call) -> Result<Json<VotesJson>> {
     let one = |vote: &Vote| {
         let record = &*vote.record;
         VoteJson {
-            record: record_json(record, lead::accepted_heirs(vote).into_iter()),
+            record: record_json(record, lead::accepted_in_sync(vote).into_iter()),
             group: record.group.clone(),
             voters: record.voters().map(|voter| voter_json(record, voter)).collect(),
             clones: clones_json(record, &Clones::known_to(vote)),
@@ -178,7 +178,7 @@ pub(super) fn lead_json(status: &LeadStatus) -> LeadJson {
         lease_seconds_left: status.lease_left.as_millis() as f64 / 1000.0,
         voters: record.voters().map(|voter| contacted_voter_json(record, report, voter)).collect(),
         clones: clones_json(record, &report.clones),
-        takeover: eligibility_json(report),
+        takeover: eligibility_json(status),
         not_following: non_empty(status.not_following.clone()),
         warning: status.doubt.map(str::to_owned),
         forced: status.is_forced.then_some(true),
@@ -229,9 +229,9 @@ fn clones_json<'a>(record: &Record, clones: impl IntoIterator<Item = &'a Clones>
     }))
 }
 
-fn eligibility_json(report: &Report) -> Option<EligibilityJson> {
-    let (eligible, reason) = report.eligibility()?;
-    Some(EligibilityJson { eligible, reason, would_take_over: report.would_take_over })
+fn eligibility_json(status: &LeadStatus) -> Option<EligibilityJson> {
+    let (eligible, reason) = status.eligibility.clone()?;
+    Some(EligibilityJson { eligible, reason, would_take_over: status.report.would_take_over })
 }
 
 #[cfg(test)]

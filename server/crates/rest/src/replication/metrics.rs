@@ -61,7 +61,7 @@ pub(crate) fn is_metrics_path(app: &App, context: &Context, index: &str, accept:
 pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
-    let remotes = readiness::remotes_as_last_seen(services).await;
+    let (remotes, protection) = tokio::join!(readiness::remotes_as_last_seen(services), super::pair_status::metrics(services));
     let (leaders, followers, rules, kept, ready, pushes, archive, general) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
@@ -72,7 +72,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
         crate::monitor::archive_metrics::render(services, context),
         crate::monitor::cluster_metrics::render(services, context)
     );
-    let mut text = Text(general? + &archive);
+    let mut text = Text(general? + &archive + &protection);
     text.followers(&followers);
     text.reachable(&followers, &remotes, |alias| services.source(alias).keeps_connection());
     text.leaders(&leaders);
@@ -83,7 +83,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let ages = tandem_failover::groups::moment_ages(services, context).await;
     let ages: Vec<_> = ages.iter().map(|(group, age)| (labels(&[("group", group)]), age.as_secs_f64().to_string())).collect();
     text.series("moment_age_seconds", "gauge", "How long ago the leader was at the common checkpoint of a group.", ages);
-    text.leads(services);
+    text.leads(services).await;
     let count = tandem_failover::promotions::with_two_leaders(services, &Context::background(ACTION)).len().to_string();
     text.series("two_leaders", "gauge", "Groups and indices that take writes both here and in another cluster.", [(String::new(), count)]);
     text.readiness(&ready);
@@ -102,7 +102,7 @@ impl Text {
     }
 
     /// Writes the metrics of the groups with failover.
-    fn leads(&mut self, services: &CcrServices) {
+    async fn leads(&mut self, services: &CcrServices) {
         const SERIES: [(&str, &str); 4] = [
             ("lead", "Whether this node holds the lead of a group with failover."),
             ("lead_epoch", "The epoch of the lead; it increases with each election."),
@@ -111,12 +111,17 @@ impl Text {
         ];
         let state = services.cluster.state();
         let mut groups = Vec::new();
-        for seat in state.leads.groups.keys().filter_map(|group| state.seat(group)) {
-            let record = seat.record();
-            let is_ready = state.groups.get(&record.group).is_some_and(|group| lead::is_ready(&state, group));
-            let is_held = services.cluster.lead_left(seat).is_ok();
-            let values = [u64::from(is_held), record.epoch, record.heirs.len() as u64, u64::from(is_ready)];
-            groups.push((labels(&[("group", &record.group)]), values));
+        let context = Context::background(ACTION);
+        let statuses = tandem_common::join_all(state.groups.keys().map(|name| lead::status(services, &context, name))).await;
+        for (group, status) in state.groups.values().zip(statuses) {
+            let Some(status) = status else { continue };
+            let values = [
+                u64::from(!status.lease_left.is_zero()),
+                status.record.epoch,
+                status.heirs.len() as u64,
+                u64::from(lead::is_ready(&state, group)),
+            ];
+            groups.push((labels(&[("group", &group.name)]), values));
         }
         for (position, (name, help)) in SERIES.into_iter().enumerate() {
             self.series(name, "gauge", help, groups.iter().map(|(labels, values)| (labels.clone(), values[position].to_string())));
@@ -127,7 +132,7 @@ impl Text {
     fn readiness(&mut self, leaders: &[LeaderReadiness]) {
         let (mut ready, mut problems) = (Vec::new(), Vec::new());
         for leader in leaders {
-            let groups = leader.groups.iter().map(|group| (group.name.as_str(), &group.findings, group.findings.problems.is_empty()));
+            let groups = leader.groups.iter().map(|group| (group.name.as_str(), &group.findings, group.findings.is_ready()));
             for (group, findings, is_ready) in std::iter::once(("", &leader.findings, leader.is_ready())).chain(groups) {
                 let alias = findings.leader_alias.as_str();
                 ready.push((labels(&[("leader_alias", alias), ("group", group)]), u8::from(is_ready).to_string()));

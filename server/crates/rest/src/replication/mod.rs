@@ -13,6 +13,7 @@ mod lost_writes;
 pub(crate) mod metrics;
 mod migration;
 mod operations;
+mod pair_status;
 mod promotions;
 mod protect;
 mod push;
@@ -47,6 +48,7 @@ pub(crate) fn routes() -> Vec<Route> {
         operations::routes(),
         promotions::routes(),
         readiness::routes(),
+        pair_status::routes(),
         rehearsals::routes(),
         changes::routes(),
         push::routes(),

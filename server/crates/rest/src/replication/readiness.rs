@@ -92,7 +92,7 @@ fn in_plain_words(problems: &[(String, String)]) -> Vec<ProblemJson> {
 
 fn findings_json(findings: &Findings) -> FindingsJson {
     // The other kinds keep the reasons that earlier releases gave.
-    let problem = |Problem { kind, reason }: &Problem| ProblemJson {
+    let problem = |Problem { kind, reason, .. }: &Problem| ProblemJson {
         kind: (*kind).to_owned(),
         reason: if matches!(*kind, "rejoin" | "trial") { plain(reason) } else { reason.clone() },
     };
@@ -104,7 +104,7 @@ fn findings_json(findings: &Findings) -> FindingsJson {
         last_known: findings.last_known.as_ref().map(last_known_json),
         will_be_missing: findings.will_be_missing.clone(),
         late_writes: findings.late_writes.clone(),
-        ready: findings.problems.is_empty(),
+        ready: findings.is_ready(),
         problems: findings.problems.iter().map(problem).collect(),
         lag: ReadinessLagJson { operations: findings.lag.operations, seconds: findings.lag.seconds },
         not_followed: findings.not_followed.clone(),
@@ -126,7 +126,7 @@ fn group_readiness_json(app: &App, call: &Call, group: &GroupReadiness) -> Group
         takeover: TakeoverJson { automatic: takeover.is_automatic, would_happen: takeover.would_happen, reason: takeover.reason.clone() },
         only_in_standby: group.only_in_standby.clone(),
         retired: retired(app, call, Some(&group.name)),
-        data_loss: None,
+        data_loss: Some(group.data_loss.clone()),
     }
 }
 

@@ -108,7 +108,7 @@ fn own_status_json(state: FollowerState, details: &StatusDetails) -> OwnStatusJs
         delay: details.delay.as_ref().map(delay_json),
         rest_leader: details.rest_leader.as_ref().map(rest_leader_json),
         two_leaders: None,
-        protection: None,
+        protection: details.protection.clone(),
     }
 }
 

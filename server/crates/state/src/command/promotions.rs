@@ -113,6 +113,10 @@ pub(super) fn record_group(before: &ClusterState, state: &mut ClusterState, fact
     let position = begin(state, facts, cause.into(), (&group.rule.leader_alias, &group.peer.uuid), Some(&group.name));
     let record = Arc::make_mut(&mut Arc::make_mut(&mut state.promotions).history[position]);
     (record.indices, record.count, record.missing) = (indices, command.indices.len(), missing);
+    if before.feature_level >= feature_level::PROTECTION_STATUS {
+        record.is_partial = !command.whole;
+        record.cost = command.cost;
+    }
     let number = record.number;
     let mut entries = command.indices.iter().filter_map(|opened| before.replications.get(&before.index_by_uuid(&opened.uuid)?.name));
     if !command.whole {
@@ -162,6 +166,8 @@ fn begin(state: &mut ClusterState, facts: &Facts, occasion: Occasion, (alias, cl
         count: 0,
         missing: BTreeMap::new(),
         readiness,
+        is_partial: false,
+        cost: None,
     }));
     state.promotions = Arc::new(promotions);
     position

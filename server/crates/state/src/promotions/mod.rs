@@ -50,6 +50,21 @@ pub struct Promotion {
     pub missing: BTreeMap<String, String>,
     /// The time and the problems of the last readiness.
     pub readiness: Option<LastReadiness>,
+    /// Whether the rest of the group went on following. Recorded from feature level 12.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
+    /// What the promotion of a group cost. Recorded from feature level 12.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<PromotionCost>,
+}
+
+/// What a change of the leader cost its clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PromotionCost {
+    /// The time from the last sign that the former leader took writes until the promotion; `None` if it is not known.
+    pub paused_millis: Option<u64>,
+    /// Whether this cluster was proven to have every acknowledged write.
+    pub is_lossless: bool,
 }
 
 /// What has led to the promotion of an index. Indices with the same occasion share a record.

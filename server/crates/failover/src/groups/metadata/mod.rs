@@ -7,6 +7,8 @@
 
 mod awaited;
 mod compare;
+#[cfg(test)]
+pub(crate) mod modelled;
 mod plan;
 mod prefixes;
 mod replacements;

@@ -143,7 +143,7 @@ pub(crate) async fn removals(services: &CcrServices, context: &Context, indices:
 }
 
 impl Plan {
-    fn add(&mut self, state: &ClusterState, group: &Group, wanted: &Wanted<'_>, step: TakeStep) {
+    pub(super) fn add(&mut self, state: &ClusterState, group: &Group, wanted: &Wanted<'_>, step: TakeStep) {
         let Wanted { listed, leader, .. } = wanted;
         let follower = match &step {
             TakeStep::Update(uuid) => uuid,
@@ -165,6 +165,32 @@ impl Plan {
     }
 }
 
+/// Returns the step by which a leader index gets a follower: the delta resync of `existing`, or else a bootstrap.
+pub(super) fn first_step(state: &ClusterState, group: &Group, wanted: &Wanted<'_>, existing: Option<&IndexMetadata>) -> Result<TakeStep> {
+    let rule = &group.rule;
+    let leader = &**wanted.leader;
+    let request = StartRequest {
+        follower_index: wanted.name.clone(),
+        settings: rule.settings.clone(),
+        roles: rule.roles.clone(),
+        ..StartRequest::default()
+    };
+    let policy = wanted.listed.policy.clone();
+    let response = wire::DescribeIndexResponse { cluster_uuid: group.peer.uuid.clone(), policy, ..Default::default() };
+    if let Some(index) = existing {
+        let described = Leader { alias: &rule.leader_alias, answer: &response, index: leader, roles: rule.roles.as_ref() };
+        return Ok(TakeStep::Resync(Box::new(resync::command(state, index, &request, &described)?)));
+    }
+    let mut start = api::new_follower(state, &request, rule.leader_alias.clone(), leader.name.clone(), response, leader);
+    start.index.aliases.clear();
+    // It was built with its real name, which stays its `index.provided_name`.
+    if let Here::Predecessor(held) = &wanted.here {
+        (start.follower_index, start.index.name) = (held.clone(), held.clone());
+    }
+    let opens_empty = wanted.listed.awaited.as_ref().is_some_and(String::is_empty);
+    Ok(TakeStep::Create { start: Box::new(start), opens_empty })
+}
+
 impl Planner<'_> {
     /// Returns the step for a leader index, and the index that is retired to make its name free.
     #[tandem_common::boxed]
@@ -180,30 +206,15 @@ impl Planner<'_> {
             return Ok((TakeStep::Update(index.uuid.clone()), None));
         }
         self.check_start(wanted).await?;
-        let request = StartRequest {
-            follower_index: wanted.name.clone(),
-            settings: rule.settings.clone(),
-            roles: rule.roles.clone(),
-            ..StartRequest::default()
-        };
-        let policy = wanted.listed.policy.clone();
-        let response = wire::DescribeIndexResponse { cluster_uuid: self.group.peer.uuid.clone(), policy, ..Default::default() };
         let mut retired = None;
         if let Here::Other(index) = wanted.here {
-            let described = Leader { alias: &rule.leader_alias, answer: &response, index: leader, roles: rule.roles.as_ref() };
+            let described = Leader { alias: &rule.leader_alias, answer: &Default::default(), index: leader, roles: rule.roles.as_ref() };
             match self.obstacle(index, &described).await? {
-                None => return Ok((TakeStep::Resync(Box::new(resync::command(self.state, index, &request, &described)?)), None)),
+                None => return Ok((first_step(self.state, self.group, wanted, Some(index))?, None)),
                 Some(reason) => retired = Some((index.uuid.clone(), reason)),
             }
         }
-        let mut start = api::new_follower(self.state, &request, rule.leader_alias.clone(), leader.name.clone(), response, leader);
-        start.index.aliases.clear();
-        // It was built with its real name, which stays its `index.provided_name`.
-        if let Here::Predecessor(held) = &wanted.here {
-            (start.follower_index, start.index.name) = (held.clone(), held.clone());
-        }
-        let opens_empty = wanted.listed.awaited.as_ref().is_some_and(String::is_empty);
-        Ok((TakeStep::Create { start: Box::new(start), opens_empty }, retired))
+        Ok((first_step(self.state, self.group, wanted, None)?, retired))
     }
 
     async fn check_start(&self, wanted: &Wanted<'_>) -> Result<()> {

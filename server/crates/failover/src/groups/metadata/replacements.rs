@@ -32,6 +32,19 @@ pub(super) async fn plan(
     if state.feature_level < feature_level::REPLACEMENTS {
         return Replacements::new();
     }
+    let (mut unfinished, copied) = find(state, group, there, found);
+    unfinished.extend(lagging(services, context, &copied).await);
+    keep_sources(state, group, there, &unfinished, found);
+    unfinished
+}
+
+/// Returns the replacements that are not copied yet, and those that are but may lack operations.
+pub(super) fn find(
+    state: &ClusterState,
+    group: &Group,
+    there: &LeaderState,
+    found: &Differences<'_>,
+) -> (Replacements, Vec<(IndexUuid, Replacement)>) {
     let (mut unfinished, mut copied) = (Replacements::new(), Vec::new());
     let view = View::of(state, group, there, found);
     for listed in &there.indices {
@@ -44,13 +57,17 @@ pub(super) async fn plan(
             None => drop(unfinished.insert(listed.uuid.clone(), Replacement { awaited: None, ..replacement })),
         }
     }
-    unfinished.extend(lagging(services, context, &copied).await);
-    keep_sources(state, group, there, &unfinished, found);
-    unfinished
+    (unfinished, copied)
 }
 
 /// Marks the sources whose leader index is gone instead of removing them. One whose name is needed still goes; a promotion brings it back.
-fn keep_sources(state: &ClusterState, group: &Group, there: &LeaderState, unfinished: &Replacements, found: &mut Differences<'_>) {
+pub(super) fn keep_sources(
+    state: &ClusterState,
+    group: &Group,
+    there: &LeaderState,
+    unfinished: &Replacements,
+    found: &mut Differences<'_>,
+) {
     let is_needed = |name: &String| {
         there.indices.iter().any(|listed| {
             let is_alias = !unfinished.contains_key(&listed.uuid) && listed.metadata.iter().any(|leader| leader.aliases.contains_key(name));

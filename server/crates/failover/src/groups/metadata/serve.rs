@@ -124,7 +124,7 @@ fn fingerprint(state: &ClusterState, group: &Group, indices: &[&Arc<IndexMetadat
 }
 
 /// Returns the UUID of the follower index that has every acknowledged write of `index`, and that further ones wait for.
-fn awaited<'a>(state: &'a ClusterState, group: &Group, index: &IndexMetadata) -> Option<&'a str> {
+pub(super) fn awaited<'a>(state: &'a ClusterState, group: &Group, index: &IndexMetadata) -> Option<&'a str> {
     let part = state.synchronous.part(&index.uuid, &group.peer.uuid)?;
     (part.state == PartState::Complete).then_some(part.follower.index_uuid.as_str())
 }

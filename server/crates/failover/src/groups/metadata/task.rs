@@ -141,17 +141,9 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
     if plan.is_partial {
         return Ok(Cursor::default());
     }
-    let is_unfollowed =
-        |leader: &str| group.rule.follower_of(leader).is_some_and(|name| unfollowed.contains_key(&name) || behind.contains(&name));
     report_promoted(services, group, there).await;
     let now = services.cluster.state();
-    let is_promoted = |index: &LeaderIndex| {
-        group.has_promoted(&index.uuid) && now.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != index.uuid)
-    };
-    // A restore ends the wait for a promoted member, so only this keeps its leader index from taking writes.
-    let is_fenced = |index: &LeaderIndex| is_promoted(index) && index.metadata.as_ref().is_some_and(|one| one.is_restored());
-    let unfollowed = there.indices.iter().filter(|index| is_unfollowed(&index.name) || is_fenced(index));
-    let unfollowed = unfollowed.map(|index| index.name.clone()).collect();
+    let unfollowed = unconfirmed(&now, group, there, &|name| unfollowed.contains_key(name) || behind.contains(name));
     let is_unawaited = plan.unawaited.iter().any(|uuid| now.index_by_uuid(uuid).is_some());
     Ok(Cursor {
         // The next round reports that wait, although nothing changes on the leader.
@@ -161,6 +153,18 @@ async fn take(services: &CcrServices, asked: &ClusterState, name: &str, there: &
         is_deferred: plan.standby.is_deferred || has_outsider(&now, group, there),
         awaits_other_copy,
     })
+}
+
+/// Returns the leader's indices that the confirmation of a response leaves out. `is_lacking` takes the name of a follower. Pure.
+pub(super) fn unconfirmed(now: &ClusterState, group: &Group, there: &LeaderState, is_lacking: &dyn Fn(&String) -> bool) -> Vec<String> {
+    let is_promoted = |index: &LeaderIndex| {
+        group.has_promoted(&index.uuid) && now.followers_of(group).iter().all(|(_, entry)| entry.leader_uuid != index.uuid)
+    };
+    // A restore ends the wait for a promoted member, so only this keeps its leader index from taking writes.
+    let is_fenced = |index: &LeaderIndex| is_promoted(index) && index.metadata.as_ref().is_some_and(|one| one.is_restored());
+    let left_out =
+        there.indices.iter().filter(|index| group.rule.follower_of(&index.name).is_some_and(|name| is_lacking(&name)) || is_fenced(index));
+    left_out.map(|index| index.name.clone()).collect()
 }
 
 /// Tells the leader of a synchronous group which members are promoted, so that it warns of their changes once they are confirmed. The

@@ -12,12 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_api::replication::{
     CommonJson, GroupDefinitionJson, GroupDetailsJson, GroupHeadJson, GroupJson, GroupProgressJson, GroupPromotionJson, GroupRole,
-    GroupStatusJson, IndexCutJson, JoinedJson, MomentLabelJson, OwnGroupStatusJson, ReplicationState, ShardCutJson, SplitJson, WayBackJson,
+    GroupStatusJson, IndexCutJson, JoinedJson, MomentLabelJson, OwnGroupStatusJson, ShardCutJson, SplitJson, WayBackJson,
 };
 use tandem_common::Result;
 use tandem_common::units::iso_time;
 use tandem_failover::delay::{IndexCut, Plan, ShardCut};
-use tandem_failover::group_api::{GroupState, GroupStatus, Joined};
+use tandem_failover::group_api::{GroupStatus, Joined};
 use tandem_failover::groups::PromotedGroup;
 use tandem_following::api::ReplicationStatus;
 use tandem_following::verify::VerifiedShard;
@@ -72,11 +72,11 @@ pub(super) fn group_status_json(status: &GroupStatus, two_leaders: Option<Vec<Sp
     let has_details = details.progress.is_some() || details.retired.is_some() || details.missing.is_some();
     let of_index = |index: &ReplicationStatus| match group.is_followed() {
         true => status_json(index, verbose),
-        false => bare_status_json(group_state(status.status)),
+        false => bare_status_json(status.status),
     };
     GroupStatusJson {
         head: group_head_json(group),
-        status: group_state(status.status),
+        status: status.status,
         reason: group.is_paused().then(|| group.reason.clone()),
         leader_alias: group.is_followed().then(|| group.rule.leader_alias.clone()),
         tandem: OwnGroupStatusJson {
@@ -85,19 +85,9 @@ pub(super) fn group_status_json(status: &GroupStatus, two_leaders: Option<Vec<Sp
             delay: status.delay.as_ref().map(delay_json),
             lead: status.lead.as_ref().map(lead_json),
             two_leaders,
-            protection: None,
+            protection: Some(status.protection.clone()),
         },
         indices: status.indices.iter().map(|(name, index)| (name.clone(), of_index(index))).collect(),
-    }
-}
-
-fn group_state(state: GroupState) -> ReplicationState {
-    match state {
-        GroupState::Leading => ReplicationState::Leading,
-        GroupState::Paused => ReplicationState::Paused,
-        GroupState::Degraded => ReplicationState::Degraded,
-        GroupState::Bootstrapping => ReplicationState::Bootstrapping,
-        GroupState::Syncing => ReplicationState::Syncing,
     }
 }
 

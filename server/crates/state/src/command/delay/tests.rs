@@ -88,7 +88,7 @@ impl West {
     fn promote(&mut self, followers: &[&str], way_back: Option<PromotionTarget>) -> Result<()> {
         let indices = followers.iter().map(|follower| OpenedIndex { uuid: uuid(follower), highest_op_term: PrimaryTerm(1) }).collect();
         let epoch = self.0.groups["g"].epoch;
-        let promote = PromoteGroup { removed: Vec::new(), group: "g".into(), epoch, indices, whole: true, way_back };
+        let promote = PromoteGroup { removed: Vec::new(), cost: None, group: "g".into(), epoch, indices, whole: true, way_back };
         self.apply(Command::Group(Box::new(GroupCommand::Promote(promote))))
     }
 

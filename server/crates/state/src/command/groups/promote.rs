@@ -6,6 +6,7 @@ use super::pause::pause_entry;
 use super::{Removal, member_names, replacements, stale, write_aliases};
 use crate::allocation::{Scope, allocate};
 use crate::groups::{Group, MetadataPart, Replacements, Side};
+use crate::promotions::PromotionCost;
 use crate::{ClusterState, FollowRule, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -31,6 +32,9 @@ pub struct PromoteGroup {
     /// The members that are retired instead, because the leader has deleted their indices.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed: Vec<Removal>,
+    /// What it costs, for its record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cost: Option<PromotionCost>,
 }
 
 /// A member to promote.

@@ -60,7 +60,7 @@ fn note(state: &ClusterState, changed: &[(&str, i64)]) -> NoteMoment {
 fn promotion(state: &ClusterState, names: &[&str], whole: bool) -> GroupCommand {
     let opened = |name: &&str| OpenedIndex { uuid: IndexUuid(format!("u-{name}")), highest_op_term: PrimaryTerm(1) };
     let (epoch, indices) = (state.groups["shop"].epoch, names.iter().map(opened).collect());
-    GroupCommand::Promote(PromoteGroup { removed: Vec::new(), group: "shop".into(), epoch, indices, whole, way_back: None })
+    GroupCommand::Promote(PromoteGroup { removed: Vec::new(), cost: None, group: "shop".into(), epoch, indices, whole, way_back: None })
 }
 
 #[test]

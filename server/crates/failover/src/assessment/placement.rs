@@ -2,7 +2,7 @@
 //!
 //! A started shard stays where it is in spite of such a filter, but no new copy of it can be placed, and no index from such a template.
 
-use super::{Findings, NAMED_MAX, with_rest};
+use super::findings::{Findings, NAMED_MAX, with_rest};
 use tandem_common::Settings;
 use tandem_state::definitions::Needed;
 use tandem_state::groups::Group;

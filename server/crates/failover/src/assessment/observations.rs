@@ -1,0 +1,196 @@
+//! What an assessment needs to know besides the committed state.
+
+use super::election::Report;
+use super::preflight::Trials;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tandem_common::{Error, Result};
+use tandem_following::stats::FollowerStats;
+use tandem_following::status::{FollowerState, Lag, ReplicationStatus, ShardStatus};
+use tandem_proto::history::WatchedIndex;
+use tandem_state::groups::{Group, Peer};
+use tandem_state::lead::Blocked;
+
+/// The lag that is no problem, unless a request says otherwise.
+pub const LAG_MAX: Duration = Duration::from_secs(30);
+/// An observation that is older than this is no evidence. The largest clusters are polled once a minute.
+pub(crate) const AGE_MAX: Duration = Duration::from_secs(120);
+
+/// The outcome of asking another node or cluster, and how long ago the question was sent.
+#[derive(Clone, Debug)]
+pub(crate) struct Observed<T> {
+    pub(crate) outcome: Result<T>,
+    pub(crate) age: Duration,
+}
+
+impl<T> Observed<T> {
+    pub(crate) fn just_now(outcome: Result<T>) -> Self {
+        Self { outcome, age: Duration::ZERO }
+    }
+
+    /// Returns the answer, if there is one that still counts.
+    pub(crate) fn evidence(&self) -> Result<&T> {
+        if self.age > AGE_MAX {
+            return Err(Error::Timeout { reason: format!("the last answer is {} s old", self.age.as_secs()) });
+        }
+        self.outcome.as_ref().map_err(Error::clone)
+    }
+}
+
+/// The outcome of a question that was not sent.
+pub(crate) fn not_asked<T>() -> Result<T> {
+    Err(Error::Timeout { reason: "there is no answer yet".into() })
+}
+
+/// All observations about one group, or about the followers of one leader that are in no group.
+pub(crate) struct Observations<'a> {
+    pub(crate) now_millis: i64,
+    pub(crate) lag_max: Duration,
+    /// Whether the reader may see the name of an index outside the group.
+    pub(crate) is_shown: &'a (dyn Fn(&str) -> bool + Sync),
+    pub(crate) lease: NodeLease,
+    /// Empty if the cluster manager has not answered.
+    pub(crate) election: Report,
+    /// On the follower.
+    pub(crate) leader: Observed<Survey>,
+    /// On the follower, by index.
+    pub(crate) streams: BTreeMap<String, Stream>,
+    /// On the follower. The result has its own age.
+    pub(crate) preflight: Result<Trials>,
+    /// On the leader.
+    pub(crate) links: Links,
+}
+
+impl Observations<'_> {
+    /// Returns the observations of a node that has asked nobody.
+    pub(crate) fn new(now_millis: i64, lease: NodeLease) -> Self {
+        Self {
+            now_millis,
+            lag_max: LAG_MAX,
+            is_shown: &|_| true,
+            lease,
+            election: Report::default(),
+            leader: Observed::just_now(not_asked()),
+            streams: BTreeMap::new(),
+            preflight: not_asked(),
+            links: Links::default(),
+        }
+    }
+
+    /// Returns the leader's answer, if one of the `expected` clusters has given it. A rebuilt cluster has none of the old one's indices.
+    pub(crate) fn survey(&self, alias: &str, expected: &[&str]) -> Result<&Survey> {
+        let survey = self.leader.evidence()?;
+        if expected.iter().all(|uuid| uuid.is_empty()) || expected.contains(&survey.peer.uuid.as_str()) {
+            return Ok(survey);
+        }
+        Err(other_cluster(alias, &survey.peer))
+    }
+
+    /// Returns the answer of a group's leader.
+    pub(crate) fn group_survey(&self, group: &Group) -> Result<&Survey> {
+        self.survey(&group.rule.leader_alias, &[&group.peer.uuid])
+    }
+
+    /// Returns the indices that a group's leader has listed; none if it has not answered.
+    pub(crate) fn leader_indices(&self, group: &Group) -> &[WatchedIndex] {
+        self.group_survey(group).map(|survey| survey.indices.as_slice()).unwrap_or_default()
+    }
+}
+
+/// The leases of this node at this instant, from the checks that every write passes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NodeLease {
+    pub(crate) has_cluster_manager: bool,
+    /// For a group with failover: the time that is left of the leader lease, or why this node does not hold it.
+    pub(crate) leader_lease: std::result::Result<Duration, Blocked>,
+}
+
+/// What a leader has answered.
+#[derive(Clone, Debug)]
+pub(crate) struct Survey {
+    pub(crate) peer: Peer,
+    pub(crate) indices: Vec<WatchedIndex>,
+    /// How the cluster metadata differ, by kind.
+    pub(crate) differences: Result<BTreeMap<String, Differences>>,
+    /// Why it could not follow this cluster after a failover, by group.
+    pub(crate) rejoin_blockers: BTreeMap<String, Error>,
+    /// What either cluster lacks to forward requests, by group.
+    pub(crate) forwarding_blockers: BTreeMap<String, Vec<String>>,
+    /// Whether it refuses a running rule, because it lacks a state that the rule has seen.
+    pub(crate) refuses_rule: bool,
+}
+
+impl Survey {
+    /// Returns the survey of a leader that was asked only for its indices.
+    pub(crate) fn from_listing(peer: Peer, indices: Vec<WatchedIndex>) -> Self {
+        let differences = not_asked();
+        Self { peer, indices, differences, rejoin_blockers: BTreeMap::new(), forwarding_blockers: BTreeMap::new(), refuses_rule: false }
+    }
+}
+
+/// What the primaries of a follower index report.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Stream {
+    /// How many have answered.
+    pub(crate) shards: usize,
+    /// Whether one of them copies files or documents.
+    pub(crate) is_copying: bool,
+    /// What has interrupted such a copy.
+    pub(crate) copy_failure: Option<Error>,
+    /// Whether one of them does not reach its leader shard.
+    pub(crate) is_disconnected: bool,
+    pub(crate) lag: Option<Lag>,
+}
+
+impl From<&ReplicationStatus> for Stream {
+    fn from(status: &ReplicationStatus) -> Self {
+        let Some(details) = &status.details else { return Self::default() };
+        let is_copying = status.status == FollowerState::Bootstrapping;
+        let mut stream = Self { shards: details.shards.len(), is_copying, lag: details.lag, ..Self::default() };
+        for shard in &details.shards {
+            match shard {
+                ShardStatus::Bootstrapping { failure, .. } => stream.copy_failure = stream.copy_failure.or_else(|| failure.clone()),
+                ShardStatus::Syncing { leader, .. } => stream.is_disconnected |= !leader.is_reachable,
+            }
+        }
+        stream
+    }
+}
+
+impl From<&FollowerStats> for Stream {
+    fn from(stats: &FollowerStats) -> Self {
+        let operations = stats.leader_checkpoint - stats.follower_checkpoint;
+        let lag = Some(Lag { operations, bytes: stats.bytes_behind, seconds: stats.seconds_behind });
+        Self { shards: stats.shards as usize, is_disconnected: stats.unheard > 0, lag, ..Self::default() }
+    }
+}
+
+/// What the primaries of a led group report about its synchronous follower.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Links {
+    /// The indices of which every primary has answered, and is connected to it.
+    pub(crate) connected: BTreeSet<String>,
+    /// Those with a primary that is not connected.
+    pub(crate) disconnected: BTreeSet<String>,
+    pub(crate) waiting_writes: u64,
+    /// Whether another cluster answers under the follower's name.
+    pub(crate) is_replaced: bool,
+}
+
+/// How the definitions of one kind differ from the leader's.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Differences {
+    /// Only the leader has these.
+    pub missing: Vec<String>,
+    /// Both have these, with other contents.
+    pub different: Vec<String>,
+    /// Only this cluster has these.
+    pub extra: Vec<String>,
+    /// How many more are missing or different, whose names the caller may not see.
+    pub withheld: usize,
+}
+
+/// The error for a connection that reaches another cluster than it did.
+pub(crate) fn other_cluster(alias: &str, reached: &Peer) -> Error {
+    Error::illegal_argument(format!("[{alias}] leads to another cluster now, [{}/{}]; was it rebuilt?", reached.name, reached.uuid))
+}

@@ -1,0 +1,320 @@
+//! Says what is wrong with the replication and the failover of a group, each with its remedy. Causes come before their effects.
+
+use super::Assessment;
+use super::election::{self, LeadStatus};
+use super::findings::{describe_not_followed, named};
+use super::leadership::Leadership;
+use super::observations::Observations;
+use super::sync::GroupSynchronous;
+use std::collections::BTreeMap;
+use tandem_api::problem::Severity::{Critical, Unknown, Warning};
+use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
+use tandem_api::protection::ReplicaState;
+use tandem_api::text::quoted;
+use tandem_cluster::lead::Objection;
+use tandem_common::settings::catalogue::ALONE_AFTER;
+use tandem_common::wording;
+use tandem_state::ClusterState;
+use tandem_state::groups::Group;
+use tandem_state::pause_cause::PauseCause;
+use tandem_state::synchronous::PartState;
+
+/// Collects the problems that one cluster finds.
+pub(super) struct ProblemList<'a> {
+    pub(super) cluster: &'a str,
+    pub(super) found: Vec<Problem>,
+}
+
+impl<'a> ProblemList<'a> {
+    pub(super) fn new(cluster: &'a str) -> Self {
+        Self { cluster, found: Vec::new() }
+    }
+
+    pub(super) fn add(&mut self, severity: Severity, kind: &str, message: &str, advice: &str) -> &mut Self {
+        let remedy = Remedy { advice: advice.to_owned(), commands: Vec::new() };
+        self.found.push(Problem {
+            kind: kind.to_owned(),
+            severity,
+            cluster: self.cluster.to_owned(),
+            message: wording::plain(message),
+            remedy,
+        });
+        self
+    }
+
+    /// Adds a command to the last problem. `words` is what follows `tandem`.
+    pub(super) fn command(&mut self, cluster: &str, words: &str, cost: Option<&str>) -> &mut Self {
+        let command =
+            RemedyCommand { command: format!("tandem {words}"), cluster: Some(cluster.to_owned()), cost: cost.map(str::to_owned) };
+        if let Some(problem) = self.found.last_mut() {
+            problem.remedy.commands.push(command);
+        }
+        self
+    }
+
+    /// Adds the command by which the `former` leader of a group follows the `new` one.
+    pub(super) fn rejoin(&mut self, group: &str, former: &str, new: &str) {
+        let cost = format!(
+            "{former} takes the state of {new}. Writes that only {former} has are set aside as lost writes, which can be replayed."
+        );
+        self.command(former, &format!("replication rejoin --group {}", quoted(group)), Some(&cost));
+    }
+}
+
+/// Whether a problem is work under way.
+pub(super) fn ends_by_itself(problem: &Problem) -> bool {
+    matches!(problem.kind.as_str(), "copying" | "synchronous_joining" | "leader_changing")
+}
+
+struct Finder<'a> {
+    state: &'a ClusterState,
+    group: &'a Group,
+    seen: &'a Observations<'a>,
+    assessment: &'a Assessment,
+    here: &'a str,
+    peer: &'a str,
+    list: ProblemList<'a>,
+}
+
+pub(super) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>, assessment: &Assessment) -> Vec<Problem> {
+    let here = state.cluster_name.as_str();
+    let mut finder = Finder { state, group, seen, assessment, here, peer: &group.peer.name, list: ProblemList::new(here) };
+    finder.leadership();
+    if group.is_followed() {
+        finder.following();
+    }
+    // On a follower, anything that was found so far is the cause of being out of sync.
+    if let Some(sync) = &assessment.sync
+        && finder.list.found.is_empty()
+    {
+        finder.sync(sync);
+    }
+    if let Some(election) = &assessment.election {
+        finder.voters(election);
+    }
+    finder.list.found
+}
+
+impl Finder<'_> {
+    fn leadership(&mut self) {
+        let Self { here, peer, group, .. } = *self;
+        let name = &group.name;
+        match self.assessment.leadership {
+            _ if !self.seen.lease.has_cluster_manager => {
+                let message = format!("a node of {here} has no cluster manager, so what it knows may be old");
+                self.list.add(Unknown, "no_cluster_manager", &message, &format!("Bring a majority of the nodes of {here} back."));
+            }
+            Leadership::Leading | Leadership::Following => {}
+            Leadership::TakingOver | Leadership::HandingOver => {
+                let message = format!("writes to the group {name} are paused while its leader changes");
+                self.list.add(Critical, "leader_changing", &message, "This ends by itself, normally within seconds.");
+            }
+            Leadership::NoQuorum => {
+                let message =
+                    format!("{here} takes no writes to the group {name}, because neither {peer} nor the witness renews its lease");
+                let advice = format!("Bring back {peer} or the witness. {peer} may lead by now, so do not force {here} before you know.");
+                self.list.add(Critical, "lead_lost", &message, &advice);
+            }
+            Leadership::Deposed => {
+                let message = format!("the group {name} is led by {peer}, and {here} does not follow it yet");
+                let advice = format!("With failover.rejoin it follows by itself once it reaches {peer}. Otherwise let it rejoin.");
+                self.list.add(Critical, "lead_lost", &message, &advice).rejoin(name, here, peer);
+            }
+        }
+    }
+
+    fn promote(&mut self) {
+        let words = if self.group.options.standby {
+            "dr failover".to_owned()
+        } else {
+            format!("replication promote --group {}", quoted(&self.group.name))
+        };
+        let cost = format!("{} becomes the leader. Data loss: {}.", self.here, self.assessment.data_loss.description);
+        self.list.command(self.here, &words, Some(&cost));
+    }
+
+    /// Replication that does not flow is critical unless the voters count this cluster as in sync.
+    fn severity_by_loss(&self) -> Severity {
+        if self.assessment.failover.is_in_sync { Warning } else { Critical }
+    }
+
+    fn following(&mut self) {
+        let Self { here, peer, group, .. } = *self;
+        let survey = self.seen.group_survey(group);
+        if let Err(error) = &survey {
+            let advice = if self.assessment.failover.would_happen {
+                format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
+            } else {
+                format!("Check that {peer} runs, and the network to its transport port. If it is lost, fail over.")
+            };
+            self.list.add(Critical, "leader_unreachable", &format!("{here} does not reach its leader {peer}: {error}"), &advice);
+            if !self.assessment.failover.would_happen {
+                self.promote();
+            }
+        }
+        if group.is_paused() {
+            let message = format!("the group {} is paused: {}", group.name, group.reason);
+            if PauseCause::of(&group.reason) == PauseCause::LeaderPutBack {
+                let advice =
+                    format!("{here} has the newer state: fail over to keep it. To take the older state, resume the group with --force.");
+                self.list.add(Critical, "leader_put_back", &message, &advice);
+                self.promote();
+            } else {
+                self.paused("group_paused", &message, PauseCause::of(&group.reason));
+            }
+            return;
+        }
+        let mut by_state: BTreeMap<ReplicaState, BTreeMap<String, String>> = BTreeMap::new();
+        for (name, replica) in &self.assessment.replicas.0 {
+            if survey.is_ok() || replica.state != ReplicaState::Disconnected {
+                by_state.entry(replica.state).or_default().insert(name.clone(), replica.blocker.clone().unwrap_or_default());
+            }
+        }
+        for (state, indices) in by_state.iter().rev() {
+            self.replicas(*state, indices);
+        }
+    }
+
+    /// Adds one problem for all members in a state.
+    fn replicas(&mut self, state: ReplicaState, indices: &BTreeMap<String, String>) {
+        let Self { here, peer, group, .. } = *self;
+        let mut message = format!("in {here}, {}", describe_not_followed(indices, indices.len()));
+        let (severity, kind, advice) = match state {
+            ReplicaState::InSync | ReplicaState::Following | ReplicaState::OutOfSync | ReplicaState::LeaderDeleted => return,
+            ReplicaState::Paused => {
+                let causes = indices.keys().filter_map(|name| self.state.replications.get(name)?.pause_cause());
+                let cause = causes.max_by_key(|cause| cause.needs_forced_resume()).unwrap_or(PauseCause::Other);
+                return self.paused("follower_paused", &message, cause);
+            }
+            ReplicaState::Behind => {
+                let lag = self.assessment.replicas.lag();
+                message = format!("{here} is {:.0} s and at least {} operations behind {peer}", lag.seconds, lag.operations);
+                (Warning, "follower_lag", "If that does not shrink, its disks or processors, or the link, are too slow for the writes.")
+            }
+            ReplicaState::Missing if indices.keys().any(|name| group.follow_errors().contains_key(name)) => {
+                (Critical, "group_incomplete", "A failover would lack these. The group tries again by itself once the cause is gone.")
+            }
+            ReplicaState::Bootstrapping | ReplicaState::Resyncing | ReplicaState::Missing => {
+                (self.severity_by_loss(), "copying", "This ends by itself when the copy is whole.")
+            }
+            ReplicaState::Failed => (Critical, "follower_failed", "The group tries again by itself once the cause is gone."),
+            ReplicaState::Disconnected => {
+                (self.severity_by_loss(), "follower_interrupted", "It tries again by itself. The leader's index may lack a primary.")
+            }
+            ReplicaState::Blocked => {
+                (Critical, "follower_blocked", "It goes on by itself once it has a node, room on the disk, and no block.")
+            }
+            ReplicaState::Promoted => (Critical, "partly_promoted", "Promote the whole group, or let these indices follow again."),
+            ReplicaState::Unknown => (Unknown, "follower_silent", "Ask again. If this stays, a node hangs or is overloaded."),
+        };
+        self.list.add(severity, kind, &message, advice);
+    }
+
+    fn paused(&mut self, kind: &str, message: &str, cause: PauseCause) {
+        let resume = format!("replication resume --group {}", quoted(&self.group.name));
+        self.list.add(Critical, kind, message, cause.advice());
+        if cause.needs_forced_resume() {
+            let cost = format!("{} takes the state of {}. What only it has is set aside.", self.here, self.peer);
+            self.list.command(self.here, &format!("{resume} --force"), Some(&cost));
+        } else {
+            self.list.command(self.here, &resume, None);
+        }
+    }
+
+    fn sync(&mut self, sync: &GroupSynchronous) {
+        let Self { here, peer, group, state, .. } = *self;
+        let follower = if group.is_followed() { here } else { peer };
+        let links = &self.seen.links;
+        if links.is_replaced {
+            let advice =
+                format!("If {peer} was rebuilt, run `tandem protect` again with {here} first, or send _rejoin to the new cluster.");
+            self.list.add(Critical, "follower_replaced", &format!("another cluster answers in the place of {peer}"), &advice);
+        }
+        if !sync.blocked.is_empty() {
+            let message = format!("writes are refused, because {peer} does not confirm them: {}", named(&sync.blocked, sync.blocked.len()));
+            let mut advice =
+                format!("Bring {peer} back, or resume it. To take writes without it, first make sure that it was not promoted.");
+            let has_own_setting =
+                |name: &String| state.indices.get(name).is_some_and(|index| index.settings.get(ALONE_AFTER.key).is_some());
+            let needs_setting = sync.alone_after != Some(None) || sync.blocked.iter().any(has_own_setting);
+            if needs_setting {
+                advice.push_str(&format!(" Then set {ALONE_AFTER} of these indices, with accept_data_loss=true."));
+            }
+            self.list.add(Critical, "synchronous_missing", &message, &advice);
+            if !needs_setting {
+                let words = format!("replication group edit {} --alone-after 1s --accept-data-loss", quoted(&group.name));
+                let cost = format!("From now on, writes continue whenever {peer} is away, and are lost if {here} is lost meanwhile.");
+                self.list.command(here, &words, Some(&cost));
+            }
+            return;
+        }
+        let incomplete: Vec<String> = sync.incomplete.iter().cloned().collect();
+        let which = if incomplete.is_empty() { "the cluster metadata".to_owned() } else { named(&incomplete, incomplete.len()) };
+        let is_away = links.connected.is_empty() && !links.disconnected.is_empty();
+        let advice = format!("Once {follower} runs and follows, it catches up by itself.");
+        match sync.state {
+            PartState::Alone => {
+                self.list.add(Critical, "synchronous_alone", &format!("writes are acknowledged without {follower}: {which}"), &advice);
+            }
+            PartState::Joining | PartState::Awaited => {
+                let is_safe = self.assessment.failover.is_in_sync || state.is_group_complete(&group.name, &group.peer.uuid);
+                let message = format!("{follower} is not in sync yet: {which}");
+                self.list.add(if is_safe { Warning } else { Critical }, "synchronous_joining", &message, &advice);
+            }
+            PartState::Complete => {}
+        }
+        if is_away && sync.state != PartState::Alone {
+            self.list.add(Critical, "follower_disconnected", &format!("{follower} does not replicate the group {}", group.name), &advice);
+        }
+    }
+
+    fn voters(&mut self, election: &LeadStatus) {
+        let Self { here, group, .. } = *self;
+        let LeadStatus { record, report, .. } = election;
+        if let Some(until) = self.state.maintenance_until(&group.name, self.seen.now_millis) {
+            let message = format!("automatic failover is suspended for maintenance until {}", super::events::clock_time(until));
+            let advice = "It resumes by itself at that time. End the maintenance earlier when the work is done.";
+            self.list.add(Warning, "maintenance", &message, advice).command(here, "dr maintenance off", None);
+        }
+        if let Some(failure) = election::witness_failure(record, report) {
+            let severity = if report.voters.contains_key(&record.terms.witness.uuid) { Warning } else { Unknown };
+            let advice = "Without it no cluster can take over, and writes stop if the standby is lost too. Start it again with its data.";
+            self.list.add(severity, "witness_lost", &failure, advice);
+        }
+        if let Some(Some(error)) = report.voters.get(&group.peer.uuid) {
+            let message = format!("{here} gets no vote from {}: {error}", self.peer);
+            self.list.add(Warning, "voter_unreachable", &message, "Check that it runs, and the network to its transport port.");
+        }
+        for (voter, objection) in &report.objections {
+            let message = format!("the voter {} refuses {here}: {}", record.name_of(voter), election::describe_objection(*objection));
+            self.list.add(Warning, "voter_objects", &message, advice_on_objection(*objection));
+        }
+        if election.is_forced {
+            let message = format!("{here} leads without a quorum, on an operator's word");
+            self.list.add(Warning, "lead_forced", &message, "This ends when the witness or the other cluster is back.");
+        }
+        let failover = &self.assessment.failover;
+        let is_explained = self.list.found.iter().any(|problem| problem.kind == "maintenance" || ends_by_itself(problem));
+        if group.is_followed() && failover.is_automatic && !failover.would_happen && !is_explained {
+            let message = format!("{here} would not take over the group {} by itself: {}", group.name, failover.reason);
+            self.list.add(Warning, "no_takeover", &message, "Until that is mended, a failover needs a person.");
+        }
+    }
+}
+
+fn advice_on_objection(objection: Objection) -> &'static str {
+    match objection {
+        Objection::Waiting => "After a start this ends by itself within seconds.",
+        Objection::Unsure => {
+            "This ends once that voter has heard the other two. If one is lost for good, run `tandem replication keep` on that voter."
+        }
+        Objection::Behind => {
+            "This ends once the leader has seen this cluster catch up. Bring the leader back if you can: a promotion may lose writes."
+        }
+        Objection::Cloned => "This does not end by itself. Stop the copy, and run `tandem replication keep` on the cluster that stays.",
+        Objection::Barred => {
+            "This does not end by itself. Stop this cluster, or start it with --new-identity. To keep it instead, stop the other, and \
+             run `tandem replication keep` here."
+        }
+    }
+}

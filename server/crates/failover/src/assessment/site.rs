@@ -1,0 +1,185 @@
+//! What one cluster of a pair tells the other: its assessment of their group, with what else in it bears on a failover.
+
+use super::findings::{Findings, named};
+use super::leadership::Leadership;
+use super::observations::Observations;
+use super::problems::ProblemList;
+use super::{assess, coverage, data_loss, election, events, fitness};
+use serde::{Deserialize, Serialize};
+use tandem_api::problem::Problem;
+use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
+use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
+use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
+use tandem_state::groups::Group;
+use tandem_state::{ClusterState, DiskLevel};
+
+/// One cluster's half of the status of a pair. It travels between releases, so a new field needs a default.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct SiteReport {
+    pub(super) role: SiteRole,
+    /// How often the group has been promoted, as far as this cluster knows.
+    pub(super) promotions: u64,
+    pub(crate) takes_writes: bool,
+    /// Whether its definition of the group is synchronous.
+    pub(super) is_synchronous: bool,
+    /// The pattern and the exclusions of that definition.
+    pub(super) patterns: (String, Vec<String>),
+    pub(super) indices: usize,
+    pub(crate) data_loss: DataLoss,
+    /// On the leader: whether it has acknowledged nothing without the standby. On the standby: whether it still has what it has confirmed.
+    pub(super) is_in_sync: bool,
+    /// On the standby: whether its readiness has no finding.
+    pub(crate) is_ready: bool,
+    /// On the standby: whether it would take over by itself, and why.
+    pub(super) failover: (bool, String),
+    pub(super) reaches_witness: Option<bool>,
+    pub(super) archive: Option<ArchiveSummary>,
+    pub(super) problems: Vec<Problem>,
+    pub(super) events: Vec<LeaderChange>,
+}
+
+/// What a cluster believes itself to be, in the order of its claim to be called the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum SiteRole {
+    Standby,
+    FormerLeader,
+    /// It is the last known leader, but has no lease or is in a switchover.
+    StoppedLeader,
+    Leader,
+}
+
+/// The archive's own verdict.
+#[derive(Clone, Debug, Default)]
+pub struct ArchiveReport {
+    /// `None` if there is no archive.
+    pub summary: Option<ArchiveSummary>,
+    /// What is wrong with it.
+    pub problems: Vec<Problem>,
+}
+
+pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, archive: ArchiveReport) -> SiteReport {
+    let assessment = assess(state, group, seen);
+    let mut list = ProblemList::new(&state.cluster_name);
+    add_storage(&mut list, state, group);
+    list.found.extend(assessment.problems.iter().cloned());
+    if let Some(readiness) = &assessment.readiness {
+        add_readiness(&mut list, readiness);
+    }
+    add_notes(&mut list, state, group, seen);
+    // The standby has the data whatever becomes of the archive.
+    list.found.extend(archive.problems.into_iter().map(|problem| Problem { severity: problem.severity.min(Warning), ..problem }));
+    let reported = assessment.election.as_ref().filter(|status| status.report.voters.contains_key(&status.record.terms.witness.uuid));
+    let is_in_sync = if group.is_followed() {
+        let follows_in_sync = state.members_out_of_sync(group).is_empty() && assessment.data_loss.extent <= LossExtent::Bounded;
+        (follows_in_sync || assessment.failover.is_in_sync) && !data_loss::leaves_out_indices(state, group, seen)
+    } else {
+        data_loss::is_vouched_for(state, group)
+    };
+    SiteReport {
+        role: match assessment.leadership {
+            Leadership::Leading => SiteRole::Leader,
+            Leadership::Following => SiteRole::Standby,
+            Leadership::Deposed => SiteRole::FormerLeader,
+            Leadership::TakingOver | Leadership::HandingOver | Leadership::NoQuorum => SiteRole::StoppedLeader,
+        },
+        promotions: group.promotions,
+        is_synchronous: group.options.synchronous,
+        patterns: (group.rule.pattern.clone(), group.rule.excludes.clone()),
+        takes_writes: assessment.takes_writes(),
+        indices: state.members_of(group).len(),
+        is_in_sync,
+        is_ready: assessment.readiness.as_ref().is_some_and(Findings::is_ready),
+        reaches_witness: reported.map(|status| election::witness_failure(&status.record, &status.report).is_none()),
+        failover: (assessment.failover.would_happen, assessment.failover.reason),
+        data_loss: assessment.data_loss,
+        archive: archive.summary,
+        problems: list.found,
+        events: events::leader_changes(state, group),
+    }
+}
+
+fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) {
+    let here = &state.cluster_name;
+    if let Some(level) = state.disks.values().map(|disk| disk.level).max().filter(|level| *level >= DiskLevel::High) {
+        let (severity, mark) = if level == DiskLevel::Flood { (Critical, "flood-stage") } else { (Warning, "high") };
+        let advice = if group.is_followed() {
+            format!("Add disk space, or purge what {here} has retired. Do not delete indices at {here}: that deletes them on the leader.")
+        } else {
+            "Add disk space, or shorten the retention.".to_owned()
+        };
+        list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
+    }
+    let members = state.members_of(group).into_iter();
+    let unavailable: Vec<String> =
+        members.filter(|index| fitness::has_lost_primary(state, index)).map(|index| index.name.clone()).collect();
+    if !group.is_followed() && !unavailable.is_empty() {
+        let message = format!("indices of {here} have a primary shard that is not active: {}", named(&unavailable, unavailable.len()));
+        list.add(
+            Critical,
+            "leader_unavailable",
+            &message,
+            &format!("Bring back the missing nodes. The doctor at {here} explains each shard."),
+        );
+    }
+}
+
+/// Adds the findings that are about what the application needs besides its documents. The others are among the problems of the group.
+fn add_readiness(list: &mut ProblemList<'_>, readiness: &Findings) {
+    let here = list.cluster;
+    for finding in &readiness.problems {
+        let (severity, kind, advice) = match finding.kind {
+            "definitions" | "trial" if finding.lacks_evidence => {
+                (Unknown, "preflight_missing", "Ask again. The checks repeat by themselves.")
+            }
+            "not_covered" => {
+                (Critical, "not_covered", "Rename these indices or unhide them, or name them in the group's filters.exclude_index.")
+            }
+            "definitions" => (
+                Warning,
+                "metadata_differs",
+                "Cluster metadata arrive by themselves while the group runs. Add the nodes that filters ask for.",
+            ),
+            "trial" => (
+                Warning,
+                "preflight_failed",
+                "Give the nodes of the standby what those of the leader have. The checks repeat by themselves.",
+            ),
+            "rejoin" | "forwarding" => (Warning, "setup_incomplete", "Run `tandem protect` again, which adds what is missing."),
+            _ => continue,
+        };
+        list.add(severity, kind, &format!("{here} is not ready: {}", finding.reason), advice);
+    }
+}
+
+fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, seen: &Observations<'_>) {
+    let here = &state.cluster_name;
+    if !DELETE_WITH_LEADER.get(state) {
+        let message = format!("as the standby, {here} keeps every index that its leader deletes, until its disks are full");
+        let words = format!(r#"req PUT /_cluster/settings --body '{{"persistent": {{"{DELETE_WITH_LEADER}": true}}}}'"#);
+        let advice = "Run `tandem protect` again, or set this in both clusters. A deleted index can then be restored for a day.";
+        list.add(Note, "deletions_not_replicated", &message, advice).command(here, &words, None);
+    }
+    let retired: Vec<String> = state.retired_indices().map(|(_, retired)| retired.index.clone()).collect();
+    if !retired.is_empty() {
+        let message = format!("retired indices take up disk space in {here}: {}", named(&retired, retired.len()));
+        let cost = format!("Deletes every retired index of {here} for good. The other cluster may have no copy of them.");
+        list.add(Note, "retired_index", &message, "Restore what you need of them, and purge the rest.");
+        list.command(here, "replication retired purge '*'", Some(&cost));
+    }
+    let Ok(survey) = seen.group_survey(group) else { return };
+    let stranded = coverage::in_standby(state, group, &survey.indices, seen.is_shown);
+    if !stranded.is_empty() {
+        let message = format!("indices exist only in the standby {here}: {}", named(&stranded, stranded.len()));
+        list.add(Note, "only_in_standby", &message, "Nothing replicates them. Copy what you need to the leader, and delete them.");
+    }
+    let excluded = survey.indices.iter().filter(|index| coverage::holds_data(index) && group.rule.follower_of(&index.name).is_none());
+    let excluded: Vec<String> = excluded.map(|index| index.name.clone()).collect();
+    if !excluded.is_empty() {
+        let message = format!(
+            "the group excludes indices of {}, and this status is not about them: {}",
+            group.peer.name,
+            named(&excluded, excluded.len())
+        );
+        list.add(Note, "excluded_index", &message, "If they should be protected, change the pattern or the exclusions of the group.");
+    }
+}

@@ -1,0 +1,119 @@
+//! Collects the reports of both clusters of a pair, for its status.
+
+mod polled;
+
+pub use crate::assessment::site::ArchiveReport;
+pub use polled::last_polled;
+pub(crate) use polled::start;
+
+use crate::assessment::observations::Observed;
+use crate::assessment::pair::{self, PeerAnswer, Reports};
+use crate::assessment::site::{self, SiteReport};
+use crate::peers::{self, calls, calls::GetSiteReport};
+use crate::readiness;
+use futures::future::BoxFuture;
+use std::sync::OnceLock;
+use std::time::Duration;
+use tandem_api::protection::{ProtectionState, ProtectionStatus};
+use tandem_common::env::clock;
+use tandem_common::{Action, Context, Result, feature_level};
+use tandem_following::CcrServices;
+use tandem_security::access;
+use tandem_state::groups::{Group, Peer};
+
+const ACTION: Action = Action("internal:replication/protection/status");
+/// How long the other cluster may take to say who it is.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long it may take to report. A standby calls its leader back, and may wait for its preflight checks.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(9);
+
+/// Asks for the verdict of the archive. Its crate builds on this one, so it hands the function in.
+pub type ArchiveReporter = fn(CcrServices) -> BoxFuture<'static, ArchiveReport>;
+
+#[derive(Default)]
+struct RegisteredReporter(OnceLock<ArchiveReporter>);
+
+/// Makes the archive a part of the status.
+pub fn set_archive_reporter(services: &CcrServices, reporter: ArchiveReporter) {
+    services.memory::<RegisteredReporter>().0.get_or_init(|| reporter);
+}
+
+async fn archive_report(services: &CcrServices) -> ArchiveReport {
+    let Some(reporter) = services.memory::<RegisteredReporter>().0.get().copied() else { return ArchiveReport::default() };
+    reporter(services.clone()).await
+}
+
+/// Asks both clusters, and returns the status of the pair.
+#[tandem_common::boxed]
+pub async fn get(services: &CcrServices, context: &Context) -> ProtectionStatus {
+    let reports = Observed::just_now(collect(services).await);
+    let status = match combine(services, &reports) {
+        Some(status) => status,
+        None => pair::without_pair(&services.cluster.state(), archive_report(services).await),
+    };
+    if access::is_unlimited(&services.access, context) { status } else { pair::withhold_details(status) }
+}
+
+fn combine(services: &CcrServices, reports: &Observed<Reports>) -> Option<ProtectionStatus> {
+    let state = services.cluster.state();
+    Some(pair::combine(&state, state.standby_group()?, reports, clock::wall_millis()))
+}
+
+/// The two reports are not of one instant, so both clusters can seem to lead around a switchover. A second pair of reports tells.
+async fn collect(services: &CcrServices) -> Result<Reports> {
+    let first = Observed::just_now(collect_once(services).await);
+    let both_report = first.outcome.as_ref().is_ok_and(|reports| matches!(reports.peer, PeerAnswer::Report(_)));
+    if both_report && combine(services, &first).is_some_and(|status| status.state == ProtectionState::SplitBrain) {
+        return collect_once(services).await;
+    }
+    first.outcome
+}
+
+#[tandem_common::boxed]
+async fn collect_once(services: &CcrServices) -> Result<Reports> {
+    let Some(group) = services.cluster.state().standby_group().cloned() else { return crate::assessment::observations::not_asked() };
+    let (own, peer) = tokio::join!(own_report(services, &group), ask_peer(services, &group));
+    Ok(Reports { own: own?, peer })
+}
+
+#[tandem_common::boxed]
+async fn own_report(services: &CcrServices, group: &Group) -> Result<SiteReport> {
+    let context = Context::background(ACTION);
+    let archive = archive_report(services).await;
+    let seen = readiness::observe_now(services, &context, group).await;
+    let state = services.cluster.state();
+    Ok(site::report(&state, state.group(&group.name)?, &seen, archive))
+}
+
+#[tandem_common::boxed]
+async fn ask_peer(services: &CcrServices, group: &Group) -> PeerAnswer {
+    let remote = match peers::connection_to(services, &group.peer, CONNECT_TIMEOUT).await {
+        Ok(remote) => remote,
+        Err(error) => return PeerAnswer::Unreachable(error.to_string()),
+    };
+    match peers::identify_with_level(services, &remote, CONNECT_TIMEOUT).await {
+        Err(error) => return PeerAnswer::Unreachable(error.to_string()),
+        Ok((reached, _)) if reached.uuid != group.peer.uuid => {
+            return PeerAnswer::Unreachable("another cluster answers at its address".into());
+        }
+        Ok((_, level)) if level < feature_level::PROTECTION_STATUS => {
+            return PeerAnswer::NoReport("it has nodes of an earlier release".into());
+        }
+        Ok(_) => {}
+    }
+    let call = calls::call(services, (remote.alias(), &group.peer), GetSiteReport(group.name.clone()), REPORT_TIMEOUT);
+    match clock::timeout(REPORT_TIMEOUT, call).await {
+        Some(Ok(Some(report))) => PeerAnswer::Report(report),
+        Some(Ok(None)) => PeerAnswer::NotPaired,
+        Some(Err(error)) => PeerAnswer::NoReport(error.to_string()),
+        None => PeerAnswer::NoReport("it does not answer in time".into()),
+    }
+}
+
+/// Serves the question of `caller`. Only the other cluster of the pair gets a report.
+#[tandem_common::boxed]
+pub(crate) async fn answer_peer(services: &CcrServices, caller: &Peer, name: &str) -> Result<Option<Box<SiteReport>>> {
+    let state = services.cluster.state();
+    let Some(group) = state.standby_group().filter(|group| group.name == name && group.peer.uuid == caller.uuid) else { return Ok(None) };
+    Ok(Some(Box::new(own_report(services, group).await?)))
+}
