@@ -20,7 +20,7 @@ use tandem_common::settings::catalogue::{APPEND_ONLY, AUTO_CREATE_INDEX};
 use tandem_common::{Action, Context, Error, Result, budget, ids, pattern};
 use tandem_security::access;
 use tandem_shard::Condition;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, index_names, resolve};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names, resolve};
 
 /// Each item that is written through an alias gets a copy of its routing. A longer one counts as indexing pressure.
 const UNCOUNTED_ROUTING_BYTES_MAX: usize = 512;
@@ -295,9 +295,7 @@ fn route_item<'s>(
     if index.state == IndexState::Close {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
     }
-    let mut blocks = state.write_blocks(index);
-    blocks.retain(|block| block.id != REPLICATION_BLOCK || !forward::applies(state, index));
-    resolve::refuse_blocked(&index.name, blocks)?;
+    forward::refuse_blocked(state, index)?;
     if write.id.as_deref() == Some("") {
         return Err(Error::illegal_argument("if _id is specified it must not be empty"));
     }

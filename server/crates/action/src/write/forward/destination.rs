@@ -1,7 +1,8 @@
 //! Decides where the writes for an index go: to its own primaries, to another cluster, or nowhere.
 
+use tandem_common::settings::catalogue::BLOCKS_READ_ONLY_ALLOW_DELETE;
 use tandem_common::{Error, IndexUuid, Result};
-use tandem_state::{ClusterState, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardDelta, resolve};
+use tandem_state::{ClusterState, DISK_BLOCK, DiskLevel, IndexMetadata, IndexState, REPLICATION_BLOCK, ShardDelta, resolve};
 
 /// The maximum number of clusters that a write passes through, including the first and the leader.
 const PATH_MAX: usize = 4;
@@ -45,13 +46,20 @@ impl Destination {
             return Self::Refused(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
         }
         let target = Target::of(state, index, shard);
-        let mut blocks = state.write_blocks(index);
-        blocks.retain(|block| target.is_none() || block.id != REPLICATION_BLOCK);
-        match resolve::refuse_blocked(&index.name, blocks) {
+        match refuse_blocked(state, index) {
             Ok(()) => target.map_or(Self::Here, Self::Leader),
             Err(error) => Self::Refused(error),
         }
     }
+}
+
+/// Refuses a client's write to an index that is blocked. A forwarded write is stored in the leader, so a full disk here does not stop it.
+pub(in crate::write) fn refuse_blocked(state: &ClusterState, index: &IndexMetadata) -> Result<()> {
+    let mut blocks = state.write_blocks(index);
+    if blocks.iter().any(|block| block.id == REPLICATION_BLOCK) && super::applies(state, index) {
+        blocks.retain(|block| ![REPLICATION_BLOCK, DISK_BLOCK].contains(&block.id));
+    }
+    resolve::refuse_blocked(&index.name, blocks)
 }
 
 impl Target {
@@ -66,10 +74,19 @@ impl Target {
             uuid: entry.leader_uuid.clone(),
             promotions: group.promotions,
             is_delayed: group.is_delayed(),
-            is_running: entry.is_running(),
+            is_running: entry.is_running() && !lacks_disk_space(state, index, shard),
             is_copying: !is_started || entry.deltas.get(&shard).and_then(ShardDelta::wanted).is_some(),
         })
     }
+}
+
+/// Whether a full disk keeps a follower shard from taking operations, or from being allocated. A refresh would wait for it in vain.
+fn lacks_disk_space(state: &ClusterState, index: &IndexMetadata, shard: u32) -> bool {
+    let is_full = match state.primary_node(&index.uuid, shard) {
+        Some(node) => state.disks.get(node).is_some_and(|disk| disk.level >= DiskLevel::Flood),
+        None => !state.disks.is_empty(),
+    };
+    is_full || BLOCKS_READ_ONLY_ALLOW_DELETE.get(&index.settings)
 }
 
 /// Returns the path of a write that the cluster `own` forwards to `next`.

@@ -11,6 +11,7 @@ mod leader;
 mod left_out;
 mod names;
 
+pub(super) use destination::refuse_blocked;
 pub use leader::answer;
 pub use left_out::is_left_out;
 pub(super) use left_out::refuse_left_out;
