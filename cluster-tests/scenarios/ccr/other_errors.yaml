@@ -35,10 +35,8 @@ scenarios:
       - {do: GET /_plugins/_replication/idle-follower/_status, on: follower, within_seconds: 30, status: 200, match: {status: SYNCING}}
       - {do: POST /_plugins/_replication/idle-follower/_resume, on: follower, body: {}, status: 400, error: {type: resource_already_exists_exception, reason: Replication on Index idle-follower is already running}}
 
-  - name: bodies are required where the route says so, and strict
+  - name: bodies are strict
     steps:
-      - {do: POST /_plugins/_replication/idle-follower/_stop, on: follower, status: 400, error: {type: parse_exception, reason: request body or source parameter is required}}
-      - {do: POST /_plugins/_replication/idle-follower/_resume, on: follower, status: 400, error: {type: parse_exception, reason: request body or source parameter is required}}
       - {do: POST /_plugins/_replication/idle-follower/_stop, on: follower, body: {foo: 1}, status: 400, error: {type: x_content_parse_exception, like: '\[StopReplicationRequestParser\] unknown field \[foo\]'}}
       - {do: POST /_plugins/_replication/idle-follower/_pause, on: follower, body: {foo: 1}, status: 400, error: {type: x_content_parse_exception, like: '\[PauseReplicationRequestParser\] unknown field \[foo\]'}}
       - {do: POST /_plugins/_replication/idle-follower/_resume, on: follower, body: {foo: 1}, status: 400, error: {type: x_content_parse_exception, like: '\[ResumeReplicationRequestParser\] unknown field \[foo\]'}}

@@ -76,7 +76,7 @@ async fn start(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 
 async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     const PARSER: &str = "StopReplicationRequestParser";
-    match required_fields(&call, PARSER) {
+    match optional_fields(&call, PARSER) {
         Ok(fields) => fields.first().map_or(Ok(()), |field| Err(field.unknown()))?,
         Err(error) => return unread(error),
     }
@@ -91,9 +91,7 @@ async fn stop(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     const PARSER: &str = "PauseReplicationRequestParser";
     let mut reason = None;
-    // Only `_pause` allows a missing body.
-    let given = if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, PARSER) };
-    let given = match given {
+    let given = match optional_fields(&call, PARSER) {
         Ok(given) => given,
         Err(error) => return unread(error),
     };
@@ -110,7 +108,7 @@ async fn pause(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
 async fn resume(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     const PARSER: &str = "ResumeReplicationRequestParser";
     let mut force = false;
-    let given = match required_fields(&call, PARSER) {
+    let given = match optional_fields(&call, PARSER) {
         Ok(given) => given,
         Err(error) => return unread(error),
     };
@@ -141,6 +139,10 @@ async fn update(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     };
     api::update(&app.services.cluster, &call.context, call.value("index"), Settings::from_json(inner)?).await?;
     Json::acknowledged()
+}
+
+fn optional_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
+    if call.body.is_empty() { Ok(Vec::new()) } else { fields::of_object(&call.body, parser) }
 }
 
 fn required_fields<'c>(call: &'c Call, parser: &'static str) -> Result<Vec<Field<'c>>> {
