@@ -8,7 +8,7 @@ mkdir .bin .logs
 ln -s "$BINARY" .bin/tandem
 ln -s "$ROOT"/{scripts,server,cluster-tests} .
 logs=$PWD/.logs
-export PATH=$PWD/.bin:$PATH TANDEM=$BINARY HOME=$PWD NO_PROXY='*' no_proxy='*'
+export PATH=$PWD/.bin:$PATH TANDEM=$BINARY HOME=$PWD XDG_CONFIG_HOME=$PWD/.config NO_PROXY='*' no_proxy='*'
 
 # start ARGUMENT...: starts a node in the background, and waits until it listens.
 start() { spawn_node "$(mktemp "$logs/XXXXXX")" "$BINARY" "$@"; }

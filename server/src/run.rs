@@ -1,7 +1,6 @@
 //! The entry point of the binary: runs a client command, or a node until a signal stops it.
 
 use crate::{Server, allocator, logging};
-use clap::Parser as _;
 use sd_notify::NotifyState;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, ExitCode};
@@ -21,7 +20,7 @@ const IDLE_THREAD_LIFETIME: Duration = Duration::from_secs(1);
 pub fn main() -> ExitCode {
     build::set_commit(env!("TANDEM_COMMIT"));
     resident::release_with(allocator::release_free_pages);
-    let arguments = Arguments::parse();
+    let arguments = Arguments::from_command_line();
     // This must run before any other thread starts.
     memory::use_ordinary_pages();
     let mut builder = tokio::runtime::Builder::new_multi_thread();

@@ -3,7 +3,7 @@
 use super::{answer, context_of};
 use tandem_action::write::forward;
 use tandem_common::Action;
-use tandem_failover::{groups, lead, operations, relay};
+use tandem_failover::{groups, lead, pair_operations, relay};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
 use tandem_proto::region::Region;
@@ -48,7 +48,7 @@ impl Region for RegionHandlers {
 
     async fn operate(&self, request: Request<wire::OperateRequest>) -> RpcResult<wire::OperateResponse> {
         let context = context_of(&request, Action("indices:admin/plugins/replication/index/setup/validate"))?;
-        answer(operations::answer_operate(&self.services, &context, request.into_inner()).await)
+        answer(pair_operations::answer_operate(&self.services, &context, request.into_inner()).await)
     }
 
     async fn relay(&self, request: Request<wire::RelayRequest>) -> RpcResult<wire::RelayResponse> {

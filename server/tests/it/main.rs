@@ -2,6 +2,7 @@
 
 mod cycles;
 mod disks;
+mod help;
 mod parameters;
 mod reference;
 mod rest_api;

@@ -94,6 +94,8 @@ fn in_the_protected_demo_west_takes_over_by_itself() {
     let state = place.demo(&format!("--protected --background --json --orders 100 --port {}", free_block())).ends_with(0).json();
     let (west, control) = (client(&state["clusters"][1]["url"]), client(&state["control"]));
     assert_eq!(client(&state["witness"]["url"]).must(200, "GET", "/", None)["cluster_name"], "witness");
+    assert_eq!(west.must(200, "GET", "/_plugins/_archive", None)["state"], "standby");
+    assert!(!west.must(200, "GET", "/_nodes/settings?flat_settings=true", None).to_string().contains("console.clusters"));
     control.must(200, "POST", "/clusters/east/stop", None);
     wait_until_leading(&west);
     eventually(LIMIT, "the writes go to west", || control.json("POST", "/documents", None).unwrap().1["cluster"] == "west");

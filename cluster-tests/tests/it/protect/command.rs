@@ -1,6 +1,6 @@
 //! What the command does, refuses and repeats.
 
-use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready};
+use super::{Clusters, GROUP, LIMIT, PROTECTION, wait_until_leading, wait_until_ready};
 use crate::cli::{at, command, findings, run};
 use crate::lost_writes::{LOST, save};
 use crate::metadata::deleted::deleted_path;
@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
-const PROTECTION: &str = "/_plugins/_replication/_protection";
 const DELETED: &str = "/_plugins/_replication/_deleted";
 const PASSWORD: &str = "Of-1-long-passphrase!";
 
@@ -83,7 +82,7 @@ fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     let (east, west) = (&clusters.east, &clusters.west);
     west.must(201, "PUT", "/stray/_doc/1", Some(&json!({})));
     clusters.protect("--dry-run").ends_with(3).says(&["west has indices and east has none", "--without-standby"]);
-    east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    east.must(201, "PUT", "/orders/_doc/1", Some(&json!({"text": format!("{:?}", Vec::from_iter(0..9_000))})));
     clusters.protect("--without-standby stop").ends_with(4).says(&["are retired: stray"]);
 
     // A first run was interrupted after the leader's share.
@@ -111,7 +110,7 @@ fn a_failback_names_the_hidden_indices_that_stay_behind_and_so_do_both_doctors_a
     clusters.east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
     run(&mut command(&protect)).ends_with(0);
     clusters.east.kill();
-    at(&clusters.west, "replication promote --all --yes").ends_with(0).says(&["may be missing: the leader goes on alone"]);
+    at(&clusters.west, "replication promote --all --yes").ends_with(0).says(&["may be missing: the leader falls back"]);
     clusters.west.must(200, "PUT", "/hid", Some(&json!({"settings": {"index.hidden": true}})));
     clusters.west.must(200, "PUT", "/.app", None);
     clusters.east.restart();
@@ -179,4 +178,33 @@ fn a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover(
     at(west, "archive status").ends_with(3).says(&["lacks the earlier timeline"]);
     at(west, "archive start vault --new-timeline").ends_with(0);
     at(west, "archive status").ends_with(0);
+}
+
+#[test]
+fn the_dry_run_tries_the_transport_ports() {
+    let mut clusters = Clusters::start(|_| ());
+    let dry_run = |clusters: &Clusters, seed: &str| {
+        at(&clusters.east, &format!("protect {} {} --async --dry-run --standby-seeds {seed}", clusters.east.url(), clusters.west.url()))
+    };
+    dry_run(&clusters, &clusters.west.seed()).ends_with(0);
+    dry_run(&clusters, clusters.west.url().trim_start_matches("http://")).ends_with(3).says(&["east cannot connect", "REST"]);
+    clusters.witness.kill();
+    dry_run(&clusters, &clusters.witness.seed()).ends_with(3).says(&["east cannot reach the transport port of west"]);
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs it"]
+fn an_asynchronous_pair_stays_so_until_it_is_told_otherwise() {
+    let mut clusters = Clusters::start(|_| ());
+    let max_loss = |node: &TestNode| node.must(200, "GET", &format!("{GROUP}/_failover"), None)["max_loss"].take();
+    clusters.east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    clusters.protect("--async").ends_with(0).says(&["Writes do not wait for west", "more than 30s behind"]);
+    assert_eq!(clusters.protect("--json").ends_with(0).json()["steps"], json!([]));
+    clusters.protect("--without-standby stop").ends_with(0).says(&["writes stop"]);
+    assert_eq!(max_loss(&clusters.east), "0s");
+    clusters.protect("--async").ends_with(4).says(&["may lack acknowledged writes"]);
+    clusters.protect("--async --yes").ends_with(0);
+    clusters.east.kill();
+    wait_until_leading(&clusters.west.client());
+    clusters.west.must(200, "GET", "/orders/_doc/1", None);
 }

@@ -1,6 +1,10 @@
 //! `tandem protect`, and the protected clusters that other tests start from.
 
 mod command;
+mod contexts;
+mod operations;
+mod removal;
+mod retention;
 
 use crate::NODE;
 use crate::cli::{Ran, command, run};
@@ -12,6 +16,7 @@ use tandem_cluster_tests::process::{ADMIN_PASSWORD, TestNode, eventually};
 
 /// The group that the command makes.
 pub(crate) const GROUP: &str = "/_plugins/_replication/_group/standby";
+const PROTECTION: &str = "/_plugins/_replication/_protection";
 /// How long a test waits for a condition.
 pub(crate) const LIMIT: Duration = Duration::from_secs(90);
 const NAMES: [&str; 3] = ["east", "west", "witness"];
@@ -64,6 +69,15 @@ impl Clusters {
         password.clone_into(&mut self.passwords[1]);
         self.west.client_as("admin", password)
     }
+}
+
+/// Writes an empty document, and expects this status.
+fn write(node: &TestNode, status: u16, target: &str) {
+    node.must(status, "PUT", target, Some(&json!({})));
+}
+
+fn set(node: &TestNode, settings: &Value) {
+    node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": settings})));
 }
 
 /// Waits until a cluster takes the writes of the group.

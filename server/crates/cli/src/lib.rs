@@ -15,8 +15,11 @@ mod cat;
 mod certs;
 mod client;
 mod config;
+mod context;
 mod demo;
 mod doctor;
+mod dr;
+mod examples;
 mod export;
 mod health;
 mod interruption;
@@ -37,6 +40,8 @@ mod stdin;
 mod target;
 mod witness;
 mod words;
+
+pub use examples::command;
 
 use clap::{Args, Parser, Subcommand};
 use output::Output;
@@ -121,6 +126,8 @@ pub enum Verb {
     Export(Box<export::Arguments>),
     /// Gives a cluster a standby, an archive or both, and waits until they are ready
     Protect(Box<protect::Arguments>),
+    /// Operates a protected pair, at the address of either cluster
+    Dr(Box<dr::Arguments>),
     /// Starts, watches and pauses replication, and fails over and back
     Replication(Box<replication::Arguments>),
     /// Moves from OpenSearch or Elasticsearch while it takes writes, and back
@@ -135,6 +142,8 @@ pub enum Verb {
     Certs(certs::Arguments),
     /// Imports and exports users and roles, hashes and resets passwords
     Security(security::Arguments),
+    /// Saves the address and the credentials of a cluster under a name, for --context
+    Context(Box<context::Arguments>),
     /// Runs a node without data that only votes on automatic failover
     Witness,
     /// Shows every setting, its value and where it comes from
@@ -152,6 +161,11 @@ pub enum Verb {
 }
 
 impl Arguments {
+    /// Parses the arguments of this process. Exits after printing the help or a usage error.
+    pub fn from_command_line() -> Self {
+        clap::FromArgMatches::from_arg_matches(&command().get_matches()).unwrap_or_else(|error| error.exit())
+    }
+
     /// Loads the configuration from the file, the environment and these arguments.
     ///
     /// # Errors
@@ -197,8 +211,10 @@ impl Arguments {
             Verb::Certs(arguments) => Box::pin(certs::run(arguments, &config, output)).await,
             Verb::Completions { shell } => Ok(manual::completions(*shell, output)),
             Verb::Config => config().map(|config| config::run(&config, output)),
+            Verb::Context(arguments) => Box::pin(context::run(arguments, output)).await,
             Verb::Demo(arguments) => Box::pin(demo::run(arguments, &self.node, output)).await,
             Verb::Doctor(arguments) => Box::pin(doctor::run(arguments, output)).await,
+            Verb::Dr(arguments) => Box::pin(dr::run(arguments, output)).await,
             Verb::Export(arguments) => Box::pin(export::run(arguments, output)).await,
             Verb::Health(arguments) => Box::pin(health::run(arguments, output)).await,
             Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,

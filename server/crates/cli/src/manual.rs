@@ -19,7 +19,7 @@ pub(crate) fn completions(shell: Shell, output: Output) -> ExitCode {
 
 /// Writes a page for each command into `folder`, or prints the first page.
 pub(crate) fn man(folder: Option<&Path>, output: Output) -> Result<ExitCode> {
-    let command = super::Arguments::command();
+    let command = super::examples::command();
     let Some(folder) = folder else {
         let mut page = Vec::new();
         clap_mangen::Man::new(command.disable_help_subcommand(true)).render(&mut page)?;

@@ -4,6 +4,7 @@
 
 use super::api::Api;
 use super::client::{Access, Request, Response, send, split_url};
+use super::context::{Contexts, SavedContext};
 use base64::Engine as _;
 use serde_json::Value;
 use std::net::IpAddr;
@@ -22,9 +23,12 @@ const HEADING: &str = "Connection";
 const LEADER_HEADING: &str = "Connection to the leader";
 
 /// The options of every command that calls a node.
-#[derive(Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct Target {
-    /// The URL of a node; default: $TANDEM_URL, or port 9200 of this machine
+    /// A context that `tandem context set` has saved; the other options override its parts
+    #[arg(long, value_name = "NAME", global = true, help_heading = HEADING, conflicts_with = "data")]
+    pub(crate) context: Option<String>,
+    /// The URL of a node; default: $TANDEM_URL, the current context, or port 9200 of this machine
     #[arg(long, global = true, help_heading = HEADING)]
     pub(crate) url: Option<String>,
     /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, the local node's, or the system's
@@ -50,7 +54,7 @@ pub(crate) struct Target {
 /// The options of a command that also calls the leader's cluster.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LeaderTarget {
-    /// The URL of a node of the cluster that leads now, to give its consent if it is secured
+    /// The context or the URL of the cluster that leads now, to give its consent if it is secured
     #[arg(long, value_name = "URL", help_heading = LEADER_HEADING)]
     leader_url: Option<String>,
     /// As --cacert, which is the default
@@ -81,14 +85,17 @@ impl LeaderTarget {
     pub(crate) fn api(&self, own: &Target) -> Result<Option<Api>> {
         let Some(url) = &self.leader_url else { return Ok(None) };
         let mut target = Target {
-            url: Some(url.clone()),
             cacert: self.leader_cacert.clone().or_else(|| own.cacert.clone().filter(|_| self.leader_data.is_none())),
             user: self.leader_user.clone(),
             password_file: self.leader_password_file.clone(),
             cert: self.leader_cert.clone(),
             key: self.leader_key.clone(),
             data: self.leader_data.clone(),
+            ..Target::named(url)?
         };
+        if target.context.is_some() {
+            return Target { cacert: self.leader_cacert.clone(), ..target }.api().map(Some);
+        }
         if target.password_file.is_some() && target.user.is_none() {
             target.user = own.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned);
         } else if target.user.is_none() && target.cert.is_none() && target.data.is_none() {
@@ -100,11 +107,71 @@ impl LeaderTarget {
 }
 
 impl Target {
+    /// Returns the target for an argument that is the name of a context, or else an address.
+    pub(crate) fn named(argument: &str) -> Result<Self> {
+        if !argument.contains(':') && Contexts::load()?.contexts.contains_key(argument) {
+            return Ok(Self { context: Some(argument.to_owned()), ..Self::default() });
+        }
+        Ok(Self { url: Some(argument.to_owned()), ..Self::default() })
+    }
+
+    /// Returns the context in effect, with its name. The current one applies only if nothing names a node, so that its credentials go
+    /// to no other address.
+    fn saved_context(&self) -> Result<Option<(String, SavedContext)>> {
+        if self.context.is_none() && (self.url.is_some() || self.data.is_some() || variable("TANDEM_URL").is_some()) {
+            return Ok(None);
+        }
+        let all = Contexts::load()?;
+        let Some(name) = self.context.as_ref().or(all.current.as_ref()) else { return Ok(None) };
+        Ok(Some((name.clone(), all.get(name)?.clone())))
+    }
+
+    /// Applies the options to a context. Any credential among them replaces all the saved ones.
+    fn resolve_context(&self, saved: &SavedContext) -> Result<(String, Access)> {
+        let url = self.url.clone().unwrap_or_else(|| saved.url.clone());
+        if saved.url.starts_with("https://") && !url.starts_with("https://") {
+            return Err(Error::illegal_argument("the context uses TLS, so --url must begin with https://"));
+        }
+        let mut access = saved.access();
+        if let Some(path) = &self.cacert {
+            access.trusted = Some(fs::read(path)?);
+        }
+        if self.user.is_some() || self.password_file.is_some() {
+            let user = self.user.clone().or_else(|| saved.user.clone());
+            access.authorization = Self { user, ..self.clone() }.authorization(None)?;
+            access.certificate = self.certificate()?;
+        } else if self.cert.is_some() {
+            access.authorization = None;
+            access.certificate = self.certificate()?;
+        }
+        Ok((url, access))
+    }
+
+    fn certificate(&self) -> Result<Option<Issued>> {
+        let Some((certificate, key)) = self.cert.as_ref().zip(self.key.as_ref()) else { return Ok(None) };
+        Ok(Some(Issued { certificate: text(certificate)?, key: text(key)? }))
+    }
+
+    /// The name of the user who signs in with a password.
+    pub(crate) fn user_name(&self) -> Result<String> {
+        let saved = self.saved_context()?.and_then(|(_, saved)| saved.user);
+        let user = self.user.clone().or(saved).or_else(|| variable("TANDEM_USER"));
+        Ok(user.as_deref().and_then(|user| user.split(':').next()).unwrap_or("admin").to_owned())
+    }
+
+    /// Whether a user is named without a password.
+    pub(crate) fn lacks_password(&self) -> bool {
+        self.password_file.is_none() && self.authorization(None).is_err()
+    }
+
     /// Returns the URL to call, and the TLS settings and credentials for it.
     ///
     /// # Errors
     /// A file cannot be read; a user has no password.
     pub(crate) fn resolve(&self) -> Result<(String, Access)> {
+        if let Some((_, saved)) = self.saved_context()? {
+            return self.resolve_context(&saved);
+        }
         let config = Config::load(&ConfigSources { file: variable("TANDEM_CONFIG").map(PathBuf::from), ..super::environment() });
         // A client command must work even if the node configuration is invalid.
         let config = config.unwrap_or_default();
@@ -116,10 +183,7 @@ impl Target {
         let is_local = self.data.is_some() || is_loopback(&split_url(&url)?.0);
         let is_own = url.starts_with("https://") && is_local && given.is_none() && fs::exists(&folder.authority_file());
         let trusted = given.or_else(|| is_own.then(|| folder.authority_file())).map(|path| fs::read(&path)).transpose()?;
-        let certificate = match (&self.cert, &self.key) {
-            (Some(certificate), Some(key)) => Some(Issued { certificate: text(certificate)?, key: text(key)? }),
-            _ => None,
-        };
+        let certificate = self.certificate()?;
         // The initial password is sent only to a server that is verified to belong to the same cluster.
         let first_password = (is_own && certificate.is_none()).then(|| text(&folder.password_file()).ok()).flatten();
         Ok((url, Access { trusted, certificate, authorization: self.authorization(first_password)? }))
@@ -133,6 +197,7 @@ impl Target {
         let (url, access) = self.resolve()?;
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
         let options = [
+            ("--context", self.saved_context()?.map(|(name, _)| name)),
             ("--url", self.url.clone()),
             ("--cacert", path(&self.cacert)),
             // The password is never included.

@@ -10,6 +10,7 @@
 #![warn(missing_docs)]
 
 mod activity;
+mod allowlists;
 mod assessment;
 mod consents;
 pub mod delay;
@@ -23,6 +24,7 @@ pub mod lost_writes;
 #[cfg(test)]
 mod model_check;
 pub mod operations;
+pub mod pair_operations;
 pub mod pair_status;
 mod peers;
 pub mod promotions;

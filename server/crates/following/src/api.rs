@@ -10,6 +10,7 @@ use tandem_action::admin::{create_index, synonym_level};
 use tandem_action::ask::ask;
 use tandem_action::requests::AwaitActive;
 use tandem_analysis::AnalyzerRegistry;
+use tandem_api::retired::RestoreRetiredRequest;
 use tandem_cluster::ClusterService;
 use tandem_common::env::{clock, rng};
 use tandem_common::settings::catalogue::{LEADER_INDEX, warnings};
@@ -21,6 +22,7 @@ use tandem_state::command::promotions::PromotionCommand;
 use tandem_state::command::{
     ChangeOverrides, Command, CreateIndex, Facts, PauseReplication, ResumeReplication, StartReplication, StopReplication,
 };
+use tandem_state::groups::Group;
 use tandem_state::promotions::{Cause, Occasion};
 use tandem_state::{
     ClusterState, IndexMetadata, IndexOrigin, ReplicationEntry, ReplicationState, index_names, resolve, settings as index_settings,
@@ -132,16 +134,18 @@ pub fn entry_of<'a>(state: &'a ClusterState, index: &str) -> Result<&'a Replicat
 /// group's definition. Lifecycle policies run as the node and are exempt, so that they can delete old indices.
 pub(crate) fn refuse_member(state: &ClusterState, context: &Context, index: &str, verb: &str) -> Result<()> {
     match state.group_of_follower(index) {
-        Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, &group.name, verb)),
+        Some(group) if !matches!(context.subject, Subject::Node) => Err(member_refusal(index, group, verb)),
         _ => Ok(()),
     }
 }
 
 /// The error of [`refuse_member`].
-pub(crate) fn member_refusal(index: &str, group: &str, verb: &str) -> Error {
+pub(crate) fn member_refusal(index: &str, group: &Group, verb: &str) -> Error {
+    let for_pair = if group.options.standby && verb == "_promote" { " to fail over, or `tandem dr remove` to end the pair" } else { "" };
+    let group = &group.name;
     let path = format!("/_plugins/_replication/_group/{group}/{verb}");
     let path = path.trim_end_matches('/');
-    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]"))
+    Error::illegal_argument(format!("index [{index}] is in replication group [{group}], whose indices act as one; use [{path}]{for_pair}"))
 }
 
 /// Stops replication. The follower keeps its data and becomes a regular index with its own history, also if it was retired. Works without
@@ -154,7 +158,8 @@ pub async fn stop(services: &CcrServices, context: &Context, index: &str) -> Res
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
     if let Some((id, _)) = state.retired_follower(index).filter(|_| !state.indices.contains_key(index)) {
-        return retired::restore(services, context, id, None).await.map(drop);
+        let request = RestoreRetiredRequest { index: None, include_aliases: Some(false) };
+        return retired::restore(services, context, id, request).await.map(drop);
     }
     // Allow stopping a group member if its start failed or its copy was given up. Only a stop clears these states, which block the group.
     if !entry_of(&state, index)?.has_failed() && services.failover.check_promote(&state, index).is_ok() {

@@ -260,7 +260,7 @@ fn refusal(state: &ClusterState, verb: Verb, index: &str) -> Option<String> {
             Verb::Pause => "_pause",
             Verb::Resume => "_resume",
         };
-        return Some(api::member_refusal(index, &group.name, instead).to_string());
+        return Some(api::member_refusal(index, group, instead).to_string());
     }
     match (verb, entry.map(|entry| entry.plugin_state())) {
         (Verb::Start, None | Some(ReplicationState::Failed)) => None,

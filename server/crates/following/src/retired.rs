@@ -7,8 +7,9 @@ use std::sync::Arc;
 use tandem_action::admin::{create_index, publish};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::requests::copy_stats;
+use tandem_api::retired::{PurgeRetiredRequest, RestoreRetiredRequest};
 use tandem_common::env::fs;
-use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, feature_level, log};
+use tandem_common::{Context, Error, IndexUuid, NodeId, PrimaryTerm, Result, blocking, feature_level, log, pattern};
 use tandem_indices::ShardKey;
 use tandem_state::command::{Command, DeleteIndex, RestoreRetired};
 use tandem_state::retired::Retired;
@@ -40,27 +41,43 @@ pub async fn with_sizes(
     state: &ClusterState,
     found: Vec<(&IndexUuid, &Arc<Retired>)>,
 ) -> Vec<RetiredIndex> {
-    let shards_of = |uuid: &IndexUuid| (0u32..).zip(state.shards(uuid)).map(|(number, _)| (uuid.clone(), number)).collect::<Vec<_>>();
-    let mut by_node: BTreeMap<&NodeId, Vec<ShardKey>> = BTreeMap::new();
-    for key in found.iter().flat_map(|(uuid, _)| shards_of(uuid)) {
-        if let Some(node) = state.primary_node(&key.0, key.1) {
-            by_node.entry(node).or_default().push(key);
-        }
-    }
-    let mut sizes = BTreeMap::new();
-    for (node, shards) in by_node {
-        if let Ok(found) = ask(services, context, node, GetSizes(shards.clone()), STATS_TIMEOUT).await {
-            sizes.extend(shards.into_iter().zip(found));
-        }
-    }
+    let sizes = sizes_on_disk(services, context, state, found.iter().map(|(uuid, _)| *uuid).collect()).await;
     let listed = found.into_iter().map(|(uuid, retired)| RetiredIndex {
         id: uuid.clone(),
         retired: Arc::clone(retired),
-        bytes: shards_of(uuid).iter().map(|key| sizes.get(key).copied()).sum(),
+        bytes: sizes.get(uuid).copied(),
     });
     let mut listed: Vec<RetiredIndex> = listed.collect();
     listed.sort_by_key(|index| index.retired.at_millis);
     listed
+}
+
+/// Returns the bytes of the primaries of each index, open or closed. An index is left out unless the nodes of all its primaries answer.
+#[tandem_common::boxed]
+pub async fn sizes_on_disk(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    uuids: Vec<&IndexUuid>,
+) -> BTreeMap<IndexUuid, u64> {
+    let shards_of = |uuid: &IndexUuid| (0u32..).zip(state.shards(uuid)).map(|(number, _)| (uuid.clone(), number)).collect::<Vec<_>>();
+    let mut by_node: BTreeMap<&NodeId, Vec<ShardKey>> = BTreeMap::new();
+    for key in uuids.iter().flat_map(|uuid| shards_of(uuid)) {
+        if let Some(node) = state.primary_node(&key.0, key.1) {
+            by_node.entry(node).or_default().push(key);
+        }
+    }
+    let mut asked = Vec::new();
+    for (node, shards) in &by_node {
+        asked.push(ask(services, context, node, GetSizes(shards.clone()), STATS_TIMEOUT));
+    }
+    let answers = tandem_common::join_all(asked).await;
+    let mut sizes = BTreeMap::new();
+    for (shards, answer) in by_node.values().zip(answers) {
+        sizes.extend(shards.iter().zip(answer.unwrap_or_default()));
+    }
+    let total = |uuid: &IndexUuid| shards_of(uuid).iter().map(|key| sizes.get(key).copied()).sum::<Option<u64>>();
+    uuids.into_iter().filter_map(|uuid| Some((uuid.clone(), total(uuid)?))).collect()
 }
 
 tandem_action::requests! {
@@ -103,16 +120,21 @@ fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, 
     Ok(retired)
 }
 
-/// Makes a retired index a regular, open index without aliases, under `name` or the name that it had. Returns the name.
+/// Makes a retired index a regular, open index, and returns its name.
 ///
 /// # Errors
 /// The id is unknown; the name is invalid or taken; a permission is missing.
 #[tandem_common::boxed]
-pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, name: Option<String>) -> Result<String> {
+pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, request: RestoreRetiredRequest) -> Result<String> {
     let state = services.cluster.state();
     let retired = find(services, context, &state, id)?;
-    let name = name.unwrap_or_else(|| retired.index.clone());
-    reinstate(services, context, retired, RestoreRetired { uuid: id.clone(), name, with_aliases: false }).await
+    let name = request.index.unwrap_or_else(|| retired.index.clone());
+    // Under another name it usually stands beside its successor, and an alias of both would find documents twice.
+    let with_aliases = request.include_aliases.unwrap_or(name == retired.index) && !retired.aliases.is_empty();
+    if with_aliases {
+        roles::require_each(services, context, "indices:admin/aliases", &retired.aliases.keys().cloned().collect::<Vec<_>>())?;
+    }
+    reinstate(services, context, retired, RestoreRetired { uuid: id.clone(), name, with_aliases }).await
 }
 
 /// Restores a retired or deleted index, and returns its name. The caller has checked the permission on the name that it had.
@@ -142,4 +164,48 @@ pub async fn purge(services: &CcrServices, context: &Context, id: &IndexUuid) ->
     publish::publish(services, context, Command::DeleteIndex(DeleteIndex { uuids: vec![id.clone()] })).await?;
     log::info!(index = retired.index, "a retired index is purged");
     Ok(())
+}
+
+/// Returns the retired indices that a purge by pattern deletes. It spares the source of an unfinished copy, which a failover falls back to.
+///
+/// # Errors
+/// The pattern is invalid; the caller may not purge one of them.
+#[tandem_common::boxed]
+pub async fn plan_purge(services: &CcrServices, context: &Context, request: &PurgeRetiredRequest) -> Result<Vec<RetiredIndex>> {
+    let patterns: Vec<&str> = request.pattern.split(',').map(str::trim).collect();
+    // An exclusion that was read as a name would purge what it was meant to spare.
+    if patterns.iter().any(|pattern| pattern.is_empty() || pattern.starts_with('-')) {
+        return Err(Error::invalid_request("pattern must list names or wildcards, without exclusions"));
+    }
+    let state = services.cluster.read_index(context).await?;
+    resolve::refuse_read_only(&state)?;
+    let mut found = list(services, context, None).await;
+    found.retain(|one| {
+        patterns.iter().any(|pattern| pattern::matches(pattern, &one.retired.index))
+            && request.ids.as_ref().is_none_or(|ids| ids.contains(&one.id.0))
+            && !state.groups.values().any(|group| group.has_source(&one.id))
+    });
+    let names: Vec<String> = found.iter().map(|one| one.retired.index.clone()).collect();
+    for action in [context.action.0, "indices:admin/delete"] {
+        roles::require_each(services, context, action, &names)?;
+    }
+    Ok(found)
+}
+
+/// Deletes the indices of [`plan_purge`] in one step, and returns them.
+///
+/// # Errors
+/// As [`plan_purge`].
+#[tandem_common::boxed]
+pub async fn purge_matching(services: &CcrServices, context: &Context, request: &PurgeRetiredRequest) -> Result<Vec<RetiredIndex>> {
+    let mut found = plan_purge(services, context, request).await?;
+    // One may have been restored while the sizes were read.
+    let state = services.cluster.read_index(context).await?;
+    found.retain(|one| state.retired.contains_key(&one.id));
+    if !found.is_empty() {
+        let uuids = found.iter().map(|one| one.id.clone()).collect();
+        publish::publish(services, context, Command::DeleteIndex(DeleteIndex { uuids })).await?;
+        log::info!(pattern = request.pattern, count = found.len(), "retired indices are purged");
+    }
+    Ok(found)
 }

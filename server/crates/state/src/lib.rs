@@ -37,6 +37,7 @@ pub mod nesting;
 pub mod node_filters;
 pub mod notifications;
 pub mod operations;
+pub mod pair_removal;
 pub mod pause_cause;
 mod persistent_task;
 pub mod promotions;
@@ -147,6 +148,9 @@ pub struct ClusterState {
     /// Switchovers, failbacks and rejoins.
     #[serde(default, skip_serializing_if = "operations::Operations::is_empty")]
     pub operations: Arc<operations::Operations>,
+    /// The removal of this cluster's pair, until it is finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pair_removal: Option<Arc<pair_removal::PairRemoval>>,
     /// The promotions of this cluster, and the splits between it and others.
     #[serde(default, skip_serializing_if = "promotions::Promotions::is_empty")]
     pub promotions: Arc<promotions::Promotions>,

@@ -20,6 +20,8 @@ const LOCK: &str = "tandem-demo.lock";
 const NOTES: &str = "tandem-demo.json";
 /// The temporary file that a crash may leave while the notes are written.
 const NOTES_UNFINISHED: &str = "tandem-demo.tmp";
+/// The key of the archive of a protected demo.
+pub(super) const ARCHIVE_KEY: &str = "tandem-demo.key";
 /// The `path.repo` of the nodes.
 pub(super) const SNAPSHOTS: &str = "snapshots";
 
@@ -132,7 +134,7 @@ impl Folder {
         }
         fs::remove_folder(&self.path.join(SNAPSHOTS))?;
         // The lock file is removed last, so that an interrupted removal can be finished.
-        for name in [NOTES_UNFINISHED, NOTES, LOCK] {
+        for name in [ARCHIVE_KEY, NOTES_UNFINISHED, NOTES, LOCK] {
             fs::remove_file_if_exists(&self.path.join(name))?;
         }
         if is_own && fs::list(&self.path)?.is_empty() {

@@ -52,7 +52,7 @@ pub struct Arguments {
     /// How many sample orders the first start loads
     #[arg(long, default_value_t = 5_000, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=orders::SAMPLE_MAX))]
     orders: u64,
-    /// Make west the standby of all of east, with a witness at PORT+7 and PORT+8, so that it takes over by itself
+    /// Make west the standby of all of east, with a witness at PORT+7 and PORT+8, so that it takes over by itself; with an archive
     #[arg(long)]
     protected: bool,
     /// Return when all is ready, and leave the demo running
@@ -138,7 +138,8 @@ impl Arguments {
             page.line(&format!("  witness  {url}"));
         }
         page.line(&format!("  data     {}", text(&state["data"])));
-        page.line(&format!("Try: {} replication status --watch --url {}", program(), text(&state["clusters"][1]["url"])));
+        let status = if witness.is_some() { "dr status" } else { "replication status --watch" };
+        page.line(&format!("Try: {} {status} --url {}", program(), text(&state["clusters"][1]["url"])));
         let stop = if state["pid"] == std::process::id() { "Ctrl-C".to_owned() } else { format!("`{}`", self.command("--stop")) };
         page.line(&format!("{stop} stops it; `{}` also removes the data.", self.command("--clean")));
         output.print(state, &page);

@@ -106,11 +106,12 @@ impl<'a> Nodes<'a> {
             format!("path.repo={SNAPSHOTS}"),
             format!("http.port={}", ports.http(node)),
             format!("transport.port={}", ports.transport(node)),
-            format!("console.clusters={}", urls.join(",")),
             format!("console.demo_url={}", ports.control_url()),
             "log.format=text".to_owned(),
         ];
-        membership.into_iter().chain(own).chain(self.further_settings.iter().cloned()).collect()
+        // The console operates a pair from one cluster, so a user's pair does not have this setting.
+        let consoles = (self.count <= WITNESS).then(|| format!("console.clusters={}", urls.join(",")));
+        membership.into_iter().chain(own).chain(consoles).chain(self.further_settings.iter().cloned()).collect()
     }
 
     /// Starts a node, unless it is already running.

@@ -1,15 +1,16 @@
 //! Starts, supervises and stops the demo.
 
-use super::folder::Folder;
+use super::folder::{ARCHIVE_KEY, Folder};
 use super::nodes::Nodes;
 use super::orders::{self, INDEX};
 use super::ports::{CLUSTERS, NODES, Ports, WITNESS, nodes_of};
 use super::writer::{self, Writer};
 use super::{Arguments, LOOK_INTERVAL, START_MAX, control, stop_signal};
 use crate::api::Api;
+use crate::archive::{self, StartRequest, Starting};
 use crate::client::Access;
 use crate::progress::{self, POLL_INTERVAL};
-use crate::protect::{self, Cluster, Shares};
+use crate::protect::{self, ArchiveRepository, Choices, Cluster, Shares};
 use crate::{complain, words};
 use serde_json::{Value, json};
 use std::cell::Cell;
@@ -124,13 +125,9 @@ impl Demo<'_> {
         tokio::join!(leader, self.wait_for(nodes_of(1).start..self.nodes.count)).0?;
         // Connect on every start, because the ports may have changed.
         for (api, other) in [(&east, 1), (&west, 0)] {
-            let mut seeds = json!({"persistent": {format!("cluster.remote.{}.seeds", CLUSTERS[other]): self.ports.seeds(other)}});
-            if self.is_protected() {
-                seeds["persistent"][format!("cluster.remote.{}.seeds", NODES[WITNESS])] = vec![self.ports.seed(WITNESS)].into();
-            }
-            match api.call("PUT", "/_cluster/settings", Some(&seeds)).await {
+            match self.connect(api, other).await {
                 Err(error) if !is_first => complain(&format!("the connection to {} is left as it is: {error}", CLUSTERS[other])),
-                outcome => _ = outcome?,
+                outcome => outcome?,
             }
         }
         if is_first {
@@ -144,13 +141,35 @@ impl Demo<'_> {
         Ok(())
     }
 
-    /// Does what `tandem protect` does. Writes continue without the standby, so that either cluster can be stopped.
+    /// Gives the connections of a cluster the present ports. A pair gets its connections from `protect`, and none is added to them.
+    async fn connect(&self, api: &Api, other: usize) -> Result<()> {
+        let mut connections = vec![(CLUSTERS[other], self.ports.seeds(other))];
+        if self.is_protected() {
+            connections.push((NODES[WITNESS], vec![self.ports.seed(WITNESS)]));
+            let present = api.get("/_remote/info").await?;
+            connections.retain(|(alias, _)| present.get(alias).is_some());
+        }
+        if !connections.is_empty() {
+            let seeds: Value = connections.into_iter().map(|(alias, seeds)| (format!("cluster.remote.{alias}.seeds"), seeds)).collect();
+            api.call("PUT", "/_cluster/settings", Some(&json!({"persistent": seeds}))).await?;
+        }
+        Ok(())
+    }
+
+    /// Does what `tandem protect --archive` does. Writes continue without the standby, so that either cluster can be stopped.
     async fn protect(&self) -> Result<()> {
         let cluster = |node| Cluster { api: Api::new(self.ports.url(node), Access::default()), seeds: Vec::new() };
         let clusters = [nodes_of(0).start, nodes_of(1).start, WITNESS].map(cluster);
-        let shares = Shares::plan(&clusters, protect::introductions(&clusters).await?, Some("continue")).await?;
+        let repository = ArchiveRepository::find(&self.api(0), "./archive").await?;
+        repository.register().await?;
+        let key_file = self.folder.path().join(ARCHIVE_KEY);
+        let starting = Starting::prepare(&self.api(0), StartRequest::of(&repository.name), Some(&key_file)).await?;
+        starting.begin().await?;
+        let choices = Choices { without_standby: Some("continue".to_owned()), ..Choices::default() };
+        let shares = Shares::plan(&clusters, protect::introductions(&clusters).await?, &choices).await?;
         shares.apply(|_| ()).await?;
-        let problems = shares.wait(START_MAX).await?;
+        let mut problems = archive::reasons(&starting.wait(START_MAX).await?);
+        problems.extend(shares.wait(START_MAX).await?);
         if problems.is_empty() { Ok(()) } else { Err(Error::Timeout { reason: problems.join("; ") }) }
     }
 

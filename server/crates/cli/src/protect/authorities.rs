@@ -26,7 +26,7 @@ pub(super) fn write(path: &Path, clusters: [&Share; 2]) -> Result<bool> {
 /// Returns the authority that a cluster has made, or else those by which this command has verified it.
 fn authority(cluster: &Share) -> String {
     let verified_by = || String::from_utf8_lossy(cluster.api.authorities().unwrap_or_default()).into_owned();
-    cluster.introduction["authority"].as_str().map_or_else(verified_by, str::to_owned)
+    cluster.introduction.authority.clone().unwrap_or_else(verified_by)
 }
 
 /// Returns `before` with the certificates of `pem` that it lacks. Another pair of clusters may rely on what it has.

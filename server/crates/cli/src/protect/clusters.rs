@@ -10,14 +10,14 @@ const EACH: &str = "Connection to one cluster";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Clusters {
-    /// The URL of a node of the cluster that takes the writes
-    #[arg(value_name = "LEADER_URL")]
+    /// The context or the URL of the cluster that has the data and takes the writes
+    #[arg(value_name = "LEADER")]
     leader: String,
-    /// The URL of a node of the cluster that is to stand by; may be left out with --archive
-    #[arg(value_name = "STANDBY_URL")]
+    /// That of the cluster that is to stand by, which gives up its own data; may be left out with --archive
+    #[arg(value_name = "STANDBY", required_unless_present = "archive")]
     standby: Option<String>,
-    /// The URL of a node of a third cluster, whose vote lets the standby take over by itself
-    #[arg(long, value_name = "URL", requires = "standby")]
+    /// The context or the URL of a third cluster, whose vote lets the standby take over by itself
+    #[arg(long, value_name = "WITNESS", requires = "standby")]
     witness: Option<String>,
 
     /// The certificate authorities to trust, in PEM; default: $TANDEM_CACERT, or the system's
@@ -105,20 +105,21 @@ impl Clusters {
             (witness, &self.witness_data, &self.witness_cacert, &self.witness_user, &self.witness_password_file, &self.witness_seeds),
         ];
         let mut clusters = Vec::new();
-        for (url, data, cacert, user, password_file, seeds) in each.into_iter().filter(|(url, ..)| url.is_some()) {
+        for (url, data, cacert, user, password_file, seeds) in each {
+            let Some(url) = url else { continue };
             // A password in the common --user must not win over a cluster's own file.
             let common_user = match password_file {
                 Some(_) => self.user.as_deref().and_then(|user| user.split(':').next()).map(str::to_owned),
                 None => self.user.clone(),
             };
             let target = Target {
-                url: url.cloned(),
                 cacert: cacert.clone().or_else(|| self.cacert.clone().filter(|_| data.is_none())),
                 user: user.clone().or(common_user),
                 password_file: password_file.clone().or_else(|| self.password_file.clone()),
                 cert: self.cert.clone(),
                 key: self.key.clone(),
                 data: data.clone(),
+                ..Target::named(url)?
             };
             clusters.push(Cluster { api: target.api()?, seeds: seeds.clone() });
         }

@@ -3,10 +3,12 @@
 
 mod authorities;
 mod clusters;
+mod repository;
 mod shares;
 
 pub(crate) use clusters::Cluster;
-pub(crate) use shares::{Shares, introductions};
+pub(crate) use repository::ArchiveRepository;
+pub(crate) use shares::{Choices, Shares, introductions};
 
 use crate::api::Api;
 use crate::archive::{self, StartRequest, Starting};
@@ -19,6 +21,7 @@ use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
+use tandem_api::pair_setup::PairRole;
 use tandem_common::{Error, ErrorKind, Result};
 
 const CHOICES: [&str; 2] = ["stop", "continue"];
@@ -29,9 +32,9 @@ If the standby is away, do writes stop or go on?
 stop or continue? ";
 
 #[derive(Debug, clap::Args)]
-#[command(group = clap::ArgGroup::new("protection").args(["standby", "archive"]).required(true).multiple(true))]
 pub struct Arguments {
-    /// A repository of the leader for an archive, which restores the cluster to any second
+    /// Also start an archive, which restores the cluster to any second: in a repository of the leader, in ./FOLDER or /FOLDER within
+    /// path.repo, or at s3://BUCKET/PATH, gs://BUCKET/PATH or azure://CONTAINER/PATH
     #[arg(long, value_name = "REPOSITORY", value_parser = words::parse_name)]
     archive: Option<String>,
     /// The key of the archive; made if the file is missing. Default: the cluster's present key, or tandem-archive.key
@@ -40,6 +43,12 @@ pub struct Arguments {
     /// What happens to writes while the standby is away; asked for, unless the clusters are protected already
     #[arg(long, value_name = "CHOICE", value_parser = CHOICES, requires = "standby")]
     without_standby: Option<String>,
+    /// Replicate asynchronously, for distant regions: writes do not wait for the standby, and a failover loses the latest
+    #[arg(long = "async", requires = "standby", conflicts_with = "without_standby")]
+    asynchronous: bool,
+    /// Let the standby retire more data than the leader has; --yes does not imply it
+    #[arg(long, requires = "standby")]
+    accept_data_loss: bool,
     /// The file that gets the certificate authorities of leader and standby, for clients; it keeps what it has
     #[arg(long, default_value = "tandem-ca.pem", value_name = "FILE")]
     ca_out: PathBuf,
@@ -71,30 +80,72 @@ struct Outcome<'a> {
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let clusters = arguments.clusters.resolve()?;
-    if let [alone] = clusters.as_slice()
-        && let Some(starting) = Box::pin(arguments.prepare_archive(&alone.api)).await?
-    {
-        return Box::pin(starting.run(&arguments.consent, Some(arguments.timeout), output)).await;
-    }
-    let found = progress::during("asking the clusters", Box::pin(introductions(&clusters))).await?;
-    let is_decided = found.iter().take(2).any(|cluster| cluster["without_standby"].is_string());
-    let choice = match &arguments.without_standby {
-        None if !is_decided && std::io::stdin().is_terminal() => Some(ask()?),
-        given => given.as_deref(),
+    let pair = if clusters.len() > 1 { Some(Box::pin(plan_pair(arguments, &clusters)).await?) } else { None };
+    let leader = pair
+        .as_ref()
+        .and_then(|(shares, _)| shares.with_role(PairRole::Leader).ok())
+        .map_or(&clusters[0].api, |leader| &leader.api)
+        .clone();
+    let repository = match &arguments.archive {
+        Some(argument) => Some(ArchiveRepository::find(&leader, argument).await?),
+        None => None,
     };
-    let shares = progress::during("checking the clusters", Box::pin(Shares::plan(&clusters, found, choice))).await?;
-    let obstacles = shares.lines("obstacles");
+    let protecting = async {
+        let (plan, starting) = Box::pin(arguments.prepare_archive(&leader, repository.as_ref())).await?;
+        match (pair, starting) {
+            (Some(pair), starting) => Box::pin(set_up_pair(arguments, &clusters, pair, plan, starting, output)).await,
+            (None, Some(starting)) => Box::pin(starting.run(&arguments.consent, Some(arguments.timeout), output)).await,
+            (None, None) => arguments.consent.is_given(&plan, output).map(|_| ExitCode::SUCCESS),
+        }
+    };
+    let outcome = protecting.await;
+    if outcome.is_err()
+        && !arguments.consent.dry_run
+        && let Some(repository) = repository
+    {
+        repository.release().await;
+    }
+    outcome
+}
+
+/// Asks the clusters what is left to do. Fails if something has to be put right first, except in a dry run.
+async fn plan_pair(arguments: &Arguments, clusters: &[Cluster]) -> Result<(Shares, Choices)> {
+    let found = progress::during("asking the clusters", Box::pin(introductions(clusters))).await?;
+    for old in found.iter().take(2).filter(|cluster| cluster.asynchronous.is_none()) {
+        crate::complain(&format!(
+            "{} runs release 0.11: it checks neither sizes nor ports, and as a standby it keeps deleted indices. Run this again after its upgrade",
+            old.cluster_name
+        ));
+    }
+    let is_paired = found.iter().take(2).any(|cluster| cluster.without_standby.is_some() || cluster.asynchronous == Some(true));
+    let mut choices = Choices { without_standby: arguments.without_standby.clone(), asynchronous: arguments.asynchronous };
+    if choices.without_standby.is_none() && !choices.asynchronous && !is_paired && std::io::stdin().is_terminal() {
+        choices.without_standby = Some(ask()?.to_owned());
+    }
+    let shares = progress::during("checking the clusters", Box::pin(Shares::plan(clusters, found, &choices))).await?;
+    let obstacles = shares.lines(|plan| &plan.obstacles);
     if !obstacles.is_empty() && !arguments.consent.dry_run {
         return Err(Error::illegal_argument(format!("nothing was changed\n  {}", obstacles.join("\n  "))));
     }
-    let mut plan = Plan { steps: shares.lines("steps"), warnings: shares.lines("warnings"), ..Plan::default() };
-    let starting = match shares.of("leader") {
-        Ok(leader) => Box::pin(arguments.prepare_archive(&leader.api)).await?,
-        Err(_) => None,
-    };
-    if let Some(Plan { steps, warnings, .. }) = starting.as_ref().map(Starting::plan) {
-        plan.steps.extend(steps);
-        plan.warnings.extend(warnings);
+    Ok((shares, choices))
+}
+
+async fn set_up_pair(
+    arguments: &Arguments,
+    clusters: &[Cluster],
+    (mut shares, choices): (Shares, Choices),
+    archive_plan: Plan,
+    starting: Option<Starting>,
+    output: Output,
+) -> Result<ExitCode> {
+    let mut obstacles = shares.lines(|plan| &plan.obstacles);
+    let mut plan = Plan { steps: shares.lines(|plan| &plan.steps), warnings: shares.lines(|plan| &plan.warnings), ..Plan::default() };
+    plan.steps.extend(archive_plan.steps);
+    plan.warnings.extend(archive_plan.warnings);
+    let large_loss = shares.with_role(PairRole::Standby).ok().and_then(|standby| standby.plan.needs_acceptance.clone());
+    plan.warnings.extend(large_loss.clone());
+    if large_loss.is_some() && arguments.consent.dry_run && !arguments.accept_data_loss {
+        obstacles.push("The standby would retire more data than the leader has. If that is meant, add --accept-data-loss.".to_owned());
     }
     if plan.steps.is_empty() {
         plan.subject.line("No step is left to do.");
@@ -104,9 +155,14 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     if (arguments.consent.dry_run || !plan.warnings.is_empty()) && !arguments.consent.is_given(&plan, output)? {
         return Ok(trouble_if(!obstacles.is_empty()));
     }
-    let (leader, standby) = (shares.of("leader")?, shares.of("standby")?);
+    if let Some(reason) = large_loss {
+        arguments.accept_large_loss(shares.with_role(PairRole::Standby)?.name(), &reason)?;
+        shares.accepts_data_loss = true;
+    }
+    let leader = shares.with_role(PairRole::Leader)?;
+    let standby = shares.with_role(PairRole::Standby)?;
     let has_file = authorities::write(&arguments.ca_out, [leader, standby])?;
-    let done = |steps: &[&str]| {
+    let done = |steps: &[String]| {
         let mut page = Page::default();
         steps.iter().for_each(|step| page.line(step));
         output.tell(&page);
@@ -117,7 +173,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     Box::pin(shares.apply(done)).await?;
     let mut problems = Box::pin(shares.wait(arguments.timeout)).await?;
     if problems.is_empty() {
-        problems = Box::pin(left_undone(&clusters, choice)).await?;
+        problems = Box::pin(left_undone(clusters, &choices)).await?;
     }
     let mut archived = Page::default();
     let mut status = None;
@@ -140,7 +196,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         protected: problems.is_empty(),
         leader: leader.name(),
         standby: standby.name(),
-        witness: shares.of("witness").ok().map(|witness| witness.name()),
+        witness: shares.with_role(PairRole::Witness).ok().map(|witness| witness.name()),
         steps: &plan.steps,
         problems,
         ca_file: has_file.then(|| arguments.ca_out.display().to_string()),
@@ -148,6 +204,12 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     };
     let is_secured = standby.api.url().starts_with("https://");
     let mut page = outcome.page();
+    if let Some(until) = standby.maintenance_until().await {
+        page.toned(
+            Tone::Warning,
+            &format!("But automatic failover is suspended until {until}: {}", leader.api.command("dr maintenance off")),
+        );
+    }
     if is_secured && outcome.protected {
         page.line("Users are the leader's in both clusters, but admin keeps its own password in each. Give applications their own users.");
     }
@@ -157,10 +219,37 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
 }
 
 impl Arguments {
-    async fn prepare_archive(&self, leader: &Api) -> Result<Option<Starting>> {
-        let Some(repository) = &self.archive else { return Ok(None) };
-        let prepared = Starting::prepare(leader, StartRequest::of(repository), self.key_file.as_deref()).await;
-        prepared.map(Some).map_err(|error| archive::with_way_out(leader, error))
+    /// Returns the plan of the archive, and its start. A dry run registers no repository, so it cannot try a start in a new one.
+    async fn prepare_archive(&self, leader: &Api, repository: Option<&ArchiveRepository>) -> Result<(Plan, Option<Starting>)> {
+        let Some((repository, location)) = repository.zip(self.archive.as_ref()) else { return Ok((Plan::default(), None)) };
+        let name = &repository.name;
+        if repository.is_new() && self.consent.dry_run {
+            let steps = vec![format!("Register {location} as the repository {name}, and archive the cluster there.")];
+            return Ok((
+                Plan { steps, warnings: vec![format!("A dry run does not try to write to {location}.")], ..Plan::default() },
+                None,
+            ));
+        }
+        repository.register().await?;
+        let prepared = Starting::prepare(leader, StartRequest::of(name), self.key_file.as_deref()).await;
+        let starting = prepared.map_err(|error| archive::with_way_out(leader, error))?;
+        Ok((starting.plan(), Some(starting)))
+    }
+
+    /// Gets the separate confirmation for retiring more data than the leader has. `--yes` does not give it.
+    fn accept_large_loss(&self, standby: &str, reason: &str) -> Result<()> {
+        if self.accept_data_loss {
+            return Ok(());
+        }
+        if std::io::stdin().is_terminal() && !self.consent.yes {
+            crate::complain(&format!("to retire the data of {standby}, type its name"));
+            let mut answer = String::new();
+            std::io::stdin().read_line(&mut answer)?;
+            if answer.trim() == standby {
+                return Ok(());
+            }
+        }
+        Err(ErrorKind::NotConfirmed.because(format!("nothing was changed: {reason} If they are not, add --accept-data-loss")))
     }
 }
 
@@ -173,10 +262,10 @@ fn ask() -> Result<&'static str> {
 }
 
 /// Plans again. Readiness does not try everything that the way back needs, such as the leader's connection to a standby without a witness.
-async fn left_undone(clusters: &[Cluster], choice: Option<&str>) -> Result<Vec<String>> {
-    let shares = Shares::plan(clusters, introductions(clusters).await?, choice).await?;
-    let steps = shares.lines("steps").into_iter().map(|step| format!("This has had no effect: {step}"));
-    Ok(shares.lines("obstacles").into_iter().chain(steps).collect())
+async fn left_undone(clusters: &[Cluster], choices: &Choices) -> Result<Vec<String>> {
+    let shares = Shares::plan(clusters, introductions(clusters).await?, choices).await?;
+    let steps = shares.lines(|plan| &plan.steps).into_iter().map(|step| format!("This has had no effect: {step}"));
+    Ok(shares.lines(|plan| &plan.obstacles).into_iter().chain(steps).collect())
 }
 
 impl Outcome<'_> {
@@ -191,7 +280,7 @@ impl Outcome<'_> {
         page.toned(Tone::Good, &format!("Protected: {leader} leads, and {standby} is its standby."));
         page.line(&match self.witness {
             Some(witness) => format!("If {leader} is lost, {standby} takes over by itself, with the vote of {witness}."),
-            None => format!("If {leader} is lost, promote {standby}. With --witness it would take over by itself."),
+            None => format!("If {leader} is lost, run `tandem dr failover`. With --witness, {standby} would take over by itself."),
         });
         let trust = self.ca_file.as_ref().map(|file| format!(", and {file} as their certificate authorities")).unwrap_or_default();
         page.line(&format!("Give clients the addresses of both clusters{trust}."));

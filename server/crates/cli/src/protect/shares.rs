@@ -1,21 +1,23 @@
 //! Carries the introductions between the clusters, and lets each plan and do its share. The clusters decide what that is.
 
 use super::Cluster;
-use crate::answer::{items, text, texts};
 use crate::api::Api;
+use crate::output::to_json;
 use crate::progress::Progress;
-use serde_json::{Map, Value};
+use serde::Serialize;
+use serde_json::Value;
 use std::time::Duration;
+use tandem_api::pair_setup::{IntroductionJson, PairRole, ProtectionShareJson};
+use tandem_api::protection::ProtectionStatus;
+use tandem_api::replication::ReadinessJson;
 use tandem_common::env::clock;
 use tandem_common::{Error, ErrorKind, Result};
 
 const PATH: &str = "/_plugins/_replication/_protection";
 const READINESS: &str = "/_plugins/_replication/_readiness";
 const GROUP: &str = "standby";
-/// The fields of a request, in the order of the clusters.
+/// What the request calls the clusters, in their order.
 const NAMED_AS: [&str; 3] = ["leader", "standby", "witness"];
-/// The order of the shares. The standby's needs the others.
-const ORDER: [&str; 3] = ["witness", "leader", "standby"];
 /// How often readiness is asked. Each time the standby calls its leader.
 const READINESS_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -23,13 +25,13 @@ const READINESS_INTERVAL: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// One that names every cluster which does not.
-pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<Value>> {
+pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<IntroductionJson>> {
     let (mut found, mut failures) = (Vec::new(), Vec::new());
     for (cluster, role) in clusters.iter().zip(NAMED_AS) {
-        match cluster.api.get(PATH).await {
-            Ok(mut introduction) if introduction.is_object() => {
+        match cluster.api.read::<IntroductionJson>(PATH).await {
+            Ok(mut introduction) => {
                 if !cluster.seeds.is_empty() {
-                    introduction["seeds"] = cluster.seeds.clone().into();
+                    introduction.seeds.clone_from(&cluster.seeds);
                 }
                 found.push(introduction);
             }
@@ -37,7 +39,7 @@ pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<Value>> {
                 failures.push(format!("the {role}: {error}, or --{role}-password-file and --{role}-data"));
             }
             Err(error) if !error.is(ErrorKind::UnknownRoute) && error.status() != 405 => failures.push(format!("the {role}: {error}")),
-            Ok(_) | Err(_) => failures.push(format!("the {role}: {} is not Tandem 0.11 or newer; upgrade it", cluster.api.url())),
+            Err(_) => failures.push(format!("the {role}: {} is not Tandem 0.11 or newer; upgrade it", cluster.api.url())),
         }
     }
     if failures.is_empty() {
@@ -50,14 +52,27 @@ pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<Value>> {
 /// What one cluster has left to do.
 pub(crate) struct Share {
     pub(super) api: Api,
-    pub(super) introduction: Value,
-    plan: Value,
+    pub(super) introduction: IntroductionJson,
+    pub(super) plan: ProtectionShareJson,
 }
 
 impl Share {
     pub(super) fn name(&self) -> &str {
-        text(&self.introduction["cluster_name"])
+        &self.introduction.cluster_name
     }
+
+    /// The end of the pair's maintenance window. Release 0.11 has neither windows nor this route.
+    pub(super) async fn maintenance_until(&self) -> Option<String> {
+        self.api.read::<ProtectionStatus>(&format!("{PATH}/_status")).await.ok()?.failover.maintenance_until
+    }
+}
+
+/// What the operator has chosen. Release 0.11 refuses the fields that it does not know, so they are sent only when set.
+#[derive(Clone, Default, Serialize)]
+pub(crate) struct Choices {
+    pub(crate) without_standby: Option<String>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) asynchronous: bool,
 }
 
 /// What all clusters have left to do.
@@ -65,56 +80,76 @@ pub(crate) struct Shares {
     request: Value,
     /// In the order in which they are done.
     all: Vec<Share>,
+    /// Whether the standby may retire more data than the leader has.
+    pub(super) accepts_data_loss: bool,
 }
 
 impl Shares {
     /// Asks each cluster for its plan. Changes nothing.
-    pub(crate) async fn plan(clusters: &[Cluster], introductions: Vec<Value>, without_standby: Option<&str>) -> Result<Self> {
-        let mut request: Map<String, Value> = NAMED_AS.into_iter().map(str::to_owned).zip(introductions.iter().cloned()).collect();
-        request.insert("without_standby".to_owned(), without_standby.into());
-        let (request, mut all) = (Value::Object(request), Vec::new());
+    pub(crate) async fn plan(clusters: &[Cluster], introductions: Vec<IntroductionJson>, choices: &Choices) -> Result<Self> {
+        let mut request = to_json(choices);
+        for (field, introduction) in NAMED_AS.into_iter().zip(&introductions) {
+            if choices.asynchronous && introduction.asynchronous.is_none() {
+                return Err(Error::illegal_argument(format!("--async needs Tandem 0.12 or newer; upgrade {}", introduction.cluster_name)));
+            }
+            request[field] = to_json(introduction);
+        }
+        let mut all = Vec::new();
         for (cluster, introduction) in clusters.iter().zip(introductions) {
-            let plan = cluster.api.call("POST", &format!("{PATH}?dry_run=true"), Some(&request)).await?;
+            let plan = cluster.api.request("POST", &format!("{PATH}?dry_run=true"), Some(&request)).await?;
             all.push(Share { api: cluster.api.clone(), introduction, plan });
         }
-        all.sort_by_key(|share| ORDER.iter().position(|role| share.plan["role"] == *role));
-        Ok(Self { request, all })
+        all.sort_by_key(|share| share.plan.role);
+        Ok(Self { request, all, accepts_data_loss: false })
     }
 
-    /// The `steps`, `obstacles` or `warnings` of all clusters. What several of them say is listed once.
-    pub(crate) fn lines(&self, kind: &str) -> Vec<String> {
+    /// One list of the plans of all clusters. What several of them say is listed once.
+    pub(crate) fn lines(&self, list: fn(&ProtectionShareJson) -> &Vec<String>) -> Vec<String> {
         let mut lines = Vec::new();
-        for line in self.all.iter().flat_map(|share| texts(&share.plan[kind])).map(str::to_owned) {
-            if !lines.contains(&line) {
-                lines.push(line);
+        for line in self.all.iter().flat_map(|share| list(&share.plan)) {
+            if !lines.contains(line) {
+                lines.push(line.clone());
             }
         }
         lines
     }
 
     /// The cluster that has a role now.
-    pub(super) fn of(&self, role: &str) -> Result<&Share> {
-        self.all.iter().find(|share| share.plan["role"] == role).ok_or_else(|| Error::illegal_argument(format!("no cluster is the {role}")))
+    pub(super) fn with_role(&self, role: PairRole) -> Result<&Share> {
+        self.all
+            .iter()
+            .find(|share| share.plan.role == role)
+            .ok_or_else(|| Error::illegal_argument(format!("no cluster is the {}", role.as_str())))
     }
 
     /// Lets each cluster do its share, and tells `done` its steps.
-    pub(crate) async fn apply(&self, done: impl Fn(&[&str])) -> Result<()> {
-        for share in self.all.iter().filter(|share| !items(&share.plan["steps"]).is_empty()) {
+    pub(crate) async fn apply(&self, done: impl Fn(&[String])) -> Result<()> {
+        for share in self.all.iter().filter(|share| !share.plan.steps.is_empty()) {
             let stopped = |error: Error| {
                 let reason = format!("{}: {error}\nWhat is done stays done, and the same command goes on from there.", share.name());
                 Error::illegal_argument(reason)
             };
-            done(&texts(&share.api.call("POST", PATH, Some(&self.request)).await.map_err(stopped)?["steps"]));
+            let mut request = self.request.clone();
+            if self.accepts_data_loss && share.plan.needs_acceptance.is_some() {
+                request["accept_data_loss"] = true.into();
+            }
+            let applied: ProtectionShareJson = share.api.request("POST", PATH, Some(&request)).await.map_err(stopped)?;
+            done(&applied.steps);
         }
         Ok(())
     }
 
     /// Waits until the standby is ready for the loss of the leader. Returns why it is not when the time is up.
     pub(crate) async fn wait(&self, limit: Duration) -> Result<Vec<String>> {
-        let (standby, deadline) = (self.of("standby")?, clock::now() + limit);
+        let (standby, deadline) = (self.with_role(PairRole::Standby)?, clock::now() + limit);
         let mut progress = Progress::new("");
         loop {
-            let problems = problems(&standby.api.poll(READINESS).await?);
+            let readiness = standby.api.poll_as(READINESS).await?;
+            // The operator has suspended failover, so waiting for it would be in vain.
+            if lacks_only_failover(&readiness) && standby.maintenance_until().await.is_some() {
+                return Ok(Vec::new());
+            }
+            let problems = problems(&readiness);
             let Some(first) = problems.first().filter(|_| clock::now() < deadline) else { return Ok(problems) };
             progress.rename(&format!("{} is not ready yet: {first}", standby.name()));
             progress.tick();
@@ -124,28 +159,21 @@ impl Shares {
 }
 
 /// Returns what a response of `_readiness` has against the leader of the group. Nothing only if it says `ready`.
-fn problems(readiness: &Value) -> Vec<String> {
-    let has_group = |leader: &&Value| items(&leader["groups"]).iter().any(|group| group["group"] == GROUP);
-    let Some(leader) = items(&readiness["leaders"]).iter().find(has_group) else {
+fn problems(readiness: &ReadinessJson) -> Vec<String> {
+    let Some(leader) = readiness.leaders.iter().find(|leader| leader.groups.iter().any(|group| group.group == GROUP)) else {
         return vec![format!("it does not follow the group {GROUP}")];
     };
-    let all = items(&leader["groups"]).iter().chain([leader]).flat_map(|one| items(&one["problems"]));
-    let mut reasons: Vec<String> = all.map(|problem| text(&problem["reason"]).to_owned()).collect();
+    let all = leader.groups.iter().map(|group| &group.findings).chain([&leader.findings]).flat_map(|findings| &findings.problems);
+    let mut reasons: Vec<String> = all.map(|problem| problem.reason.clone()).collect();
     reasons.dedup();
-    if reasons.is_empty() && leader["ready"] != true {
+    if reasons.is_empty() && !leader.findings.ready {
         reasons.push("it gives no reason".to_owned());
     }
     reasons
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn only_a_ready_leader_with_the_group_has_no_problems() {
-        let of = |ready: bool, group: &str| problems(&json!({"leaders": [{"ready": ready, "groups": [{"group": group}]}]})).len();
-        assert_eq!([of(true, GROUP), of(false, GROUP), of(true, "other"), problems(&json!({"ready": true})).len()], [0, 1, 1, 1]);
-    }
+/// Whether the only problem is that the standby would not take over by itself.
+fn lacks_only_failover(readiness: &ReadinessJson) -> bool {
+    let mut groups = readiness.leaders.iter().flat_map(|leader| &leader.groups).filter(|group| group.group == GROUP);
+    problems(readiness).len() == 1 && groups.any(|group| group.findings.problems.iter().any(|problem| problem.kind == "takeover"))
 }

@@ -11,7 +11,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
-use tandem_api::replication::{ReplicationState, ResumedJson};
+use tandem_api::replication::{GroupRole, ReplicationState, ResumedJson};
 use tandem_common::{Error, Result, join_all};
 
 /// How many indices are changed at once.
@@ -124,6 +124,16 @@ impl Resume {
 
 impl Stop {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
+        let patterns = self.selection.patterns();
+        let is_selected = |index: &String| patterns.iter().any(|pattern| super::matches(pattern, index));
+        let pair = Group::definitions(api).await?.into_iter().find(|group| group.definition.standby == Some(true));
+        // At the leader, `--all` means its followers of other clusters.
+        if pair.is_some_and(|pair| pair.head.role == GroupRole::Follower && (self.selection.all || pair.indices.iter().any(is_selected))) {
+            return Err(Error::illegal_argument(format!(
+                "the replication of a pair is ended by its removal: {}",
+                api.command("dr remove")
+            )));
+        }
         let (followers, groups) = self.selection.choose(api, None).await?;
         if let Some(group) = groups.first() {
             let promote = api.command(&format!("replication promote --group {}", quoted(&group.name)));

@@ -28,6 +28,9 @@ pub(super) enum Call {
     Configure(Box<Configuration>),
     /// For the cluster that holds the lead of this group: stop accepting writes, and release the lead.
     Yield(String),
+    /// For a witness: the caller has left the pair of the record with this id. It sends the record if a quorum has switched that off.
+    /// Needs feature level 12.
+    Dismiss(String, Option<Arc<Record>>),
 }
 
 /// The body of [`Call::Configure`].

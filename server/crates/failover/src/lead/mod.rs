@@ -7,6 +7,8 @@ mod calls;
 mod configure;
 mod contend;
 mod copies;
+pub(crate) mod dismissal;
+pub(crate) mod maintenance;
 mod promote;
 mod rejoin_check;
 pub mod requests;

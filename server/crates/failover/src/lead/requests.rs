@@ -10,6 +10,9 @@ use tandem_following::CcrServices;
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
+    /// The feature level that the voter with this UUID has last reported. Needs feature level 12.
+    GetVoterLevel(uuid: String) -> Option<u32>, "Lead/Level" => "Lead/Level" { Ok(crate::peers::last_known_level(services, &uuid)) }
+
     /// A request to the voter from the cluster with this UUID.
     RequestVote(caller: String, request: Request) -> Reply, "Lead/Vote" => "Lead/Vote" { voting::decide(services, &caller, &request).await }
     /// The report of the task for the lead record with this id, if the task runs.

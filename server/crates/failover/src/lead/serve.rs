@@ -36,6 +36,7 @@ pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> 
             let reply = ask_manager(services, &limited, RequestVote(caller.uuid, request)).await?;
             return to_bytes(&reply);
         }
+        Call::Dismiss(id, ended) => super::dismissal::answer(services, &caller, &id, ended).await.map(|()| None)?,
         Call::Probe => allow_as_witness(&state, &caller).map(|()| None)?,
         Call::Configure(asked) => configured(services, context, &caller, *asked).await?,
         Call::Yield(group) => Some(released(services, &caller, &group).await?),

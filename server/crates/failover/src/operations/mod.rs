@@ -21,7 +21,7 @@ mod switch;
 
 pub use api::{allow, cancel, get, list, remembered_groups, submit_request};
 pub use plan::{OperationRequest, Selection, Submitted};
-pub use serve::answer_operate;
+pub(crate) use serve::answer_operate;
 
 use crate::workflow;
 use std::sync::Arc;

@@ -3,9 +3,11 @@
 use super::{change, full_disk, handover, rebuilt, switch};
 use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
+use crate::peers::pair::PairCall;
 use crate::readiness::{self, trials};
 use crate::{deleted, lost_writes, standby, two_leaders};
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use std::sync::Arc;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_following::CcrServices;
@@ -20,12 +22,20 @@ use tandem_state::operations::{Kind, Operation, Outcome, Step};
 /// The largest call that is read. A handover is stored, so this also bounds what a follower adds to the cluster state.
 const CALL_BYTES_MAX: usize = 2 * 1024 * 1024;
 
+/// Serves the operations on a pair. They build on this module, so they are handed in.
+type PairHandler = for<'a> fn(&'a CcrServices, &'a Context, &'a Peer, PairCall) -> BoxFuture<'a, Result<Bytes>>;
+
 /// Serves a call of another cluster.
 ///
 /// # Errors
 /// The call is meant for another cluster, the caller may not make it, or it fails.
 #[tandem_common::boxed]
-pub async fn answer_operate(services: &CcrServices, context: &Context, request: wire::OperateRequest) -> Result<wire::OperateResponse> {
+pub(crate) async fn answer_operate(
+    services: &CcrServices,
+    context: &Context,
+    request: wire::OperateRequest,
+    for_pair: PairHandler,
+) -> Result<wire::OperateResponse> {
     let Subject::RemoteCluster { uuid, name } = &context.subject else {
         return Err(Error::illegal_argument("the leader and the follower must be different clusters"));
     };
@@ -44,10 +54,17 @@ pub async fn answer_operate(services: &CcrServices, context: &Context, request: 
             request.cluster_uuid
         )));
     }
-    Ok(wire::OperateResponse { reply: answer(services, context, &state, &caller, call).await? })
+    Ok(wire::OperateResponse { reply: answer(services, context, &state, &caller, call, for_pair).await? })
 }
 
-async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterState>, caller: &Peer, call: Call) -> Result<Bytes> {
+async fn answer(
+    services: &CcrServices,
+    context: &Context,
+    state: &Arc<ClusterState>,
+    caller: &Peer,
+    call: Call,
+    for_pair: PairHandler,
+) -> Result<Bytes> {
     match call {
         Call::GetDigests(role) => {
             Follower::of(&services.access, context, &role, &[])?.require_definitions()?;
@@ -109,6 +126,7 @@ async fn answer(services: &CcrServices, context: &Context, state: &Arc<ClusterSt
             }
             calls::Abandon::reply(&())
         }
+        Call::OperatePair(call) => for_pair(services, context, caller, *call).await,
         Call::GetStatus(id) => calls::GetStatus::reply(&status(state, caller, &id)?),
     }
 }

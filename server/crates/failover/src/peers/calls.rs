@@ -1,5 +1,6 @@
 //! The calls of `Region.Operate`. They are sent as JSON, so their names on the wire must not change between releases.
 
+use super::pair::PairCall;
 use super::replay;
 use super::retry_once;
 use crate::assessment::site::SiteReport;
@@ -101,6 +102,8 @@ calls! {
     RestoreOnLeader(role: String, command: RestoreDefinition, user: Option<Arc<User>>) -> (), "RestoreDefinition";
     /// Compares lost writes with the documents of the leader, and writes them. Needs feature level 11.
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
+    /// Does a task for an operator of the other cluster of the pair. The task decides the type of the reply. Needs feature level 12.
+    OperatePair(call: Box<PairCall>) -> serde_json::Value, "OperatePair";
 }
 
 /// The reply to [`GetReadiness`].

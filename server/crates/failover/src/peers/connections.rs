@@ -20,6 +20,10 @@ const STATUS_LIMIT: Duration = Duration::from_millis(600);
 #[derive(Default)]
 struct Connections(Mutex<BTreeMap<String, (Weak<RemoteCluster>, String)>>);
 
+/// The UUID and the feature level of the cluster that has last answered on each connection, by alias.
+#[derive(Default)]
+struct KnownLevels(Mutex<BTreeMap<String, (String, u32)>>);
+
 impl Connections {
     fn uuid_of(&self, remote: &Arc<RemoteCluster>) -> Option<String> {
         let known = self.0.lock();
@@ -38,7 +42,13 @@ pub(crate) async fn identify_with_level(services: &CcrServices, remote: &Arc<Rem
     let described = described.unwrap_or_else(|| Err(Error::unreachable(format!("[{}] cannot be reached in time", remote.alias()))))?;
     let known = (Arc::downgrade(remote), described.cluster_uuid.clone());
     services.memory::<Connections>().0.lock().insert(remote.alias().to_owned(), known);
+    services.memory::<KnownLevels>().0.lock().insert(remote.alias().to_owned(), (described.cluster_uuid.clone(), described.feature_level));
     Ok((Peer { uuid: described.cluster_uuid, name: described.cluster_name }, described.feature_level))
+}
+
+/// Returns the feature level that a cluster has last reported to this node. A level never falls.
+pub(crate) fn last_known_level(services: &CcrServices, uuid: &str) -> Option<u32> {
+    services.memory::<KnownLevels>().0.lock().values().filter(|(known, _)| known == uuid).map(|(_, level)| *level).max()
 }
 
 /// Asks a cluster for its identity and its feature level.
@@ -69,6 +79,17 @@ pub(crate) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Du
         }
     }
     Err(Error::unreachable(format!("no connection of cluster [{}] reaches cluster [{}/{}]", state.cluster_name, peer.name, peer.uuid)))
+}
+
+/// Returns a connection on which a cluster has just answered, and its feature level.
+#[tandem_common::boxed]
+pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) -> Result<(Arc<RemoteCluster>, u32)> {
+    let remote = connection_to(services, peer, limit).await?;
+    let (found, level) = identify_with_level(services, &remote, limit).await?;
+    if found.uuid != peer.uuid {
+        return Err(Error::unreachable(format!("another cluster answers at the address of cluster [{}]", peer.name)));
+    }
+    Ok((remote, level))
 }
 
 /// Whether a cluster of the name of `peer` answers on a connection and `peer` on none, as after it was rebuilt from empty disks.

@@ -2,9 +2,10 @@
 
 pub(crate) mod calls;
 mod connections;
+pub(crate) mod pair;
 pub(crate) mod replay;
 
-pub(crate) use connections::{connection_to, describe, forget, identify, identify_with_level, is_replaced};
+pub(crate) use connections::{connection_to, describe, forget, identify, identify_with_level, is_replaced, last_known_level, reach};
 
 use tandem_common::{Error, Result};
 

@@ -19,6 +19,8 @@ const FOLLOWER_ROLE: &str = "cross_cluster_replication_follower_full_access";
 /// How long a write waits for the standby if writes are to continue. The official clients give up after 10 s.
 const ALONE_AFTER: Duration = Duration::from_secs(5);
 const LEASE: Duration = Duration::from_secs(6);
+/// The `max_loss` of an asynchronous pair, in leases. By the time of an election, the standby is more than one lease behind.
+const ASYNC_MAX_LOSS_LEASES: u32 = 5;
 /// How long a refused group is put again: not every node of the three clusters may have the new trust and consents yet.
 const SETTLE_MAX: Duration = Duration::from_secs(5);
 const SETTLE_INTERVAL: Duration = Duration::from_millis(500);
@@ -55,8 +57,9 @@ impl Change {
         }
         let mut options = protecting(before.options.clone());
         let choice = request.without_standby.or(request.standby.without_standby).or(request.leader.without_standby);
-        options.alone_after.limit =
-            before.options.alone_after.limit.or(Some(ALONE_AFTER)).filter(|_| choice == Some(WithoutStandby::Continue));
+        options.synchronous = !request.is_asynchronous();
+        let falls_back = options.synchronous && choice == Some(WithoutStandby::Continue);
+        options.alone_after.limit = falls_back.then(|| before.options.alone_after.limit.unwrap_or(ALONE_AFTER));
         // The voters say whether there is failover. A request that was cut off may have stored only the wish for it.
         let record = state.seat(GROUP).map(|seat| seat.record());
         let has_failover = request.witness.as_ref().is_none_or(|witness| {
@@ -67,22 +70,35 @@ impl Change {
             return None;
         }
         if own.is_none() || !before.options.standby {
-            share.warnings.extend(losses(state, context, request, &before));
+            share.warnings.extend(losses(state, context, request));
         }
-        let away = options.alone_after.limit.map_or_else(|| "stop".to_owned(), |limit| format!("continue after {}", format_time(limit)));
-        share
-            .steps
-            .push(format!("{here} follows all of {leader} as the group {GROUP}, and forwards writes. Without {here}, writes {away}."));
+        let waiting = match options.alone_after.limit {
+            _ if !options.synchronous => format!("Writes do not wait for {here}, so a failover loses the latest"),
+            Some(limit) => format!("Without {here}, writes continue after {}", format_time(limit)),
+            None => format!("Without {here}, writes stop"),
+        };
+        share.steps.push(format!("{here} follows all of {leader} as the group {GROUP}, and forwards writes. {waiting}."));
+        if own.is_some() && before.options.synchronous && !options.synchronous {
+            share.warnings.push(format!("The pair is synchronous now. Afterwards {here} may lack acknowledged writes."));
+        }
+        let lease = record.map_or(LEASE, |record| record.terms.lease);
+        let max_loss = match record {
+            Some(record) if options.synchronous == before.options.synchronous => record.terms.max_loss,
+            _ if options.synchronous => Duration::ZERO,
+            _ => lease * ASYNC_MAX_LOSS_LEASES,
+        };
         if let Some(witness) = &request.witness {
-            share.steps.push(format!("{here} takes over by itself if {leader} is lost and {} agrees.", witness.cluster_name));
+            let bound =
+                if max_loss.is_zero() { String::new() } else { format!(", unless it is more than {} behind", format_time(max_loss)) };
+            share.steps.push(format!("{here} takes over by itself if {leader} is lost and {} agrees{bound}.", witness.cluster_name));
         }
         // Putting the group dates the value.
         options.alone_after.set_millis = 0;
         options.failover = links.witness_alias.clone().map(|alias| Failover {
             mode: FailoverMode::Automatic,
             witnesses: vec![alias],
-            lease: record.map_or(LEASE, |record| record.terms.lease),
-            max_loss: record.map_or(Duration::ZERO, |record| record.terms.max_loss),
+            lease,
+            max_loss,
             rejoin: true,
         });
         let FollowRule { pattern, excludes, settings, roles, .. } = FollowRule::clone(&before.rule);
@@ -117,13 +133,9 @@ impl Change {
     }
 }
 
-/// Returns what this cluster loses by becoming a standby. Pure.
-fn losses(state: &ClusterState, context: &Context, request: &Request, group: &Group) -> Vec<String> {
+/// Returns the cluster metadata that this cluster loses by becoming a standby. Pure.
+fn losses(state: &ClusterState, context: &Context, request: &Request) -> Vec<String> {
     let (here, leader, mut warnings) = (&state.cluster_name, &request.leader.cluster_name, Vec::new());
-    let indices: Vec<String> = state.indices.values().filter(|index| group.covers(index)).map(|index| index.name.clone()).collect();
-    if !indices.is_empty() {
-        warnings.push(format!("These indices of {here} take the state of those in {leader}, or are retired: {}.", listed(&indices)));
-    }
     let differences = request.leader.facts.definitions.as_ref().map(|there| there.differences(&Digests::of(state))).unwrap_or_default();
     let own = differences.iter().filter(|one| one.mismatch != Mismatch::Missing && !(one.kind == "users" && one.name == OWN_ADMINISTRATOR));
     let own: Vec<String> = own.map(|one| format!("{} ({})", one.name, one.kind)).collect();
@@ -141,7 +153,7 @@ fn losses(state: &ClusterState, context: &Context, request: &Request, group: &Gr
     warnings
 }
 
-fn listed(names: &[String]) -> String {
+pub(super) fn listed(names: &[String]) -> String {
     match names.split_at_checked(NAMED_MAX) {
         Some((first, rest)) if !rest.is_empty() => format!("{} and {} more", first.join(", "), rest.len()),
         _ => names.join(", "),

@@ -1,5 +1,6 @@
 //! What a cluster says of itself, so that the others can trust it, reach it, and tell what it has.
 
+use super::inventory::Inventory;
 use super::{GROUP, PRIVILEGE, WithoutStandby, group};
 use serde::{Deserialize, Serialize};
 use tandem_action::certificates::trusted;
@@ -25,6 +26,9 @@ pub struct Introduction {
     pub authority: Option<String>,
     /// What its group does now, if it has one.
     pub without_standby: Option<WithoutStandby>,
+    /// Whether it is in an asynchronous pair.
+    #[serde(default)]
+    pub asynchronous: bool,
     /// What only the other clusters read.
     pub facts: Facts,
 }
@@ -43,6 +47,8 @@ pub struct Facts {
     pub(super) fingerprints: Vec<String>,
     /// The number of its indices, without those of saved objects.
     pub(super) indices: usize,
+    /// `None` from release 0.11.
+    pub(super) inventory: Option<Inventory>,
     pub(super) definitions: Option<Digests>,
     pub(super) group: Option<Standing>,
 }
@@ -72,6 +78,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
     require_full_admin(services, context, PRIVILEGE)?;
     let state = services.cluster.read_index(context).await?;
     let (tls, own, whole) = (services.cluster.tls(), state.groups.get(GROUP), group::whole_cluster());
+    let inventory = Some(Inventory::measure(services, context, &state, &whole).await);
     let certificates = tls.map(|tls| tls.own_certificates()).unwrap_or_default();
     let facts = Facts {
         feature_level: state.feature_level,
@@ -82,6 +89,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
         trusted_cas: certificates.trusted_cas,
         nodes_dn: certificates.nodes_dn,
         indices: state.indices.values().filter(|index| whole.covers(index) && !whole.rule.takes_saved_objects(&index.name)).count(),
+        inventory,
         definitions: Some(Digests::of(&state)),
         group: own.map(|own| Standing {
             peer: own.peer.clone(),
@@ -96,6 +104,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
         seeds: state.nodes.values().take(SEEDS_MAX).map(|node| node.transport_address.clone()).collect(),
         authority: tls.and_then(|tls| tls.authority_for_clients()).map(str::to_owned),
         without_standby: own.filter(|own| own.options.synchronous).map(|own| WithoutStandby::of(&own.options)),
+        asynchronous: own.is_some_and(|own| own.options.forward_requests && !own.options.synchronous),
         facts,
     })
 }

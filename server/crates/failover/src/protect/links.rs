@@ -6,27 +6,37 @@ use crate::group_api::prerequisites::IDENTIFY_LIMIT;
 use crate::{lead, peers};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use tandem_action::admin::cluster_settings;
 use tandem_action::certificates::trusted;
 use tandem_cluster::transport::{RemoteMode, RemoteSettings};
-use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS};
-use tandem_common::{Context, Result, join_all};
+use tandem_common::env::{clock, net};
+use tandem_common::settings::catalogue::{
+    DELETE_WITH_LEADER, KEEP_DELETED, REMOTE_FINGERPRINTS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS,
+};
+use tandem_common::units::format_time;
+use tandem_common::{Context, Result, Settings, join_all};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::groups::Peer;
 use tandem_state::trust::{DEFAULT_REMOTE_ROLE, trusted_clusters};
 
+/// How long a transport port may take to accept a connection.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How many addresses of a cluster are tried.
+const PROBED_MAX: usize = 32;
+
 /// A connection of this cluster.
-pub(super) struct Connection {
-    alias: String,
+pub(crate) struct Connection {
+    pub(crate) alias: String,
     settings: RemoteSettings,
     /// The cluster that answers on it.
-    reaches: Option<Peer>,
+    pub(crate) reaches: Option<Peer>,
 }
 
 /// Calls each connection.
 #[tandem_common::boxed]
-pub(super) async fn survey(services: &CcrServices, state: &ClusterState) -> Vec<Connection> {
+pub(crate) async fn survey(services: &CcrServices, state: &ClusterState) -> Vec<Connection> {
     let remotes = services.remotes.list(state);
     let reached = join_all(remotes.iter().map(|remote| peers::identify(services, remote, IDENTIFY_LIMIT))).await;
     let mut found = Vec::new();
@@ -36,12 +46,26 @@ pub(super) async fn survey(services: &CcrServices, state: &ClusterState) -> Vec<
     found
 }
 
+/// Returns the alias that a new connection to a cluster gets, if it is free.
+pub(crate) fn default_alias(cluster: &str) -> String {
+    cluster.replace(['.', ':', ' '], "-")
+}
+
+async fn connect_failure(address: &str) -> Option<String> {
+    match clock::timeout(PROBE_TIMEOUT, net::connect(address)).await {
+        Some(outcome) => outcome.err().map(|error| error.to_string()),
+        None => Some(format!("{address} does not answer in {}", format_time(PROBE_TIMEOUT))),
+    }
+}
+
 /// The changes to make.
 #[derive(Default)]
 pub(super) struct Links {
     /// By cluster UUID.
     trust: Vec<(String, trusted::Change)>,
     settings: Map<String, Value>,
+    /// The name of each cluster that no connection reaches yet, and the addresses to try.
+    unreached: Vec<(String, Vec<String>)>,
     /// The connection to the other of leader and standby.
     pub(super) peer_alias: String,
     pub(super) witness_alias: Option<String>,
@@ -68,6 +92,7 @@ impl Links {
         for consent in lacking_consents(state, &other.peer(), &group::whole_cluster().options) {
             links.consent(state, consent, &[request.id_of(other)], share);
         }
+        links.replicate_deletions(state, share);
         if let Some(old) = request.replaced().map(|group| &group.peer).filter(|_| share.role == Role::Leader) {
             let (here, name) = (&state.cluster_name, &old.name);
             if connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == old.uuid)) {
@@ -77,6 +102,49 @@ impl Links {
             }
         }
         links
+    }
+
+    /// Without this setting a standby keeps every index that its leader deletes. The leader needs it after a failover.
+    fn replicate_deletions(&mut self, state: &ClusterState, share: &mut Share) {
+        if DELETE_WITH_LEADER.get(state) && DELETE_WITH_LEADER.get(&state.persistent) {
+            return;
+        }
+        let here = &state.cluster_name;
+        let undo = KEEP_DELETED.get(state).map_or_else(|| "until it is purged".to_owned(), |time| format!("for {}", format_time(time)));
+        share.steps.push(format!(
+            "{here} sets {DELETE_WITH_LEADER}: as the standby it deletes what the leader deletes, and can restore it {undo}."
+        ));
+        let others: Vec<String> = state.replications.keys().filter(|name| !state.is_standby_member(name)).cloned().collect();
+        if !others.is_empty() && !DELETE_WITH_LEADER.get(state) {
+            share
+                .warnings
+                .push(format!("The other followers in {here} are then deleted with their leader indices too: {}.", group::listed(&others)));
+        }
+        self.settings.insert(DELETE_WITH_LEADER.key.to_owned(), true.into());
+    }
+
+    /// Tries the transport ports of the new connections from this node, and returns a sentence for each that cannot work. The clusters
+    /// need not trust each other yet, so a refused handshake is no failure.
+    #[tandem_common::boxed]
+    pub(super) async fn probe(&self, services: &CcrServices, state: &ClusterState) -> Result<Vec<String>> {
+        let here = &state.cluster_name;
+        let mut blockers = Vec::new();
+        for (name, addresses) in &self.unreached {
+            let outcomes = join_all(addresses.iter().take(PROBED_MAX).map(|address| connect_failure(address))).await;
+            if let Some(failures) = outcomes.into_iter().collect::<Option<Vec<String>>>() {
+                blockers.push(format!(
+                    "{here} cannot reach the transport port of {name}: {}. Open it, or give other seeds.",
+                    failures.join("; ")
+                ));
+            }
+        }
+        let proposed = Settings::from_json(&self.settings.clone().into())?;
+        if blockers.is_empty()
+            && let Err(error) = services.remotes.test_changed(state, &proposed).await
+        {
+            blockers.push(format!("{here} {error}."));
+        }
+        Ok(blockers)
     }
 
     fn plan_witness(&mut self, state: &ClusterState, request: &Request, share: &mut Share) {
@@ -123,7 +191,7 @@ impl Links {
         if let Some(found) = reaching.min_by_key(|one| Some(&one.alias) != in_use) {
             return found.alias.clone();
         }
-        let name = request.id_of(to).replace(['.', ':', ' '], "-");
+        let name = default_alias(request.id_of(to));
         let follows_another =
             |alias: &str| state.replications.values().any(|entry| entry.leader_alias == alias && entry.leader_cluster != to.cluster_uuid);
         let is_meant = |one: &&Connection| {
@@ -146,6 +214,7 @@ impl Links {
                 self.settings.insert(REMOTE_TRUSTED.key_for(&alias), to.facts.trusted_cas.clone().into());
             }
         }
+        self.unreached.push((to.cluster_name.clone(), addresses.clone()));
         share.steps.push(format!("{} connects to {} at {}, as {alias}.", state.cluster_name, to.cluster_name, addresses.join(", ")));
         alias
     }

@@ -1,4 +1,4 @@
-//! Makes one cluster the synchronous standby of another, with all that a takeover and the way back need.
+//! Makes one cluster the standby of another, with all that a takeover and the way back need.
 //!
 //! A client that is an administrator in each cluster collects their [`Introduction`]s, and sends all of them to each. Each cluster then
 //! works out its own [`Share`] from what it has now, so no cluster acts on the word of another, no secret changes hands, and nothing is
@@ -6,40 +6,38 @@
 
 mod group;
 mod introduction;
-mod links;
+mod inventory;
+pub(crate) mod links;
 mod request;
 
 pub use introduction::{Facts, Introduction, introduce};
-pub use request::{Request, Role, WithoutStandby};
+pub use request::{Request, WithoutStandby};
 
+use crate::groups;
+use inventory::Inventory;
 use links::Links;
+use tandem_action::admin::publish::await_applied;
 use tandem_action::security::caller::require_full_admin;
-use tandem_common::{Context, Error, Result};
+use tandem_api::pair_setup::{PairRole as Role, ProtectionShareJson as Share};
+use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
+use tandem_common::{Context, Error, Result, Settings};
 use tandem_following::CcrServices;
+use tandem_state::command::groups::{GroupCommand, RemovePair};
+use tandem_state::command::{Command, UpdateClusterSettings};
 
 /// The name of the group.
 const GROUP: &str = "standby";
 /// What needs a full administrator, for the refusal.
 const PRIVILEGE: &str = "protecting a cluster";
 
-/// What one cluster has to do.
-#[derive(Debug)]
-pub struct Share {
-    /// What the cluster is. After a takeover, that is not what the request says.
-    pub role: Role,
-    /// What it does, in order.
-    pub steps: Vec<String>,
-    /// What a person has to put right first.
-    pub obstacles: Vec<String>,
-    /// What the steps take from it.
-    pub warnings: Vec<String>,
-}
-
 /// A share, with the changes behind its steps.
 struct Planned {
     share: Share,
     links: Links,
     group: Option<group::Change>,
+    /// Whether a read-only cluster, such as a former standby, becomes the standby.
+    lifts_block: bool,
 }
 
 /// Returns what is left to do in this cluster. Changes nothing.
@@ -58,15 +56,41 @@ pub async fn plan(services: &CcrServices, context: &Context, request: Request) -
 #[tandem_common::boxed]
 pub async fn apply(services: &CcrServices, context: &Context, request: Request) -> Result<Share> {
     let request = request.oriented();
-    let Planned { share, links, group } = planned(services, context, &request).await?;
+    let Planned { share, links, group, lifts_block } = planned(services, context, &request).await?;
     if !share.obstacles.is_empty() {
         return Err(Error::illegal_argument(share.obstacles.join(" ")));
     }
-    links.apply(services, context).await?;
-    if let Some(group) = group {
-        group.apply(services, context, &request.leader.peer()).await?;
+    if let Some(reason) = &share.needs_acceptance
+        && !request.accept_data_loss
+    {
+        return Err(Error::illegal_argument(format!("{reason} If they are not, set [accept_data_loss].")));
     }
-    Ok(share)
+    if share.role != Role::Witness && services.cluster.state().pair_removal.is_some() {
+        groups::submit(services, context, GroupCommand::RemovePair(RemovePair::Record(None))).await?;
+    }
+    if lifts_block {
+        set_read_only(services, SettingValue::Null).await?;
+    }
+    let mut outcome = links.apply(services, context).await;
+    if outcome.is_ok()
+        && let Some(group) = group
+    {
+        outcome = group.apply(services, context, &request.leader.peer()).await;
+    }
+    if lifts_block && services.cluster.state().standby_group().is_none() {
+        set_read_only(services, SettingValue::One("true".to_owned())).await?;
+    }
+    outcome.map(|()| share)
+}
+
+/// It has a deadline of its own, because the block must return also after a step that has used up that of the request.
+async fn set_read_only(services: &CcrServices, value: SettingValue) -> Result<()> {
+    let context = Context::background(tandem_common::Action("internal:replication/protect"));
+    let change = |value| Settings::from_iter([(CLUSTER_READ_ONLY.key.to_owned(), value)]);
+    let update = UpdateClusterSettings { persistent: change(value), transient: change(SettingValue::Null) };
+    let state = services.cluster.submit(&context, Command::UpdateClusterSettings(update)).await?;
+    await_applied(services, &context, &state).await;
+    Ok(())
 }
 
 #[tandem_common::boxed]
@@ -74,12 +98,29 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
     require_full_admin(services, context, PRIVILEGE)?;
     let state = services.cluster.read_index(context).await?;
     let role = request.role_of(&state.cluster_uuid)?;
-    let mut share = Share { role, steps: Vec::new(), obstacles: request.obstacles(), warnings: Vec::new() };
+    let mut share = Share { role, steps: Vec::new(), obstacles: request.obstacles(), warnings: Vec::new(), needs_acceptance: None };
+    let here = &state.cluster_name;
+    if role != Role::Witness && state.pair_removal.is_some() {
+        share.steps.push(format!("{here} gives up the unfinished removal of its pair."));
+    }
+    let is_new = role != Role::Witness && state.standby_group().is_none();
+    let lifts_block = is_new && role == Role::Standby && CLUSTER_READ_ONLY.get(&*state);
+    if lifts_block {
+        share.steps.push(format!("{here} lifts its {CLUSTER_READ_ONLY}."));
+    } else if is_new && CLUSTER_READ_ONLY.get(&*state) {
+        share.obstacles.push(format!(
+            "{here} is read-only, as a former standby is. Name the cluster that takes the writes first, or lift {CLUSTER_READ_ONLY}."
+        ));
+    }
     let links = Links::plan(&state, request, &links::survey(services, &state).await, &mut share);
+    share.obstacles.extend(links.probe(services, &state).await?);
     if role != Role::Witness && !state.groups.contains_key(GROUP) {
         let refusal = state.check_room_for(&group::whole_cluster()).err();
         share.obstacles.extend(refusal.map(|error| format!("In {}, {error}.", state.cluster_name)));
     }
+    if is_new && role == Role::Standby {
+        Inventory::measure(services, context, &state, &group::whole_cluster()).await.add_to_plan(request, &mut share);
+    }
     let group = if role == Role::Standby { group::Change::plan(&state, context, request, &links, &mut share) } else { None };
-    Ok(Planned { share, links, group })
+    Ok(Planned { share, links, group, lifts_block })
 }

@@ -1,7 +1,7 @@
 //! The clusters of a request: which of them leads, and what stands against them as a set. All of it is pure.
 
 use super::introduction::Standing;
-use super::{GROUP, Introduction};
+use super::{GROUP, Introduction, Role};
 use serde::Deserialize;
 use tandem_common::{Error, Result, feature_level};
 use tandem_state::groups::GroupOptions;
@@ -15,6 +15,12 @@ pub struct Request {
     pub(super) witness: Option<Introduction>,
     /// `None` keeps what the group does.
     pub(super) without_standby: Option<WithoutStandby>,
+    /// Whether writes do not wait for the standby.
+    #[serde(default)]
+    asynchronous: bool,
+    /// Whether the standby may retire more data than the leader has.
+    #[serde(default)]
+    pub(super) accept_data_loss: bool,
 }
 
 /// What the leader does with writes while its standby is away.
@@ -41,28 +47,6 @@ impl WithoutStandby {
     }
 }
 
-/// What a cluster is to the others.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    /// It only votes.
-    Witness,
-    /// It takes the writes.
-    Leader,
-    /// It follows the leader.
-    Standby,
-}
-
-impl Role {
-    /// `witness`, `leader` or `standby`.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Witness => "witness",
-            Self::Leader => "leader",
-            Self::Standby => "standby",
-        }
-    }
-}
-
 impl Request {
     /// Swaps leader and standby if the one follows the other, as after a takeover. Repeating a request must not move the lead.
     pub(super) fn oriented(mut self) -> Self {
@@ -70,6 +54,12 @@ impl Request {
             std::mem::swap(&mut self.leader, &mut self.standby);
         }
         self
+    }
+
+    /// An asynchronous pair stays so, unless the request says what writes do without the standby.
+    pub(super) fn is_asynchronous(&self) -> bool {
+        let present = if self.standby.facts.group.is_some() { &self.standby } else { &self.leader };
+        self.asynchronous || (self.without_standby.is_none() && present.asynchronous)
     }
 
     fn clusters(&self) -> impl Iterator<Item = (Role, &Introduction)> {
@@ -121,7 +111,10 @@ impl Request {
         if self.witness.is_none() && groups.any(|group| group.has_witness) {
             found.push("The clusters have a witness; name it, or one that replaces it.".to_owned());
         }
-        if self.without_standby.or(self.standby.without_standby).or(self.leader.without_standby).is_none() {
+        if self.asynchronous && self.without_standby.is_some() {
+            found.push("The writes of an asynchronous pair never wait for the standby; leave --without-standby out.".to_owned());
+        }
+        if !self.is_asynchronous() && self.without_standby.or(self.standby.without_standby).or(self.leader.without_standby).is_none() {
             found.push("Say whether writes stop or continue while the standby is away: --without-standby stop, or continue.".to_owned());
         }
         found
@@ -159,7 +152,7 @@ mod tests {
     fn cluster(name: &str, group: Option<Standing>) -> Introduction {
         let facts = Facts { feature_level: feature_level::PROTECTION, has_data_nodes: true, group, ..Facts::default() };
         let (cluster_name, cluster_uuid) = (name.to_owned(), name.to_uppercase());
-        Introduction { cluster_name, cluster_uuid, seeds: Vec::new(), authority: None, without_standby: None, facts }
+        Introduction { cluster_name, cluster_uuid, seeds: Vec::new(), authority: None, without_standby: None, asynchronous: false, facts }
     }
 
     fn request(east: Option<Standing>, west: Option<Standing>) -> Request {
@@ -168,6 +161,8 @@ mod tests {
             standby: cluster("west", west),
             witness: None,
             without_standby: Some(WithoutStandby::Stop),
+            asynchronous: false,
+            accept_data_loss: false,
         }
     }
 

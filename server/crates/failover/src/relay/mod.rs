@@ -13,8 +13,8 @@ mod serve;
 pub use catch_up::show_on_standby;
 pub use purpose::{Kind, Purpose};
 pub use route::forward;
-pub(crate) use serve::admit_user;
 pub use serve::{ACTION, Handler, answer};
+pub(crate) use serve::{admit_user, as_known_here};
 
 use crate::lead;
 use bytes::Bytes;

@@ -121,7 +121,7 @@ fn refuse_outside(state: &ClusterState, group: &Group, purpose: &Purpose) -> Res
 }
 
 /// An internal user gets the roles that it has in this cluster now, and none if it was deleted. Only `admin` is not the same in both.
-fn as_known_here(user: &User, cluster_uuid: &str) -> User {
+pub(crate) fn as_known_here(user: &User, cluster_uuid: &str) -> User {
     let mut user = user.clone();
     if user.name != OWN_ADMINISTRATOR
         && let Some(account) = &mut user.account

@@ -118,12 +118,14 @@ bodies:
   "P* /_snapshot/{repository}": Repository
   "P* /_snapshot/{repository}/{snapshot}": Snapshot?
   "*/_archive/*/_restore": ArchiveRestore
+  "*/_retired/{id}/_restore": RestoreRetired?
+  "*/_retired/_purge": PurgeRetired
   "*/_restore": Restore?
   "*/_clone/{target_snapshot}": Snapshot
   "*/_replication/{index}/_start": StartReplication
-  "*/_replication/{index}/_pause": PauseReplication
-  "*/_replication/{index}/_resume": ResumeReplication
-  "*/_replication/{index}/_stop": object
+  "*/_replication/{index}/_pause": PauseReplication?
+  "*/_replication/{index}/_resume": ResumeReplication?
+  "*/_replication/{index}/_stop": object?
   "*/_replication/{index}/_update": UpdateReplication
   "*/_replication/_promote": Promote
   "PUT */_replication/{index}/_push": Push
@@ -142,6 +144,10 @@ bodies:
   "PUT */_replication/_group/{name}": Group
   "*/_group/{name}/_plan": Group
   "POST */_replication/_protection": Protection
+  "*/_protection/_failover": PairFailover?
+  "*/_protection/_switchover": PairSwitchover?
+  "POST */_protection/_maintenance": PairMaintenance
+  "*/_protection/_remove": PairRemoval?
   "*/_group/{name}/_pause": PauseReplication?
   "*/_group/{name}/_resume": ResumeReplication?
   "*/_group/{name}/_promote": PromoteGroup?

@@ -355,7 +355,13 @@ Group:
   forward_requests: boolean
   standby: boolean
   failover: Failover
-Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue}
+Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue, asynchronous: boolean, accept_data_loss: boolean}
+PairFailover: {to: string, accept_two_leaders: boolean}
+PairSwitchover: {to: string, operation: string}
+PairMaintenance: {duration!: time}
+PairRemoval: {accept_data_loss: boolean, accept_two_leaders: boolean}
+RestoreRetired: {index: string, include_aliases: boolean}
+PurgeRetired: {pattern!: string, ids: [string]}
 AloneAfter: {alone_after!: time}
 Rehearsal: {prefix: string, ttl: time, timeout: time}
 RehearsalSchedule: {schedule!: object, prefix: string, ttl: time, timeout: time}

@@ -88,6 +88,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     text.series("two_leaders", "gauge", "Groups and indices that take writes both here and in another cluster.", [(String::new(), count)]);
     text.readiness(&ready);
     text.0.push_str(&crate::certificates::metrics(&app, &call).await);
+    text.0.push_str(&super::retired_metrics::render(services, context).await);
     Ok(Response::text(text.0))
 }
 

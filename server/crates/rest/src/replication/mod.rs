@@ -13,6 +13,7 @@ mod lost_writes;
 pub(crate) mod metrics;
 mod migration;
 mod operations;
+mod pair_operations;
 mod pair_status;
 mod promotions;
 mod protect;
@@ -21,6 +22,7 @@ mod readiness;
 mod rehearsals;
 mod request;
 mod retired;
+mod retired_metrics;
 mod sections;
 pub(crate) mod state;
 mod stats;
@@ -46,6 +48,7 @@ pub(crate) fn routes() -> Vec<Route> {
         deleted::routes(),
         lost_writes::routes(),
         operations::routes(),
+        pair_operations::routes(),
         promotions::routes(),
         readiness::routes(),
         pair_status::routes(),

@@ -45,3 +45,12 @@ pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
     let is_half = !given.is_empty() && roles.is_none();
     Ok((roles, is_half))
 }
+
+/// Parses the body of one of our own routes. A missing body is an empty object.
+pub(super) fn typed_body<T: serde::de::DeserializeOwned>(call: &Call) -> Result<T> {
+    let body = call.json()?.unwrap_or_else(|| serde_json::Map::new().into());
+    if !body.is_object() {
+        return Err(Error::illegal_argument("the body is not valid: it must be an object"));
+    }
+    serde_json::from_value(body).map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
+}

@@ -1,14 +1,14 @@
 //! The API of retired indices: `/_plugins/_replication/_retired`.
 
-use super::request::CHANGE;
+use super::request::{CHANGE, typed_body};
 use crate::framework::routes::Route;
-use crate::framework::typed::{AcknowledgedJson, Json, response};
+use crate::framework::typed::{AcknowledgedJson, Json};
 use crate::{App, Call};
 use http::Method;
-use serde_json::{Map, Value};
 use tandem_api::replication::RetiredJson;
+use tandem_api::retired::{RestoredIndexJson, RetiredListJson};
 use tandem_common::units::iso_time;
-use tandem_common::{Action, Error, IndexUuid, Result};
+use tandem_common::{Action, IndexUuid, Result};
 use tandem_following::retired::{self, RetiredIndex};
 
 /// Returns the routes of this module.
@@ -18,6 +18,13 @@ pub(super) fn routes() -> Vec<Route> {
         Route::typed(&[Method::GET], "/_plugins/_replication/_retired", Action(status), &[], list),
         Route::typed(&[Method::POST], "/_plugins/_replication/_retired/{id}/_restore", Action(stop), CHANGE, restore),
         Route::typed(&[Method::DELETE], "/_plugins/_replication/_retired/{id}", Action(stop), CHANGE, purge),
+        Route::typed(
+            &[Method::POST],
+            "/_plugins/_replication/_retired/_purge",
+            Action(stop),
+            &[&["cluster_manager_timeout", "dry_run"]],
+            purge_matching,
+        ),
     ]
 }
 
@@ -26,12 +33,7 @@ async fn list(app: App, call: Call) -> Result<Json<RetiredListJson>> {
 }
 
 async fn restore(app: App, call: Call) -> Result<Json<RestoredIndexJson>> {
-    let name = match call.json()?.unwrap_or_else(|| Map::new().into()).as_object().map(|body| (body.get("index"), body.len())) {
-        Some((None, 0)) => None,
-        Some((Some(Value::String(name)), 1)) => Some(name.clone()),
-        _ => return Err(Error::illegal_argument("the body may only have [index], the name to restore the index under")),
-    };
-    let name = retired::restore(&app.services, &call.context, &IndexUuid(call.value("id").to_owned()), name).await?;
+    let name = retired::restore(&app.services, &call.context, &IndexUuid(call.value("id").to_owned()), typed_body(&call)?).await?;
     Json::ok(&RestoredIndexJson { acknowledged: true, index: name })
 }
 
@@ -40,9 +42,14 @@ async fn purge(app: App, call: Call) -> Result<Json<AcknowledgedJson>> {
     Json::acknowledged()
 }
 
-#[response]
-struct RetiredListJson {
-    retired: Vec<RetiredJson>,
+async fn purge_matching(app: App, call: Call) -> Result<Json<RetiredListJson>> {
+    let request = typed_body(&call)?;
+    let purged = if call.params.bool("dry_run", false)? {
+        retired::plan_purge(&app.services, &call.context, &request).await?
+    } else {
+        retired::purge_matching(&app.services, &call.context, &request).await?
+    };
+    Json::ok(&RetiredListJson { retired: purged.iter().map(retired_json).collect() })
 }
 
 pub(super) fn retired_json(RetiredIndex { id, retired, bytes }: &RetiredIndex) -> RetiredJson {
@@ -54,10 +61,4 @@ pub(super) fn retired_json(RetiredIndex { id, retired, bytes }: &RetiredIndex) -
         retired_at: iso_time(retired.at_millis),
         size_in_bytes: *bytes,
     }
-}
-
-#[response]
-struct RestoredIndexJson {
-    acknowledged: bool,
-    index: String,
 }

@@ -3,7 +3,7 @@
 //! Many commands can end the wait that fences a leader: a setting, a restore, a change of the group. So the guard does not look at what a
 //! command is meant to do. It compares the fences before and after it.
 
-use super::groups::GroupCommand;
+use super::groups::{GroupCommand, RemovePair};
 use super::synchronous::SynchronousCommand;
 use super::{Command, Facts};
 use crate::ClusterState;
@@ -105,6 +105,7 @@ impl Command {
             Command::Group(command) => match &**command {
                 GroupCommand::SetAloneAfter(command) => command.release,
                 GroupCommand::Delete(command) => command.release,
+                GroupCommand::RemovePair(RemovePair::Detach { release, .. }) => *release,
                 GroupCommand::Adopt(_) | GroupCommand::Withdraw(_) | GroupCommand::KeepReplicated(_) => Some(FenceRelease::PeerDecided),
                 _ => None,
             },

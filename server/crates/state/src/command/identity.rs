@@ -68,6 +68,7 @@ fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
     state.follow_rules.clear();
     state.leader_positions.clear();
     state.groups.clear();
+    state.pair_removal = None;
     state.kept_open.clear();
     state.last_readiness.clear();
     state.promotions = Arc::default();

@@ -6,6 +6,7 @@ mod definition;
 mod note_moment;
 mod pause;
 mod promote;
+mod remove_pair;
 mod replacements;
 mod set_alone_after;
 mod take_metadata;
@@ -16,6 +17,7 @@ pub use definition::{AdoptGroup, DeleteGroup, PutGroup, WithdrawGroup};
 pub use note_moment::{NewMoment, NoteMoment};
 pub use pause::{PauseGroup, ResumeGroup};
 pub use promote::{OpenedIndex, PromoteGroup};
+pub use remove_pair::RemovePair;
 pub(super) use replacements::{keep_aliases, set_free_aliases};
 pub use set_alone_after::SetAloneAfter;
 pub use take_metadata::{Removal, TakeMetadata, TakeStep, TakenIndex};
@@ -59,6 +61,8 @@ pub enum GroupCommand {
     KeepOpen(Vec<IndexUuid>),
     /// Keeps these hidden indices in the group whose follower has them. Needs feature level 11.
     KeepReplicated(Vec<IndexUuid>),
+    /// A step of the removal of a pair.
+    RemovePair(RemovePair),
 }
 
 impl GroupCommand {
@@ -76,6 +80,7 @@ impl GroupCommand {
             GroupCommand::Promote(command) => {
                 command.apply(&mut changed, facts).map(|()| super::promotions::record_group(state, &mut changed, facts, command))
             }
+            GroupCommand::RemovePair(command) => command.apply(&mut changed, facts),
             GroupCommand::NoteMoment(command) => command.apply(&mut changed),
             GroupCommand::TakeMetadata(command) => command.apply(&mut changed, facts),
             GroupCommand::ConfirmMetadata(command) => command.apply(&mut changed),

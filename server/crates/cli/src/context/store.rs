@@ -1,0 +1,109 @@
+//! The file of saved contexts. It holds secrets, so only its owner may read it.
+
+use crate::client::Access;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+use tandem_common::env::fs;
+use tandem_common::{Error, Result, wait_until};
+use tandem_tls::Issued;
+
+/// How long a change waits for that of another process.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
+const LOCK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The contents of the file.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Contexts {
+    /// The context of commands that name no node.
+    pub(crate) current: Option<String>,
+    pub(crate) contexts: BTreeMap<String, SavedContext>,
+}
+
+/// A node, and the credentials for it. Certificates are copied in PEM, so the context works from any folder.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SavedContext {
+    pub(crate) url: String,
+    /// `None` if the user may not ask for it.
+    pub(super) cluster: Option<ClusterIdentity>,
+    pub(crate) user: Option<String>,
+    /// The value of the header.
+    pub(super) authorization: Option<String>,
+    pub(super) cacert: Option<String>,
+    pub(super) cert: Option<String>,
+    pub(super) key: Option<String>,
+}
+
+/// The cluster that answered when the context was saved.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(super) struct ClusterIdentity {
+    pub(super) cluster_name: String,
+    pub(super) cluster_uuid: String,
+}
+
+impl SavedContext {
+    pub(crate) fn access(&self) -> Access {
+        Access {
+            trusted: self.cacert.clone().map(String::into_bytes),
+            certificate: self.cert.clone().zip(self.key.clone()).map(|(certificate, key)| Issued { certificate, key }),
+            authorization: self.authorization.clone(),
+        }
+    }
+}
+
+fn folder() -> Option<PathBuf> {
+    let variable = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    Some(variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")))?.join("tandem"))
+}
+
+impl Contexts {
+    const FILE: &str = "contexts.json";
+
+    /// Reads the file. Without one there are no contexts.
+    pub(crate) fn load() -> Result<Self> {
+        let Some(path) = folder().map(|folder| folder.join(Self::FILE)).filter(|path| fs::exists(path)) else { return Ok(Self::default()) };
+        // The parser's message could quote a secret.
+        serde_json::from_slice(&fs::read(&path)?).map_err(|error| {
+            Error::illegal_argument(format!("{} is damaged in line {}; correct or remove it", path.display(), error.line()))
+        })
+    }
+
+    /// Changes the file under a lock, and replaces it atomically.
+    pub(super) async fn update(change: impl FnOnce(&mut Self) -> Result<()>) -> Result<Self> {
+        let folder = folder().ok_or_else(|| Error::illegal_argument("contexts need $HOME or $XDG_CONFIG_HOME"))?;
+        fs::create_folders(&folder)?;
+        let lock = fs::File::create(&folder.join("contexts.lock"))?;
+        if !wait_until(LOCK_INTERVAL, LOCK_TIMEOUT, || lock.try_lock().unwrap_or(false)).await {
+            return Err(Error::Timeout { reason: format!("cannot lock {}", lock.path().display()) });
+        }
+        let mut contexts = Self::load()?;
+        change(&mut contexts)?;
+        let temporary = folder.join("contexts.tmp");
+        fs::remove_file_if_exists(&temporary)?;
+        let mut file = fs::File::create_secret(&temporary)?;
+        file.write_all(&serde_json::to_vec_pretty(&contexts).map_err(std::io::Error::from)?)?;
+        file.sync_all()?;
+        fs::rename(&temporary, &folder.join(Self::FILE))?;
+        fs::sync_folder(&folder)?;
+        Ok(contexts)
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Result<&SavedContext> {
+        self.contexts.get(name).ok_or_else(|| Error::ResourceNotFound {
+            reason: format!("there is no context [{name}]; `tandem context list` shows the saved ones"),
+        })
+    }
+
+    /// Returns the context for a cluster: that of the same name, or else an administrator's. There is none if two clusters have the
+    /// name, because a printed command must not reach the wrong one.
+    pub(super) fn find_for_cluster(&self, cluster_name: &str) -> Option<&String> {
+        let candidates: Vec<_> = self
+            .contexts
+            .iter()
+            .filter(|(_, saved)| saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_name == cluster_name))
+            .collect();
+        let (name, best) = candidates.iter().min_by_key(|(name, saved)| (*name != cluster_name, saved.user.as_deref() != Some("admin")))?;
+        candidates.iter().all(|(_, saved)| saved.cluster == best.cluster).then_some(*name)
+    }
+}

@@ -1,0 +1,88 @@
+//! `tandem dr`: operates a protected pair. The clusters plan and do the work; this shows the plan, asks, and prints the outcome.
+
+mod operation;
+
+use crate::output::Output;
+use crate::plan::Consent;
+use crate::target::Target;
+use crate::words::parse_time;
+use operation::Operator;
+use std::process::ExitCode;
+use std::time::Duration;
+use tandem_api::pair_operations::RemovalRequest;
+use tandem_common::Result;
+
+const API: &str = "/_plugins/_replication/_protection";
+
+#[derive(Debug, clap::Args)]
+pub struct Arguments {
+    #[command(subcommand)]
+    verb: Verb,
+    #[command(flatten)]
+    target: Target,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Verb {
+    /// Lets the standby take over from a leader that is lost; states the possible data loss, and asks
+    Failover {
+        /// Take over without a quorum, when the witness is lost too. If the leader runs, both clusters take writes
+        #[arg(long)]
+        accept_two_leaders: bool,
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Lets leader and standby change places, without losing a write
+    Switchover {
+        #[command(flatten)]
+        consent: Consent,
+    },
+    /// Suspends automatic failover for a time; replication and fencing go on
+    Maintenance {
+        #[command(subcommand)]
+        window: Window,
+        /// Show the plan and change nothing
+        #[arg(long, global = true)]
+        dry_run: bool,
+    },
+    /// Undoes `protect`, and leaves the former standby read-only. Point the clients at the leader first
+    Remove {
+        /// Go on without the other cluster, which may have writes that this one lacks
+        #[arg(long)]
+        accept_data_loss: bool,
+        /// Go on without a quorum of voters; both clusters may then take writes
+        #[arg(long)]
+        accept_two_leaders: bool,
+        #[command(flatten)]
+        consent: Consent,
+    },
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum Window {
+    /// Begins a maintenance window, or gives the present one a new end
+    On {
+        /// How long it lasts from now; at most 7d
+        #[arg(long = "for", value_name = "TIME", value_parser = parse_time)]
+        duration: Duration,
+    },
+    /// Ends the window early
+    Off,
+}
+
+/// Runs the command.
+pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    let api = arguments.target.api()?;
+    let operator = Operator::new(&api, output);
+    match &arguments.verb {
+        Verb::Failover { accept_two_leaders, consent } => operator.failover(*accept_two_leaders, consent).await,
+        Verb::Switchover { consent } => operator.switchover(consent).await,
+        Verb::Maintenance { window, dry_run } => {
+            let duration = if let Window::On { duration } = window { Some(*duration) } else { None };
+            operator.maintenance(duration, &Consent { dry_run: *dry_run, yes: true }).await
+        }
+        Verb::Remove { accept_data_loss, accept_two_leaders, consent } => {
+            operator.remove(RemovalRequest { accept_data_loss: *accept_data_loss, accept_two_leaders: *accept_two_leaders }, consent).await
+        }
+    }
+}

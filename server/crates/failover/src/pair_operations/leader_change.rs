@@ -1,0 +1,237 @@
+//! The failover and the switchover of a pair. Both run in the cluster that is to lead.
+
+use super::peer::ReachedPeer;
+use super::{RunMode, current_state, follow_up, permitted_group};
+use crate::groups::{GroupPromotion, PromotedGroup};
+use crate::operations::{self, OperationRequest, Selection};
+use crate::peers::calls::{self, CALL_LIMIT, Describe};
+use crate::peers::pair::PairTask;
+use crate::{group_api, pair_status, peers};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tandem_api::pair_operations::PairOperationState::{self, Done, Planned, Running};
+use tandem_api::pair_operations::{FailoverRequest, PairOperation, SwitchoverRequest};
+use tandem_api::text::{counted, quoted};
+use tandem_common::units::format_time;
+use tandem_common::{Action, Context, Error, Result};
+use tandem_following::CcrServices;
+use tandem_following::promote::PROMOTE;
+use tandem_state::ClusterState;
+use tandem_state::groups::Group;
+use tandem_state::operations::{Kind, Outcome};
+
+/// How long a failover takes writes from a leader that answers.
+const FAILOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a switchover may stop writes.
+const SWITCHOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long any other step of a switchover may wait. It is short, so that the leader does not change hours after the request.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
+/// How long one request waits for a switchover.
+const POLL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Promotes the standby.
+#[tandem_common::boxed]
+pub(super) async fn failover(services: &CcrServices, context: &Context, request: FailoverRequest, mode: RunMode) -> Result<PairOperation> {
+    let state = current_state(services, context).await?;
+    match remote_target(services, context, &state, request.to.as_deref()).await? {
+        Some(peer) => peer.run(context, PairTask::Failover(request, mode)).await,
+        None => failover_here(services, context, request, mode).await,
+    }
+}
+
+/// Lets leader and standby change places.
+#[tandem_common::boxed]
+pub(super) async fn switchover(
+    services: &CcrServices,
+    context: &Context,
+    request: SwitchoverRequest,
+    mode: RunMode,
+) -> Result<PairOperation> {
+    if request.operation.is_some() && request.to.is_none() {
+        return Err(Error::invalid_request("operation needs [to]"));
+    }
+    let state = current_state(services, context).await?;
+    match remote_target(services, context, &state, request.to.as_deref()).await? {
+        Some(peer) => peer.run(context, PairTask::Switchover(request, mode)).await,
+        None => switchover_here(services, context, request, mode).await,
+    }
+}
+
+/// Returns the other cluster, if that is the one which is to lead.
+async fn remote_target<'a>(
+    services: &'a CcrServices,
+    context: &Context,
+    state: &'a ClusterState,
+    to: Option<&str>,
+) -> Result<Option<ReachedPeer<'a>>> {
+    let group = permitted_group(services, context, state)?;
+    let here = &state.cluster_name;
+    let peer = &group.peer;
+    let is_here = to.map_or(group.is_followed(), |to| to == state.cluster_uuid || to == here);
+    if let Some(to) = to
+        && is_here == (to == peer.uuid || to == peer.name)
+    {
+        return Err(Error::illegal_argument(format!("[{to}] does not name exactly one of the clusters [{here}] and [{}]", peer.name)));
+    }
+    if is_here {
+        return Ok(None);
+    }
+    let role = if group.is_followed() { "the standby" } else { "the leader" };
+    let unreachable = |error| {
+        Error::unreachable(format!("cluster [{here}] is {role}, and does not reach [{}], which would take over: {error}", peer.name))
+    };
+    ReachedPeer::connect(services, peer).await.map(Some).map_err(unreachable)
+}
+
+fn response(state: &ClusterState, progress: PairOperationState, summary: String) -> PairOperation {
+    PairOperation { to: Some(state.cluster_uuid.clone()), ..PairOperation::new(progress, summary) }
+}
+
+fn rejoin_command(group: &Group) -> String {
+    format!("replication rejoin --group {}", quoted(&group.name))
+}
+
+/// Answers for a cluster that does not follow: it leads already, or is a former leader that has yet to rejoin.
+async fn without_following(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<PairOperation> {
+    let here = &state.cluster_name;
+    if let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) {
+        services.cluster.lead_left(seat).map_err(|blocked| Error::UnavailableShards { reason: seat.explain(blocked) })?;
+    } else if let Ok(remote) = peers::connection_to(services, &group.peer, CALL_LIMIT).await
+        && let Ok(theirs) = calls::call(services, (remote.alias(), &group.peer), Describe(group.name.clone()), CALL_LIMIT).await
+        && theirs.promotions > group.promotions
+    {
+        let rejoin = rejoin_command(group);
+        return Err(Error::illegal_argument(format!(
+            "cluster [{here}] does not follow [{}] yet. At {here}: tandem {rejoin}",
+            group.peer.name
+        )));
+    }
+    Ok(response(state, Done, format!("{here} leads already.")))
+}
+
+/// Promotes this cluster.
+#[tandem_common::boxed]
+pub(super) async fn failover_here(
+    services: &CcrServices,
+    context: &Context,
+    request: FailoverRequest,
+    mode: RunMode,
+) -> Result<PairOperation> {
+    let state = services.cluster.state();
+    let group = permitted_group(services, context, &state)?;
+    if !group.is_followed() {
+        return without_following(services, &state, group).await;
+    }
+    let here = &state.cluster_name;
+    let former = &group.peer.name;
+    let promotion = GroupPromotion {
+        drain_timeout: FAILOVER_DRAIN_TIMEOUT,
+        dry_run: mode == RunMode::DryRun,
+        accept_two_leaders: request.accept_two_leaders,
+        ..GroupPromotion::default()
+    };
+    let promoted = group_api::promote(services, context, &group.name, promotion).await?;
+    let mut outcome = match mode {
+        RunMode::DryRun => plan_failover(services, context, &state, group, &request, &promoted).await,
+        RunMode::Apply => {
+            if let Some(error) = promoted.indices.iter().find_map(|index| index.failure.as_ref()) {
+                return Err(Error::UnavailableShards {
+                    reason: format!("cluster [{here}] has taken over, but not every index takes writes yet: {error}"),
+                });
+            }
+            let event = pair_status::get(services, context).await.events.into_iter().find(|event| event.leader == *here);
+            response(&state, Done, event.map_or_else(|| format!("{here} took over."), |event| event.description))
+        }
+    };
+    outcome.warnings.extend(promoted.indices.iter().filter_map(|index| index.warning.clone()).collect::<BTreeSet<_>>());
+    outcome.warnings.extend(promoted.not_promoted.iter().map(|(index, why)| format!("{here} goes on without {index}: {why}.")));
+    if !state.leads.record(&group.name).is_some_and(|record| record.is_automatic() && record.terms.rejoin) {
+        let advice = format!("Keep clients away from {former}, and make it the standby as soon as it runs.");
+        outcome.follow_up.push(follow_up(advice, former, &[rejoin_command(group)]));
+    }
+    Ok(outcome)
+}
+
+async fn plan_failover(
+    services: &CcrServices,
+    context: &Context,
+    state: &ClusterState,
+    group: &Group,
+    request: &FailoverRequest,
+    promoted: &PromotedGroup,
+) -> PairOperation {
+    let here = &state.cluster_name;
+    let former = &group.peer.name;
+    let status = pair_status::get(services, context).await;
+    let mut plan = response(state, Planned, format!("{here} takes over from {former}."));
+    if status.failover.automatic && !request.accept_two_leaders {
+        plan.steps.push(format!("{here} wins the vote of {former} or of the witness, so that {former} takes no more writes."));
+    } else {
+        plan.warnings.push(format!("Nothing stops {former}. If it runs or returns, both clusters may take writes until it has rejoined."));
+    }
+    if status.leader.reachable == Some(true) {
+        plan.steps.push(format!("{here} catches up with {former} for at most {}.", format_time(FAILOVER_DRAIN_TIMEOUT)));
+        plan.warnings.push(format!("{former} answers. `tandem dr switchover` changes the leader without any loss."));
+    }
+    plan.steps.push(format!("{here} opens {} for writes.", counted(promoted.indices.len() as u64, "index")));
+    PairOperation { data_loss: Some(status.data_loss), ..plan }
+}
+
+/// Starts the switchover to this cluster, or waits further for it.
+#[tandem_common::boxed]
+pub(super) async fn switchover_here(
+    services: &CcrServices,
+    context: &Context,
+    request: SwitchoverRequest,
+    mode: RunMode,
+) -> Result<PairOperation> {
+    let state = services.cluster.state();
+    let group = permitted_group(services, context, &state)?;
+    if let Some(id) = request.operation {
+        return await_switchover(services, context, group, id).await;
+    }
+    if !group.is_followed() {
+        return without_following(services, &state, group).await;
+    }
+    let switchover = OperationRequest {
+        kind: Kind::Switchover,
+        selection: Selection::Group(group.name.clone()),
+        leader_alias: None,
+        follower_alias: None,
+        roles: None,
+        drain_timeout: SWITCHOVER_DRAIN_TIMEOUT,
+        catch_up_timeout: CATCH_UP_TIMEOUT,
+        dry_run: mode == RunMode::DryRun,
+    };
+    let operation = operations::submit_request(services, context, switchover).await?.operation;
+    if mode == RunMode::Apply {
+        return await_switchover(services, context, group, operation.id.clone()).await;
+    }
+    let here = &state.cluster_name;
+    let former = &group.peer.name;
+    let steps = vec![
+        format!("{here} catches up with {former}."),
+        format!("{former} stops writes until {here} has them all, for at most {}.", format_time(SWITCHOVER_DRAIN_TIMEOUT)),
+        format!("{here} takes the writes, and {former} becomes its standby."),
+    ];
+    let summary = format!("{here} and {former} change places. No acknowledged write is lost.");
+    Ok(PairOperation { steps, warnings: operation.warnings.clone(), ..response(&state, Planned, summary) })
+}
+
+async fn await_switchover(services: &CcrServices, context: &Context, group: &Group, id: String) -> Result<PairOperation> {
+    let waiting = Context { action: Action(PROMOTE), ..context.within(POLL_TIMEOUT) };
+    let operation = operations::get(services, &waiting, &id, true).await?;
+    if !matches!(operation.kind, Kind::Switchover | Kind::Failback) || operation.scope.group() != Some(&group.name) {
+        return Err(Error::illegal_argument(format!("operation [{id}] is no switchover of the pair")));
+    }
+    let state = services.cluster.state();
+    let here = &state.cluster_name;
+    let outcome = match &operation.outcome {
+        Some(Outcome::Done) => response(&state, Done, format!("{here} leads, and {} is its standby.", group.peer.name)),
+        Some(Outcome::Failed(error)) => return Err(Error::illegal_argument(format!("the switchover has failed: {error}"))),
+        Some(Outcome::Cancelled) => return Err(Error::illegal_argument("the switchover was cancelled")),
+        None if operation.detail.is_empty() => response(&state, Running, format!("{here} is taking over.")),
+        None => response(&state, Running, operation.detail.clone()),
+    };
+    Ok(PairOperation { operation: Some(id), ..outcome })
+}

@@ -1,0 +1,93 @@
+//! The indices of a cluster with their sizes, and which of them it gives up by becoming the standby of another.
+
+use super::group::listed;
+use super::{Request, Share};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tandem_action::requests::primary_stats;
+use tandem_common::units::format_bytes;
+use tandem_common::{Context, HistoryId};
+use tandem_following::{CcrServices, retired};
+use tandem_state::groups::Group;
+use tandem_state::{ClusterState, IndexState};
+
+/// The indices that the group covers, by name.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Inventory(BTreeMap<String, IndexSummary>);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct IndexSummary {
+    /// The size of its primaries; `None` unless all have reported.
+    bytes: Option<u64>,
+    /// The history of its first shard, and the one that this has forked from.
+    histories: Vec<HistoryId>,
+}
+
+impl Inventory {
+    /// Asks the primaries. An open index is measured by its statistics, because its files include preallocated space.
+    #[tandem_common::boxed]
+    pub(super) async fn measure(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group) -> Self {
+        let indices: Vec<_> = state.indices.values().filter(|index| group.covers(index)).collect();
+        let uuids = indices.iter().map(|index| index.uuid.clone()).collect();
+        let closed = indices.iter().filter(|index| index.state == IndexState::Close).map(|index| &index.uuid).collect();
+        let primaries = primary_stats(services, context, state, uuids).await;
+        let closed_sizes = retired::sizes_on_disk(services, context, state, closed).await;
+        let mut inventory = Self::default();
+        for index in indices {
+            let primary = |shard: u32| primaries.get(&(index.uuid.clone(), shard));
+            let sizes =
+                (0..index.number_of_shards()).map(|shard| primary(shard).map(|copy| copy.stats.store_bytes + copy.stats.translog_bytes));
+            let bytes = sizes.sum::<Option<u64>>().or_else(|| closed_sizes.get(&index.uuid).copied());
+            let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());
+            let histories = index.shards.iter().take(1).map(|shard| shard.history.clone()).chain(parent).collect();
+            inventory.0.insert(index.name.clone(), IndexSummary { bytes, histories });
+        }
+        inventory
+    }
+
+    fn known_bytes(&self) -> u64 {
+        self.0.values().filter_map(|index| index.bytes).fold(0, u64::saturating_add)
+    }
+
+    fn has_unknown_size(&self) -> bool {
+        self.0.values().any(|index| index.bytes.is_none())
+    }
+
+    /// The total, such as `2.5gb in 3 indices`.
+    fn describe(&self) -> String {
+        let bound = if self.has_unknown_size() { "at least " } else { "" };
+        format!("{bound}{} in {}", format_bytes(self.known_bytes()), tandem_api::text::counted(self.0.len() as u64, "index"))
+    }
+
+    /// The names with their sizes, largest first.
+    fn list(&self) -> String {
+        let mut indices: Vec<_> = self.0.iter().collect();
+        indices.sort_by_key(|(_, index)| std::cmp::Reverse(index.bytes));
+        let size = |index: &IndexSummary| index.bytes.map_or_else(|| "size unknown".to_owned(), format_bytes);
+        listed(&indices.into_iter().map(|(name, index)| format!("{name} ({})", size(index))).collect::<Vec<_>>())
+    }
+
+    /// Adds to `share` what the standby with this inventory copies and gives up in a first set-up. Pure.
+    pub(super) fn add_to_plan(mut self, request: &Request, share: &mut Share) {
+        let here = &request.standby.cluster_name;
+        let leader = &request.leader.cluster_name;
+        let theirs = request.leader.facts.inventory.as_ref();
+        let leader_size = theirs.map_or_else(|| "an unknown amount of data".to_owned(), Self::describe);
+        share.steps.push(format!("{here} copies {leader}, which has {leader_size}."));
+        if self.0.is_empty() {
+            return;
+        }
+        share.warnings.push(format!("These indices of {here} take the state of those in {leader}, or are retired: {}.", self.list()));
+        // The same name is not enough for a delta resync.
+        self.0.retain(|name, own| {
+            let namesake = theirs.and_then(|theirs| theirs.0.get(name));
+            !namesake.is_some_and(|other| other.histories.iter().any(|history| own.histories.contains(history)))
+        });
+        if self.has_unknown_size() || self.known_bytes() > theirs.map_or(0, Self::known_bytes) {
+            share.needs_acceptance = Some(format!(
+                "{here} would retire {}, while {leader} has {leader_size}. The two may be the wrong way round: the leader is named first.",
+                self.describe()
+            ));
+        }
+    }
+}
