@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Tests the current release against the previous one: a rolling upgrade, a mixed cluster, replication in both directions, a migration in
-# each phase, and a group with automatic failover whose clusters are upgraded in every order. An older release must be refused, and go on
-# once it is upgraded.
+# each phase, and a group with automatic failover whose clusters are upgraded in every order. Release 0.10 must not be sent
+# the field names that it cannot read. An older release must be refused, and go on once it is upgraded.
 #
-#   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then those of formats 9 and 5
+#   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then those of formats 10, 9 and 5
 #   scripts/check/upgrade-check.sh --if-kept        the previous release, and only if it needs no build
 #   scripts/check/upgrade-check.sh --if-not-kept    the previous release, and only if --if-kept would leave it out
 #
@@ -12,8 +12,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
 
-previous=ce29c2f4
-earlier=(262c2d81 533172f)
+previous=e1f25d5f
+earlier=(ce29c2f4 262c2d81 533172f)
 kept=${XDG_CACHE_HOME:-$HOME/.cache}/tandem/releases
 
 # build COMMIT FILE: builds the binary of a commit. The file appears whole or not at all.
@@ -32,9 +32,11 @@ check() {
   local commit lacking tests=(too_old::)
   commit=$(git rev-parse --verify --quiet "$1^{commit}") || die "the history of this checkout has no commit $1; a shallow clone needs: git fetch --unshallow"
   [[ -x $kept/$commit/tandem ]] || build "$commit" "$kept/$commit/tandem"
-  # Feature level 10 begins with 4b6f29f.
+  # Feature level 10 begins with 4b6f29f, and 11 with 2495953.
   lacking=$(git rev-list --count "$commit..4b6f29f")
-  if [[ $lacking == 0 ]]; then tests=(--skip too_old::); fi
+  if [[ $lacking == 0 ]]; then tests=(field_names::); fi
+  lacking=$(git rev-list --count "$commit..2495953")
+  if [[ $lacking == 0 ]]; then tests=(--skip too_old:: --skip field_names::); fi
   echo "upgrade: from $1"
   PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${tests[@]}"
 }

@@ -238,6 +238,20 @@ fn the_field_names_of_the_eleventh_format_are_found_and_merged() {
 }
 
 #[test]
+fn the_twelfth_format_keeps_retired_aliases_and_an_interrupted_removal() {
+    const REPLICATION: &str = "/_plugins/_replication";
+    let mut north = TestNode::new(portable_program(), "north", "north", Vec::new());
+    fs::rename(unpack(12).path().join("north"), north.data()).unwrap();
+    north.restart();
+    await_health(&north, "yellow");
+    let removal = north.must(200, "POST", &format!("{REPLICATION}/_protection/_remove"), None);
+    assert_eq!(removal["summary"], "north has left its pair with south.");
+    let retired = north.must(200, "GET", &format!("{REPLICATION}/_retired"), None)["retired"][0].take();
+    north.must(200, "POST", &format!("{REPLICATION}/_retired/{}/_restore", retired["id"].as_str().unwrap()), None);
+    assert_eq!(north.must(200, "GET", "/alias-of-stray/_doc/1", None)["_index"], "stray");
+}
+
+#[test]
 fn the_indices_that_a_field_name_has_failed_in_the_tenth_format_open_again() {
     let mut node = TestNode::new(portable_program(), "failed", "failed", Vec::new());
     fs::rename(unpack(11).path().join("failed"), node.data()).unwrap();

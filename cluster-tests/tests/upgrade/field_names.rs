@@ -1,7 +1,8 @@
-//! The field names of feature level 11 never reach a follower of an earlier release.
+//! The field names of feature level 11 never reach a node or a follower of release 0.10.
 
 use crate::{CURRENT, LIMIT, previous, switch};
 use serde_json::json;
+use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, eventually, follow, level, replication_status};
 
 const REPLICATION: &str = "/_plugins/_replication";
@@ -46,5 +47,28 @@ fn an_earlier_follower_pauses_with_the_reason_and_goes_on_after_its_upgrade() {
     for index in indices.into_iter().chain(["member-new"]) {
         let count = || follower.client().json("POST", &format!("/{index}/_count"), Some(&json!({"query": {"term": {"-a": 1}}})));
         eventually(LIMIT, &format!("[{index}] finds the document"), || count().is_ok_and(|(_, found)| found["count"] == 1));
+    }
+}
+
+#[test]
+fn they_are_refused_until_the_last_node_is_upgraded() {
+    let mut cluster = TestCluster::start(&previous(), "gated", 3);
+    cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
+    cluster.wait_for_green();
+    switch(&mut cluster.nodes[0], CURRENT);
+    let field = |name: &str, definition| json!({"properties": {name: definition}});
+    let requests = [
+        ("PUT", "/i/_mapping", field("-a", json!({"type": "long"}))),
+        ("PUT", "/_template/dotted", json!({"index_patterns": ["dotted"], "mappings": field("a.", json!({"type": "long"}))})),
+        ("PUT", "/dashed", json!({"mappings": field("-a", json!({"type": "long"}))})),
+    ];
+    for (method, target, body) in &requests {
+        let refusal = cluster.nodes[0].must(400, method, target, Some(body));
+        assert!(refusal.to_string().contains("until all nodes are upgraded"), "{target}: {refusal}");
+    }
+    cluster.nodes[1..].iter_mut().for_each(|node| switch(node, CURRENT));
+    cluster.wait_for_green();
+    for (method, target, body) in &requests {
+        cluster.nodes[0].must(200, method, target, Some(body));
     }
 }

@@ -1,9 +1,11 @@
-//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. For `too_old` it names an older one.
+//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. For `field_names` and `too_old`
+//! it names an older one.
 
 mod command_line;
 mod field_names;
 mod groups;
 mod migration;
+mod pair;
 mod too_old;
 
 use serde_json::json;
@@ -75,29 +77,6 @@ fn nodes_of_both_releases_serve_each_other_and_an_upgraded_one_can_go_back() {
     cluster.wait_for_green();
     cluster.any().must(200, "POST", "/closed/_open", None);
     assert_eq!(cluster.any().must(200, "GET", "/closed,i/_count", None)["count"], 31);
-}
-
-#[test]
-fn the_features_of_the_new_level_are_refused_until_the_last_node_is_upgraded() {
-    let mut cluster = TestCluster::start(&previous(), "gated", 3);
-    cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"n": 1})));
-    cluster.wait_for_green();
-    switch(&mut cluster.nodes[0], CURRENT);
-    let field = |name: &str, definition| json!({"properties": {name: definition}});
-    let requests = [
-        ("PUT", "/i/_mapping", field("-a", json!({"type": "long"}))),
-        ("PUT", "/_template/dotted", json!({"index_patterns": ["dotted"], "mappings": field("a.", json!({"type": "long"}))})),
-        ("PUT", "/dashed", json!({"mappings": field("-a", json!({"type": "long"}))})),
-    ];
-    for (method, target, body) in &requests {
-        let refusal = cluster.nodes[0].must(400, method, target, Some(body));
-        assert!(refusal.to_string().contains("until all nodes are upgraded"), "{target}: {refusal}");
-    }
-    cluster.nodes[1..].iter_mut().for_each(|node| switch(node, CURRENT));
-    cluster.wait_for_green();
-    for (method, target, body) in &requests {
-        cluster.nodes[0].must(200, method, target, Some(body));
-    }
 }
 
 #[test]
