@@ -22,6 +22,8 @@ pub struct Found {
     pub fork: i64,
     /// The leader's last operation.
     pub leader_end: i64,
+    /// The last operation that it had acknowledged when the promotion was requested.
+    pub acknowledged_before: i64,
 }
 
 /// Checks the report against the true state.
@@ -33,8 +35,12 @@ pub fn check(shard: u32, reported: &Reported, found: &Found) -> Vec<Violation> {
     if reported.leader_checkpoint > found.leader_end {
         wrong.push("the leader never was there");
     }
+    // Only a report that says that the leader has not answered may give a lower bound.
+    if reported.leader_answered && reported.leader_checkpoint < found.acknowledged_before {
+        wrong.push("the leader had acknowledged more");
+    }
     if reported.missing != reported.leader_checkpoint - reported.follower_checkpoint {
-        wrong.push("what is missing is what lies between");
+        wrong.push("missing is not the leader checkpoint minus the follower checkpoint");
     }
     wrong
         .into_iter()
@@ -49,13 +55,14 @@ mod tests {
     #[test]
     fn a_report_is_right_about_the_fork_and_never_ahead_of_the_leader() {
         let reported = Reported { leader_answered: false, leader_checkpoint: 9, follower_checkpoint: 7, missing: 2 };
-        let found = Found { fork: 7, leader_end: 12 };
+        let found = Found { fork: 7, leader_end: 12, acknowledged_before: 10 };
         assert_eq!(check(0, &reported, &found), []);
         for (reported, found) in [
             (reported, Found { fork: 6, ..found }),
             (reported, Found { fork: 8, ..found }),
             (reported, Found { leader_end: 8, ..found }),
             (Reported { missing: 0, ..reported }, found),
+            (Reported { leader_answered: true, leader_checkpoint: 7, missing: 0, ..reported }, found),
         ] {
             assert_eq!(check(0, &reported, &found).iter().map(|violation| violation.kind).collect::<Vec<_>>(), [Kind::LossMisreported]);
         }

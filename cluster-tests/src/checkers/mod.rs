@@ -7,6 +7,7 @@
 //! - *How it is tested*: fixed bad histories that each cause one specific violation, next to similar good ones.
 
 pub mod convergence;
+pub mod forecasts;
 pub mod leases;
 pub mod loss;
 pub mod metadata;
@@ -51,7 +52,7 @@ pub enum Kind {
     LeaseBroken,
     /// A retention lease or a task remains although it is no longer needed.
     LeftBehind,
-    /// A promotion reported the wrong data loss.
+    /// A promotion or a status reported the wrong data loss.
     LossMisreported,
     /// A follower index accepted a write, or rejected it with the wrong error.
     NotReadOnly,

@@ -42,7 +42,10 @@ impl Director<'_> {
 
     fn begin_fault(&mut self, fault: Fault) -> Checked {
         self.settle()?;
-        self.note(&format!("{fault:?}"));
+        // Every round goes on to require what these answers promise: a takeover without a loss.
+        self.insist("becoming protected", || self.operator.is_green(self.leader))?;
+        let forecasts = self.operator.forecasts(self.leader.other());
+        self.note(&format!("{fault:?} after {forecasts:?}"));
         self.report.counts.faults += 1;
         Ok(())
     }

@@ -128,7 +128,7 @@ pub struct Plan {
     pub south: bool,
     /// Whether the clusters have TLS and users. Only with processes, and without `south`; no region is rebuilt then.
     pub secured: bool,
-    /// Whether the group is a standby. If not, each cluster gets the same few definitions, and they never change.
+    /// Whether the group has the options of `tandem protect`. If not, each cluster gets the same few definitions, and they never change.
     pub standby: bool,
     /// Whether the server's operations are used: `_rejoin` for rebuilt regions, and `_switchover`. If not, regions keep their disks.
     pub rebuilds: bool,
@@ -198,7 +198,7 @@ impl Plan {
     /// The options of the group, as the operator of [`regions`] takes them.
     pub(super) fn group(&self) -> regions::Plan {
         let strict = regions::Plan::with_processes(self.seed, Mode::Strict, [self.nodes; 2], 0);
-        regions::Plan { forwards: false, lease_millis: self.lease_millis, ..strict }
+        regions::Plan { forwards: self.standby, is_pair: self.standby, lease_millis: self.lease_millis, ..strict }
     }
 }
 

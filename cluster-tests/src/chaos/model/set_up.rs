@@ -36,9 +36,6 @@ impl Director<'_> {
         }
 
         let mut group = operator.definition_with_failover(Region::West);
-        if plan.standby {
-            group["standby"] = json!(true);
-        }
         if plan.secured {
             group["use_roles"] = json!({
                 "leader_cluster_role": "cross_cluster_replication_leader_full_access",
@@ -68,11 +65,7 @@ impl Director<'_> {
 
     fn connect(&self, region: Region) -> Checked {
         self.insist("connecting", || self.operator.connect(region))?;
-        if self.plan.standby {
-            self.configure(region, &json!({"plugins.replication.standby.allowed_clusters": [region.other().name()]}))
-        } else {
-            self.prepare(region)
-        }
+        if self.plan.standby { Ok(()) } else { self.prepare(region) }
     }
 
     fn prepare(&self, region: Region) -> Checked {

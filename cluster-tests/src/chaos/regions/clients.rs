@@ -86,7 +86,7 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
         let (pace, client) = (shared.history().pace, &random.pick(nodes).client);
         pause = match pace {
             Pace::Finished => break,
-            Pace::Full if number >= WRITERS && plan.mode != Mode::ByHand => {
+            Pace::Full if number >= WRITERS && plan.mode.has_witness() => {
                 shared.probe(region, client);
                 PROBE_PAUSE
             }

@@ -4,9 +4,10 @@ use super::clients::{Pace, Shared};
 use super::operator::{Answer, LOOK_PAUSE_MIN, Operator};
 use super::plan::{Fault, Mode, Plan};
 use super::{Act, Addresses, Counts, Region, Report, Stage, THREADS};
+use crate::checkers::forecasts::{self, NoLoss};
 use crate::checkers::regions::{self, Promise};
 use crate::checkers::{Kind, Violation};
-use crate::history::{Micros, Outcome};
+use crate::history::{Micros, Outcome, Span};
 use crate::random::Random;
 use std::time::Duration;
 
@@ -25,6 +26,9 @@ pub(super) struct Director<'a> {
     pub(super) has_failover: bool,
     stage: &'a mut dyn Stage,
     report: Report,
+    /// When the present round began. Earlier writes may have been lost by right.
+    round_began: Micros,
+    no_loss_claims: Vec<NoLoss>,
 }
 
 impl<'a> Director<'a> {
@@ -35,8 +39,10 @@ impl<'a> Director<'a> {
             shared,
             random: Random::scrambled(!plan.seed),
             leader: Region::East,
-            has_failover: plan.mode != Mode::ByHand && !plan.arms_late(),
+            has_failover: plan.mode.has_witness() && !plan.arms_late(),
             stage,
+            round_began: 0,
+            no_loss_claims: Vec::new(),
             report: Report { counts: Counts { runs: 1, ..Counts::default() }, ..Report::default() },
         }
     }
@@ -78,6 +84,11 @@ impl<'a> Director<'a> {
         let plan = self.plan;
         for (number, fault) in plan.faults.iter().enumerate() {
             self.shared.history().pace = Pace::Full;
+            self.round_began = self.shared.clock.now();
+            self.await_acknowledgement(self.leader)?;
+            for region in Region::CONTENDERS {
+                self.record_forecasts(region);
+            }
             // Inject each fault right after the group has acknowledged a write.
             self.await_acknowledgement(self.leader)?;
             self.pass_up_to(Duration::from_millis(300));
@@ -85,6 +96,12 @@ impl<'a> Director<'a> {
             self.note(&format!("{fault:?} while {} leads", before.name()));
             self.report.counts.faults += 1;
             self.inject(*fault)?;
+            if plan.is_pair && self.leader != before {
+                let writes = Span::new(self.round_began, self.shared.clock.now());
+                if self.retry_until_ok("reading the events", || self.operator.claims_lossless_failover(self.leader))? {
+                    self.no_loss_claims.push(NoLoss { source: format!("{} event", self.leader.name()), writes });
+                }
+            }
             if number + 1 == plan.faults.len() && !plan.heals_last && self.leader != before {
                 return Ok(false);
             }
@@ -111,14 +128,25 @@ impl<'a> Director<'a> {
                 operator.is_armed(leader)?;
             }
             operator.follows(leader.other())?;
+            operator.is_green(leader)?;
             Region::ALL.into_iter().try_for_each(|region| operator.is_whole(region)).map(|()| leader)
         })?;
         self.saw_lead(leader);
-        if self.plan.mode == Mode::Alone {
+        if self.plan.mode.falls_back() && !self.plan.is_pair {
             self.retry_until_ok("allowing the leader to go on alone", || operator.allow_alone(leader))?;
         }
         self.note("settled");
         Ok(())
+    }
+
+    /// Records what a cluster says about the loss of the leader. Returns whether it says that the follower would take over.
+    pub(super) fn record_forecasts(&mut self, region: Region) -> bool {
+        let writes = Span::new(self.round_began, self.shared.clock.now());
+        let forecasts = self.operator.forecasts(region);
+        self.note(&format!("{forecasts:?}"));
+        let claims = forecasts.iter().filter(|forecast| forecast.loses_nothing);
+        self.no_loss_claims.extend(claims.map(|forecast| NoLoss { source: forecast.source.clone(), writes }));
+        forecasts.iter().any(|forecast| forecast.takes_over)
     }
 
     /// Counts a promotion if the leader has changed.
@@ -126,7 +154,7 @@ impl<'a> Director<'a> {
         if std::mem::replace(&mut self.leader, leader) != leader {
             self.note(&format!("{} leads", leader.name()));
             self.report.counts.promotions += 1;
-            self.report.counts.synchronous_promotions += usize::from(self.plan.mode != Mode::Lossy);
+            self.report.counts.synchronous_promotions += usize::from(!self.plan.mode.may_lose_writes());
         }
     }
 
@@ -170,10 +198,11 @@ impl<'a> Director<'a> {
             }
             Ok(found)
         })?;
-        let promise = if self.plan.mode == Mode::Lossy { Promise::MayLose } else { Promise::NothingLost };
+        let promise = if self.plan.mode.may_lose_writes() { Promise::MayLose } else { Promise::NothingLost };
         if promise == Promise::NothingLost {
             self.report.counts.synchronous_acknowledged = self.report.counts.acknowledged;
         }
+        self.report.violations.extend(forecasts::check(&self.no_loss_claims, &documents, &found));
         self.report.violations.extend(regions::check_documents(&documents, &found, promise));
         Ok(())
     }

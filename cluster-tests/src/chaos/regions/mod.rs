@@ -9,6 +9,7 @@
 
 mod clients;
 mod director;
+mod forecast;
 pub(super) mod operator;
 mod plan;
 pub mod processes;

@@ -83,6 +83,11 @@ impl<'a> Operator<'a> {
             "plugins.replication.leader.may_hold_writes": [other.name()],
             "plugins.replication.leader.allowed_forwarders": [other.name()],
         });
+        if self.plan.is_pair {
+            settings["plugins.replication.standby.allowed_clusters"] = json!([other.name()]);
+            settings["plugins.replication.leader.allowed_request_forwarders"] = json!([other.name()]);
+            settings["plugins.replication.replicate.delete_index"] = json!(true);
+        }
         for remote in [other, Region::Witness] {
             settings[format!("cluster.remote.{}.seeds", remote.name())] = json!(self.seeds(remote));
         }
@@ -109,13 +114,22 @@ impl<'a> Operator<'a> {
     /// The definition of the group in `follower`, without failover.
     pub(super) fn definition(self, follower: Region) -> Value {
         let replicas = u32::from(self.plan.nodes[follower as usize] > 1);
-        json!({
+        let mut definition = json!({
             "leader_alias": follower.other().name(),
             "pattern": "shop-*",
             "settings": {"index.number_of_replicas": replicas},
-            "synchronous": self.plan.mode != Mode::Lossy,
+            "synchronous": self.plan.mode.is_synchronous(),
             "forward_writes": self.plan.forwards,
-        })
+        });
+        if self.plan.is_pair {
+            definition["pattern"] = json!("*");
+            definition["standby"] = json!(true);
+            definition["forward_requests"] = json!(self.plan.forwards);
+            if self.plan.mode.falls_back() {
+                definition["alone_after"] = json!(format!("{}ms", self.plan.lease_millis / 3));
+            }
+        }
+        definition
     }
 
     /// The definition of the group in `follower`, with failover.
@@ -144,14 +158,14 @@ impl<'a> Operator<'a> {
         // The full status contains temporary paths, but two runs of a seed must get identical responses.
         let target = format!("/_plugins/_replication/{INDEX}/_status?filter_path=status,tandem.synchronous.state");
         let status = self.send(follower, "GET", &target, None)?;
-        let is_complete = self.plan.mode == Mode::Lossy || status["tandem"]["synchronous"]["state"] == "complete";
+        let is_complete = !self.plan.mode.is_synchronous() || status["tandem"]["synchronous"]["state"] == "complete";
         if status["status"] == "SYNCING" && is_complete { Ok(()) } else { Err(format!("{} does not follow: {status}", follower.name())) }
     }
 
     /// Succeeds if `leader` holds the lead, and the other contender may take it over.
     pub(in crate::chaos) fn is_armed(self, leader: Region) -> Answer<()> {
         let failover = self.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
-        let has_heir = self.plan.mode == Mode::Lossy || failover["heirs"].as_array().is_some_and(|heirs| heirs.len() == 2);
+        let has_heir = !self.plan.mode.is_synchronous() || failover["heirs"].as_array().is_some_and(|heirs| heirs.len() == 2);
         let is_armed = failover["state"] == "leading" && failover["mode"] == "automatic" && has_heir;
         if !is_armed {
             return Err(format!("{} is not armed: {failover}", leader.name()));

@@ -18,6 +18,28 @@ pub enum Mode {
     Lossy,
     /// Synchronous, without failover. The director promotes the follower, whether or not the leader is alive.
     ByHand,
+    /// Like `ByHand`, but the leader falls back as in `Alone`. A promotion may then lose writes.
+    AloneByHand,
+    /// Like `ByHand`, but asynchronous.
+    LossyByHand,
+}
+
+impl Mode {
+    pub(super) fn has_witness(self) -> bool {
+        matches!(self, Mode::Strict | Mode::Alone | Mode::Lossy)
+    }
+
+    pub(super) fn is_synchronous(self) -> bool {
+        !matches!(self, Mode::Lossy | Mode::LossyByHand)
+    }
+
+    pub(super) fn falls_back(self) -> bool {
+        matches!(self, Mode::Alone | Mode::AloneByHand)
+    }
+
+    pub(super) fn may_lose_writes(self) -> bool {
+        !self.is_synchronous() || self == Mode::AloneByHand
+    }
 }
 
 /// The fault of one round. "Leader" and "follower" refer to the roles at the start of the round.
@@ -41,6 +63,8 @@ pub enum Fault {
     LinkCut,
     /// The link is cut, then the leader is lost. In [`Mode::Alone`] it is lost at about the time that it stops waiting for the follower.
     LinkCutThenLeaderLost,
+    /// The link is cut, the follower is asked what it would do, and then the leader is lost.
+    LinkCutThenStatusThenLeaderLost,
     /// The link is cut, the node of the leader's primary is lost, and then the whole leader.
     LinkCutThenPrimaryLost,
     /// The link is cut, then the witness restarts while the leader is cut off.
@@ -78,8 +102,13 @@ impl Fault {
         Fault::BothLost,
         Fault::Switch,
     ];
-    const SIMULATED: [Fault; 4] =
-        [Fault::LeaderCutOffWhileWritesWait, Fault::LeaderSlowThenCutOff, Fault::RetriesThenBothLost, Fault::ClocksApart];
+    const SIMULATED: [Fault; 5] = [
+        Fault::LinkCutThenStatusThenLeaderLost,
+        Fault::LeaderCutOffWhileWritesWait,
+        Fault::LeaderSlowThenCutOff,
+        Fault::RetriesThenBothLost,
+        Fault::ClocksApart,
+    ];
     const BY_HAND: [Fault; 5] = [Fault::LeaderLost, Fault::LeaderCutOff, Fault::LinkCutThenLeaderLost, Fault::BothLost, Fault::Switch];
 }
 
@@ -92,6 +121,9 @@ pub struct Plan {
     pub shards: u32,
     pub mode: Mode,
     pub forwards: bool,
+    /// Whether the group has the options of `tandem protect`: a standby for `*`, its own `alone_after`, and replicated deletions. With
+    /// `forwards` it forwards all requests.
+    pub is_pair: bool,
     pub lease_millis: u64,
     /// The average pause of a writer during a fault.
     pub pause_millis: u64,
@@ -115,7 +147,7 @@ impl Plan {
             _ => [1, 1],
         };
         let mode = mode(&mut random);
-        let mut choices = if mode == Mode::ByHand { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &Fault::SIMULATED].concat() };
+        let mut choices = if !mode.has_witness() { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &Fault::SIMULATED].concat() };
         if mode == Mode::Strict {
             choices.push(Fault::ClocksWild);
         }
@@ -124,7 +156,7 @@ impl Plan {
         }
         let rounds = *random.pick(&[1, 1, 1, 1, 1, 1, 2, 2, 2, 4]);
         let mut faults: Vec<Fault> = (0..rounds).map(|_| *random.pick(&choices)).collect();
-        if nodes[0] > 1 && mode != Mode::ByHand {
+        if nodes[0] > 1 && mode.has_witness() {
             faults[0] = *random.pick(&[Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost, faults[0]]);
         }
         Self {
@@ -139,14 +171,14 @@ impl Plan {
             travel_max_millis: (nodes == [1, 1]).then_some(60),
             faults,
             heals_last: random.percent(30),
+            is_pair: random.percent(60),
         }
     }
 
     /// A plan for real processes, which mostly wait. The faults come in random order, each once before any repeats.
     pub fn with_processes(seed: u64, mode: Mode, nodes: [usize; 2], rounds: usize) -> Self {
         let mut random = Random::scrambled(seed);
-        let mut choices =
-            if mode == Mode::ByHand { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &[Fault::LeaderFrozen]].concat() };
+        let mut choices = if !mode.has_witness() { Fault::BY_HAND.to_vec() } else { [&Fault::COMMON[..], &[Fault::LeaderFrozen]].concat() };
         random.shuffle(&mut choices);
         Self {
             seed,
@@ -160,6 +192,7 @@ impl Plan {
             travel_max_millis: None,
             faults: choices.into_iter().cycle().take(rounds).collect(),
             heals_last: true,
+            is_pair: true,
         }
     }
 
@@ -193,11 +226,13 @@ pub fn changed_by<P: Serialize + DeserializeOwned>(variable: &str, plan: &P) -> 
 }
 
 fn mode(random: &mut Random) -> Mode {
-    match random.below(10) {
+    match random.below(12) {
         0..=4 => Mode::Strict,
         5 | 6 => Mode::Alone,
         7 | 8 => Mode::Lossy,
-        _ => Mode::ByHand,
+        9 => Mode::ByHand,
+        10 => Mode::AloneByHand,
+        _ => Mode::LossyByHand,
     }
 }
 

@@ -83,6 +83,15 @@ impl Director<'_> {
                 self.lose(leader);
                 usually
             }
+            Fault::LinkCutThenStatusThenLeaderLost => {
+                self.act(Act::Cut(leader, follower));
+                if self.plan.mode.falls_back() {
+                    self.await_acknowledgement(leader)?;
+                }
+                let takes_over = self.record_forecasts(follower);
+                self.lose(leader);
+                if takes_over { Takeover::Required } else { usually }
+            }
             Fault::LinkCutThenPrimaryLost => {
                 let primary = self.operator.primary(leader)?;
                 self.act(Act::Cut(leader, follower));
@@ -216,6 +225,7 @@ impl Director<'_> {
     fn await_takeover(&mut self, takeover: Takeover) -> Answer<()> {
         if !self.has_failover {
             self.pass_up_to(self.plan.lease() / 2);
+            self.record_forecasts(self.leader.other());
             return self.promote();
         }
         let (shared, follower) = (self.shared, self.leader.other());

@@ -82,6 +82,11 @@ impl Shared {
         std::mem::take(&mut *locked(&self.acknowledged))
     }
 
+    /// Returns how many writes [`Self::take_acknowledged`] would take.
+    pub fn acknowledged_count(&self) -> usize {
+        locked(&self.acknowledged).len()
+    }
+
     /// Takes the snapshots seen since the last call.
     pub fn take_snapshots(&self) -> Vec<Snapshot> {
         std::mem::take(&mut *locked(&self.snapshots))

@@ -276,12 +276,14 @@ impl Run {
     fn promote_meanwhile(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
         let mut answer = Value::Null;
+        let mut earlier_writes = 0;
+        let shared = std::sync::Arc::clone(&self.clients.shared);
         *told = self.inject(fault, limit, &mut |pair| {
+            earlier_writes = shared.acknowledged_count();
             answer = pair.retry_until_ok(Side::Follower, "POST", &target, Some(&body), Duration::ZERO).unwrap_or_default();
         });
-        let shared = std::sync::Arc::clone(&self.clients.shared);
         let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
-        let violations = self.judge_promotion(&answer, fault.keeps_leader_reachable())?;
+        let violations = self.judge_promotion(&answer, earlier_writes, fault.keeps_leader_reachable())?;
         shared.life.fetch_add(1, Ordering::Relaxed);
         self.pair.follow(&self.index, CHANGE_LIMIT)?;
         Ok(violations)
@@ -290,11 +292,12 @@ impl Run {
     /// Promotes the follower, then injects the fault while the old leader resyncs from it.
     fn fail_back(&mut self, fault: Fault, limit: Duration, told: &mut String) -> Judged {
         let (target, body) = self.promotion();
+        let earlier_writes = self.clients.shared.acknowledged_count();
         let answer = self.pair.retry_until_ok(Side::Follower, "POST", &target, Some(&body), CHANGE_LIMIT)?;
         let shared = std::sync::Arc::clone(&self.clients.shared);
         let violations = {
             let _closed = shared.gate.write().unwrap_or_else(PoisonError::into_inner);
-            let violations = self.judge_promotion(&answer, true)?;
+            let violations = self.judge_promotion(&answer, earlier_writes, true)?;
             self.pair.turn();
             self.go();
             violations
@@ -306,7 +309,8 @@ impl Run {
     }
 
     /// Checks the result of a promotion, then writes to the promoted index. The caller must have paused the writers.
-    fn judge_promotion(&mut self, answer: &Value, leases_are_gone: bool) -> Judged {
+    /// `earlier_writes` counts the writes that were acknowledged before the promotion was requested.
+    fn judge_promotion(&mut self, answer: &Value, earlier_writes: usize, leases_are_gone: bool) -> Judged {
         let promoted = answer["acknowledged"] == true;
         if !promoted {
             self.end_following()?;
@@ -325,7 +329,13 @@ impl Run {
                 return Ok(violations);
             }
             if promoted {
-                let found = Found { fork: here.end, leader_end: there.end };
+                let history = self.scribe.histories.get(&(there.history.clone(), there.number)).map(Vec::as_slice);
+                let earlier = acknowledged
+                    .iter()
+                    .take(earlier_writes)
+                    .filter(|write| prefix::has(history.as_slice(), &write.id, write.written, write.value));
+                let acknowledged_before = earlier.map(|write| write.written.seq_no).max().unwrap_or(-1);
+                let found = Found { fork: here.end, leader_end: there.end, acknowledged_before };
                 violations
                     .extend(reported(answer, &self.index, here.number).iter().flat_map(|report| loss::check(here.number, report, &found)));
                 self.report.note_loss(there.end - here.end);

@@ -14,6 +14,7 @@
 //! | `VoterForgetsItsWait` | the witness restarts while the follower asks for its vote: `TwoLeaders` |
 //! | `LeadCheckedBeforeWait` | the leader is cut off while writes wait for its disks: `TwoLeaders` |
 //! | `ConfirmedAfterPromotion` | the follower is promoted while the leader lives: `Lost` |
+//! | `CachedSyncStateTrusted` | the leader falls back behind a cut link, and the follower is asked and then promoted: `LossMisreported` |
 //! | `ForwardedUnderNewId` | the leader is lost before it answers a write that it has shipped: `AppliedTwice` |
 
 mod model;
@@ -104,7 +105,7 @@ fn two_runs_of_a_seed_are_identical() {
 
 /// Plants the bug in every node, and runs plans with `changes` until one shows `expected`.
 fn is_found(bug: &str, changes: &Value, expected: &str) {
-    let mut plan = json!({"nodes": [1, 1], "shards": 1, "forwards": false, "travel_max_millis": 60, "heals_last": false});
+    let mut plan = json!({"nodes": [1, 1], "shards": 1, "forwards": false, "is_pair": false, "travel_max_millis": 60, "heals_last": false});
     changes.as_object().into_iter().flatten().for_each(|(field, value)| plan[field] = value.clone());
     let plan = plan.to_string();
     let mut told = String::new();
@@ -175,4 +176,14 @@ fn confirming_after_a_promotion_is_found() {
 fn forwarding_again_under_new_ids_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["LeaderLost"], "forwards": true, "distance_millis": 30, "pause_millis": 50});
     is_found("ForwardedUnderNewId", &plan, "AppliedTwice");
+}
+
+#[test]
+#[ignore = "long: scripts/check.sh runs a share"]
+fn a_status_that_trusts_the_cached_sync_state_is_found() {
+    is_found(
+        "CachedSyncStateTrusted",
+        &json!({"mode": "AloneByHand", "faults": ["LinkCutThenLeaderLost"], "is_pair": true}),
+        "LossMisreported",
+    );
 }

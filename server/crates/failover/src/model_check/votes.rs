@@ -4,7 +4,7 @@ use super::world::{GROUP, NOW_MILLIS, PAIR, Site, WITNESS, World, identity, othe
 use crate::lead::situation::from_state;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::lead::{Contender, Decision, Held, Reply, Request, Situation, Step, Voter};
+use tandem_cluster::lead::{Ask, Contender, Decision, Held, Reply, Request, Situation, Step, Voter};
 use tandem_common::env::clock::{self, Instant};
 use tandem_state::command::Command;
 use tandem_state::command::lead::LeadCommand;
@@ -97,6 +97,11 @@ impl World {
 
     fn ask_voter(&mut self, from: Site, voters: &mut [Voter; 3], request: &Request, now: Instant) -> Option<Reply> {
         let to = self.sites.iter().position(|state| state.cluster_uuid == request.to).filter(|to| self.reaches(from, *to))?;
+        // A voter would remember that it has just elected the other cluster.
+        let rival = self.record(other(from)).filter(|record| record.phase != Phase::Released && record.epoch > request.record.epoch);
+        if matches!(request.ask, Ask::Vote(_)) && rival.is_some() && self.leases[other(from)].is_some() {
+            return None;
+        }
         loop {
             match voters[to].decide(self.sites[to].leads.votes.get(RECORD), None, &self.sites[from].cluster_uuid, request, now, now) {
                 Decision::Store(change) => self.change_lead(to, change)?,
