@@ -1,7 +1,7 @@
 //! The workload: writers that stay with one region whether or not it leads, and one thread per region that polls whether it leads.
 
 use super::operator::{self, INDEX};
-use super::plan::{Mode, Plan};
+use super::plan::Plan;
 use super::{Addresses, Region};
 use crate::checkers::regions::{Attempt, Claim, Documents};
 use crate::client::{Client, Request};

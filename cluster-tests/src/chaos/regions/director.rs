@@ -2,7 +2,7 @@
 
 use super::clients::{Pace, Shared};
 use super::operator::{Answer, LOOK_PAUSE_MIN, Operator};
-use super::plan::{Fault, Mode, Plan};
+use super::plan::{Fault, Plan};
 use super::{Act, Addresses, Counts, Region, Report, Stage, THREADS};
 use crate::checkers::forecasts::{self, NoLoss};
 use crate::checkers::regions::{self, Promise};
