@@ -24,6 +24,18 @@ tests:
         eval_time: 1m
         exp_samples:
           - {labels: '{alertname="TandemTwoLeaders"}', value: 1}
+  - name: a pair raises the alert of its state
+    interval: 1m
+    input_series:
+      - {series: 'tandem_protection_state{job="tandem-east",state="unprotected"}', values: 0 1x15}
+      - {series: 'tandem_protection_state{job="tandem-north",state="unknown"}', values: 0 1x15}
+      - {series: 'tandem_protection_state{job="tandem-south",state="protected"}', values: 1x16}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="TandemPairUnprotected"}', value: 1}
+          - {labels: '{alertname="TandemPairNeedsAttention"}', value: 1}
   - name: a group that is not ready for ten minutes raises an alert
     interval: 1m
     input_series:

@@ -176,6 +176,20 @@ groups:
         annotations:
           summary: "{{ $labels.job }} acknowledges writes to {{ $labels.index }} without {{ $labels.follower_cluster }}."
           action: Losing the leader now loses writes. Run `tandem doctor` on the follower.
+      - alert: TandemPairUnprotected
+        expr: max by (job) (tandem_protection_state{state=~"unprotected|split_brain"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The pair of {{ $labels.job }} would lose data with one cluster, or refuses writes."
+          action: "`tandem dr status` says why, and what to do."
+      - alert: TandemPairNeedsAttention
+        expr: max by (job) (tandem_protection_state{state=~"degraded|unknown"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The pair of {{ $labels.job }} is degraded, or its state is unknown."
+          action: "`tandem dr status` says why, and what to do."
       - alert: TandemTwoLeaders
         expr: max by (job) (tandem_replication_two_leaders) > 0
         labels: {severity: critical}
