@@ -4,6 +4,7 @@
 //! command is meant to do. It compares the fences before and after it.
 
 use super::groups::{GroupCommand, RemovePair};
+use super::operations::OperationCommand;
 use super::synchronous::SynchronousCommand;
 use super::{Command, Facts};
 use crate::ClusterState;
@@ -109,6 +110,10 @@ impl Command {
                 GroupCommand::Adopt(_) | GroupCommand::Withdraw(_) | GroupCommand::KeepReplicated(_) => Some(FenceRelease::PeerDecided),
                 _ => None,
             },
+            // An operator has declared the follower lost.
+            Command::Operation(command) if matches!(**command, OperationCommand::ReplacePeer { .. }) => {
+                Some(FenceRelease::DataLossAccepted)
+            }
             _ => None,
         }
     }
