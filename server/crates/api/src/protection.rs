@@ -76,6 +76,7 @@ words! {
 #[response]
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Site {
+    /// Its `cluster.name`. If leader and standby have the same, `/` and the start of its UUID follow, as everywhere in this status.
     pub name: String,
     pub uuid: String,
     /// Whether it answers; `null` if that is not known.

@@ -61,6 +61,11 @@ pub fn quoted(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
+/// Returns the arguments of `tandem` for a request that states its cost and asks before it is sent.
+pub fn confirmed_request(method: &str, path: &str, body: &str, cost: &str) -> String {
+    format!("req {method} {} --body {} --confirm {}", quoted(path), quoted(body), quoted(cost))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,5 +1,6 @@
 //! Tells the failovers and switchovers to this cluster, and what they cost.
 
+use super::labels::ClusterLabels;
 use tandem_api::protection::{LeaderChange, LeaderChangeKind};
 use tandem_common::units::iso_time;
 use tandem_state::ClusterState;
@@ -9,7 +10,8 @@ use tandem_state::promotions::{Cause, Promotion};
 /// Returns the promotions of a group in this cluster, the oldest first.
 pub(super) fn leader_changes(state: &ClusterState, group: &Group) -> Vec<LeaderChange> {
     let records = state.promotions.history.iter().filter(|record| record.group.as_ref() == Some(&group.name) && !record.is_partial);
-    records.map(|record| describe(&state.cluster_name, record)).collect()
+    let here = ClusterLabels::new(state, group).here;
+    records.map(|record| describe(&here, record)).collect()
 }
 
 fn describe(leader: &str, record: &Promotion) -> LeaderChange {

@@ -13,6 +13,7 @@ pub(crate) mod election;
 mod events;
 pub(crate) mod findings;
 pub(crate) mod fitness;
+mod labels;
 pub(crate) mod leadership;
 pub(crate) mod observations;
 pub(crate) mod pair;

@@ -1,6 +1,7 @@
 //! Joins the reports of two clusters into the status of their pair. The result does not depend on which of them asks.
 
 use super::data_loss;
+use super::labels::ClusterLabels;
 use super::observations::Observed;
 use super::problems::ProblemList;
 use super::site::{ArchiveReport, SiteReport, SiteRole};
@@ -18,7 +19,25 @@ use tandem_state::groups::{Group, Peer};
 /// How many changes of the leader a status lists.
 const EVENTS_MAX: usize = 10;
 /// The kinds of problem that both clusters find. The status lists them once.
-const FOUND_BY_BOTH: [&str; 5] = ["maintenance", "witness_lost", "leader_changing", "synchronous_alone", "synchronous_joining"];
+const FOUND_BY_BOTH: [&str; 6] =
+    ["archive_stopped", "maintenance", "witness_lost", "leader_changing", "synchronous_alone", "synchronous_joining"];
+/// The kinds that a healthy pair has for a moment when an index or a definition is created, changed or deleted.
+const TRANSIENT_KINDS: [&str; 14] = [
+    "copying",
+    "follower_silent",
+    "follower_interrupted",
+    "follower_blocked",
+    "follower_paused",
+    "follower_disconnected",
+    "synchronous_joining",
+    "synchronous_missing",
+    "no_takeover",
+    "metadata_differs",
+    "preflight_missing",
+    "preflight_failed",
+    "archive_behind",
+    "no_evidence",
+];
 /// The kinds whose messages name no index, user, file or setting, so that anybody who may ask for the status may read them.
 const PUBLIC_KINDS: [&str; 13] = [
     "no_standby",
@@ -114,7 +133,8 @@ pub(crate) fn without_pair(state: &ClusterState, archive: ArchiveReport) -> Prot
 
 /// Returns the status of the pair that `group` ties this cluster into.
 pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>, now_millis: i64) -> ProtectionStatus {
-    let mut list = ProblemList::new(&state.cluster_name);
+    let here = ClusterLabels::new(state, group).here;
+    let mut list = ProblemList::new(&here);
     let (leader, standby) = orient(state, group, reports, &mut list);
     let is_split = add_split_brain(&mut list, state, group, &leader, &standby);
     if let Some((own, other)) = leader.report.zip(standby.report)
@@ -137,7 +157,7 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
         Some(Warning) if has_the_data => ProtectionState::Degraded,
         None | Some(Note) if has_the_data && standby.report.is_some_and(|report| report.is_ready) => ProtectionState::Protected,
         None | Some(Note | Warning) => {
-            let mut list = ProblemList::new(&state.cluster_name);
+            let mut list = ProblemList::new(&here);
             let message = format!("nothing proves yet that {} has the data of {}", standby.identity.name, leader.identity.name);
             list.add(Unknown, "no_evidence", &message, "Ask again: the two clusters may have answered during a change.");
             problems.splice(0..0, list.found);
@@ -154,7 +174,7 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
     with_headline(ProtectionStatus {
         state: protection,
         headline: String::new(),
-        answered_by: state.cluster_name.clone(),
+        answered_by: here.clone(),
         group: Some(group.name.clone()),
         leader: leader.site(),
         standby: Some(standby.site()),
@@ -177,11 +197,10 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
 
 /// Returns the leader and the standby, and adds a problem if a report is missing.
 fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports>, list: &mut ProblemList<'_>) -> (Member<'a>, Member<'a>) {
-    let identity = Peer { uuid: state.cluster_uuid.clone(), name: state.cluster_name.clone() };
+    let ClusterLabels { here, peer: other } = ClusterLabels::new(state, group);
+    let identity = Peer { uuid: state.cluster_uuid.clone(), name: here.clone() };
     let mut own = Member { identity, report: None, is_reachable: Some(true) };
-    let mut peer = Member { identity: group.peer.clone(), report: None, is_reachable: None };
-    let here = &state.cluster_name;
-    let other = &group.peer.name;
+    let mut peer = Member { identity: Peer { uuid: group.peer.uuid.clone(), name: other.clone() }, report: None, is_reachable: None };
     let mut leads_here = !group.is_followed();
     match reports.evidence() {
         Err(error) => _ = list.add(Unknown, "no_evidence", &format!("the clusters have not been assessed: {error}"), "Ask again."),
@@ -259,6 +278,9 @@ fn merge_problems(mut problems: Vec<Problem>, leader: &Member<'_>, standby: &Mem
     if has("standby_unreachable") || has("leader_unreachable") {
         effects.extend(["voter_unreachable", "follower_disconnected"]);
     }
+    if has("lead_lost") || has("group_paused") {
+        effects.push("follower_disconnected");
+    }
     // The remedy for a missing follower would lift the fence of a former leader.
     if has("two_leaders") {
         effects.extend(["synchronous_missing", "synchronous_joining", "synchronous_alone", "follower_disconnected"]);
@@ -323,10 +345,17 @@ fn with_headline(mut status: ProtectionStatus) -> ProtectionStatus {
     status
 }
 
+/// Whether the problem that decides the state may be gone in a moment.
+pub(crate) fn may_be_transient(status: &ProtectionStatus) -> bool {
+    status.problems.first().is_some_and(|worst| TRANSIENT_KINDS.contains(&worst.kind.as_str()))
+}
+
 /// Removes what a user with limited permissions may not see. The verdict stays.
 pub(crate) fn withhold_details(mut status: ProtectionStatus) -> ProtectionStatus {
     for problem in status.problems.iter_mut().filter(|problem| !PUBLIC_KINDS.contains(&problem.kind.as_str())) {
         problem.message = format!("{} reports [{}], whose details only an administrator sees", problem.cluster, problem.kind);
+        // A command can name indices and repositories too.
+        problem.remedy.commands.clear();
     }
     if status.failover.automatic && status.failover.would_happen == Some(false) {
         "see the problems".clone_into(&mut status.failover.reason);

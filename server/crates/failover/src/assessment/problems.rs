@@ -3,14 +3,16 @@
 use super::Assessment;
 use super::election::{self, LeadStatus};
 use super::findings::{describe_not_followed, named};
+use super::labels::ClusterLabels;
 use super::leadership::Leadership;
 use super::observations::Observations;
 use super::sync::GroupSynchronous;
 use std::collections::BTreeMap;
+use tandem_api::client::segment;
 use tandem_api::problem::Severity::{Critical, Unknown, Warning};
 use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
 use tandem_api::protection::ReplicaState;
-use tandem_api::text::quoted;
+use tandem_api::text::{confirmed_request, quoted};
 use tandem_cluster::lead::Objection;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::wording;
@@ -52,6 +54,13 @@ impl<'a> ProblemList<'a> {
         self
     }
 
+    /// Adds a command that works at either cluster of a pair.
+    fn command_at_either(&mut self, words: &str) {
+        if let Some(problem) = self.found.last_mut() {
+            problem.remedy.commands.push(RemedyCommand { command: format!("tandem {words}"), cluster: None, cost: None });
+        }
+    }
+
     /// Adds the command by which the `former` leader of a group follows the `new` one.
     pub(super) fn rejoin(&mut self, group: &str, former: &str, new: &str) {
         let cost = format!(
@@ -77,8 +86,8 @@ struct Finder<'a> {
 }
 
 pub(super) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>, assessment: &Assessment) -> Vec<Problem> {
-    let here = state.cluster_name.as_str();
-    let mut finder = Finder { state, group, seen, assessment, here, peer: &group.peer.name, list: ProblemList::new(here) };
+    let ClusterLabels { here, peer } = &ClusterLabels::new(state, group);
+    let mut finder = Finder { state, group, seen, assessment, here, peer, list: ProblemList::new(here) };
     finder.leadership();
     if group.is_followed() {
         finder.following();
@@ -153,7 +162,7 @@ impl Finder<'_> {
             }
         }
         if group.is_paused() {
-            let message = format!("the group {} is paused: {}", group.name, group.reason);
+            let message = format!("the group {} is paused in {here}: {}", group.name, group.reason);
             if PauseCause::of(&group.reason) == PauseCause::LeaderPutBack {
                 let advice =
                     format!("{here} has the newer state: fail over to keep it. To take the older state, resume the group with --force.");
@@ -222,7 +231,7 @@ impl Finder<'_> {
     }
 
     fn sync(&mut self, sync: &GroupSynchronous) {
-        let Self { here, peer, group, state, .. } = *self;
+        let Self { here, peer, group, .. } = *self;
         let follower = if group.is_followed() { here } else { peer };
         let links = &self.seen.links;
         if links.is_replaced {
@@ -231,22 +240,7 @@ impl Finder<'_> {
             self.list.add(Critical, "follower_replaced", &format!("another cluster answers in the place of {peer}"), &advice);
         }
         if !sync.blocked.is_empty() {
-            let message = format!("writes are refused, because {peer} does not confirm them: {}", named(&sync.blocked, sync.blocked.len()));
-            let mut advice =
-                format!("Bring {peer} back, or resume it. To take writes without it, first make sure that it was not promoted.");
-            let has_own_setting =
-                |name: &String| state.indices.get(name).is_some_and(|index| index.settings.get(ALONE_AFTER.key).is_some());
-            let needs_setting = sync.alone_after != Some(None) || sync.blocked.iter().any(has_own_setting);
-            if needs_setting {
-                advice.push_str(&format!(" Then set {ALONE_AFTER} of these indices, with accept_data_loss=true."));
-            }
-            self.list.add(Critical, "synchronous_missing", &message, &advice);
-            if !needs_setting {
-                let words = format!("replication group edit {} --alone-after 1s --accept-data-loss", quoted(&group.name));
-                let cost = format!("From now on, writes continue whenever {peer} is away, and are lost if {here} is lost meanwhile.");
-                self.list.command(here, &words, Some(&cost));
-            }
-            return;
+            return self.refused_writes(sync);
         }
         let incomplete: Vec<String> = sync.incomplete.iter().cloned().collect();
         let which = if incomplete.is_empty() { "the cluster metadata".to_owned() } else { named(&incomplete, incomplete.len()) };
@@ -257,7 +251,7 @@ impl Finder<'_> {
                 self.list.add(Critical, "synchronous_alone", &format!("writes are acknowledged without {follower}: {which}"), &advice);
             }
             PartState::Joining | PartState::Awaited => {
-                let is_safe = self.assessment.failover.is_in_sync || state.is_group_complete(&group.name, &group.peer.uuid);
+                let is_safe = self.assessment.failover.is_in_sync || self.state.is_group_complete(&group.name, &group.peer.uuid);
                 let message = format!("{follower} is not in sync yet: {which}");
                 self.list.add(if is_safe { Warning } else { Critical }, "synchronous_joining", &message, &advice);
             }
@@ -268,13 +262,35 @@ impl Finder<'_> {
         }
     }
 
+    fn refused_writes(&mut self, sync: &GroupSynchronous) {
+        let Self { here, peer, group, state, .. } = *self;
+        let message = format!("writes are refused, because {peer} does not confirm them: {}", named(&sync.blocked, sync.blocked.len()));
+        let advice = format!(
+            "Bring {peer} back, or resume it. If it runs on a copy of its data, and no other copy was promoted, run \
+             `tandem replication keep` there. To take writes without it, first make sure that it was not promoted."
+        );
+        self.list.add(Critical, "synchronous_missing", &message, &advice);
+        let cost = format!("From now on, writes continue whenever {peer} is away, and are lost if {here} is lost meanwhile.");
+        let mut indices: Vec<&str> = sync.blocked.iter().map(String::as_str).collect();
+        // The option of the group also holds for future indices, but the setting of an index overrides it.
+        if sync.alone_after == Some(None) {
+            let words = format!("replication group edit {} --alone-after 1s --accept-data-loss", quoted(&group.name));
+            self.list.command(here, &words, Some(&cost));
+            indices.retain(|name| state.indices.get(*name).is_some_and(|index| index.settings.get(ALONE_AFTER.key).is_some()));
+        }
+        if !indices.is_empty() {
+            let path = format!("/{}/_settings?accept_data_loss=true", segment(&indices.join(",")));
+            self.list.command(here, &confirmed_request("PUT", &path, &format!(r#"{{"{ALONE_AFTER}": "1s"}}"#), &cost), Some(&cost));
+        }
+    }
+
     fn voters(&mut self, election: &LeadStatus) {
         let Self { here, group, .. } = *self;
         let LeadStatus { record, report, .. } = election;
         if let Some(until) = self.state.maintenance_until(&group.name, self.seen.now_millis) {
             let message = format!("automatic failover is suspended for maintenance until {}", super::events::clock_time(until));
             let advice = "It resumes by itself at that time. End the maintenance earlier when the work is done.";
-            self.list.add(Warning, "maintenance", &message, advice).command(here, "dr maintenance off", None);
+            self.list.add(Warning, "maintenance", &message, advice).command_at_either("dr maintenance off");
         }
         if let Some(failure) = election::witness_failure(record, report) {
             let severity = if report.voters.contains_key(&record.terms.witness.uuid) { Warning } else { Unknown };

@@ -1,6 +1,7 @@
 //! What one cluster of a pair tells the other: its assessment of their group, with what else in it bears on a failover.
 
 use super::findings::{Findings, named};
+use super::labels::ClusterLabels;
 use super::leadership::Leadership;
 use super::observations::Observations;
 use super::problems::ProblemList;
@@ -59,15 +60,15 @@ pub struct ArchiveReport {
 
 pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, archive: ArchiveReport) -> SiteReport {
     let assessment = assess(state, group, seen);
-    let mut list = ProblemList::new(&state.cluster_name);
+    let labels = ClusterLabels::new(state, group);
+    let mut list = ProblemList::new(&labels.here);
     add_storage(&mut list, state, group);
     list.found.extend(assessment.problems.iter().cloned());
     if let Some(readiness) = &assessment.readiness {
         add_readiness(&mut list, readiness);
     }
     add_notes(&mut list, state, group, seen);
-    // The standby has the data whatever becomes of the archive.
-    list.found.extend(archive.problems.into_iter().map(|problem| Problem { severity: problem.severity.min(Warning), ..problem }));
+    add_archive(&mut list, archive.problems, if group.is_followed() { &labels.peer } else { &labels.here });
     let reported = assessment.election.as_ref().filter(|status| status.report.voters.contains_key(&status.record.terms.witness.uuid));
     let is_in_sync = if group.is_followed() {
         let follows_in_sync = state.members_out_of_sync(group).is_empty() && assessment.data_loss.extent <= LossExtent::Bounded;
@@ -98,8 +99,18 @@ pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_
     }
 }
 
+fn add_archive(list: &mut ProblemList<'_>, problems: Vec<Problem>, writer: &str) {
+    for mut problem in problems {
+        // The standby has the data whatever becomes of the archive.
+        problem.severity = problem.severity.min(Warning);
+        list.cluster.clone_into(&mut problem.cluster);
+        problem.remedy.commands.iter_mut().for_each(|command| command.cluster = Some(writer.to_owned()));
+        list.found.push(problem);
+    }
+}
+
 fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) {
-    let here = &state.cluster_name;
+    let here = list.cluster;
     if let Some(level) = state.disks.values().map(|disk| disk.level).max().filter(|level| *level >= DiskLevel::High) {
         let (severity, mark) = if level == DiskLevel::Flood { (Critical, "flood-stage") } else { (Warning, "high") };
         let advice = if group.is_followed() {
@@ -152,7 +163,7 @@ fn add_readiness(list: &mut ProblemList<'_>, readiness: &Findings) {
 }
 
 fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, seen: &Observations<'_>) {
-    let here = &state.cluster_name;
+    let here = list.cluster;
     if !DELETE_WITH_LEADER.get(state) {
         let message = format!("as the standby, {here} keeps every index that its leader deletes, until its disks are full");
         let words = format!(r#"req PUT /_cluster/settings --body '{{"persistent": {{"{DELETE_WITH_LEADER}": true}}}}'"#);

@@ -26,6 +26,12 @@ const ACTION: Action = Action("internal:replication/protection/status");
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long it may take to report. A standby calls its leader back, and may wait for its preflight checks.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(9);
+/// For how long the clusters are asked again about a problem that may be transient.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(4);
+/// The first pause before that, and by how much each is longer than the last.
+const SETTLE_PAUSE: Duration = Duration::from_millis(100);
+/// No later report is waited for beyond this. `tandem status` and the doctor wait for 15 s.
+const TOTAL_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// Asks for the verdict of the archive. Its crate builds on this one, so it hands the function in.
 pub type ArchiveReporter = fn(CcrServices) -> BoxFuture<'static, ArchiveReport>;
@@ -59,14 +65,30 @@ fn combine(services: &CcrServices, reports: &Observed<Reports>) -> Option<Protec
     Some(pair::combine(&state, state.standby_group()?, reports, clock::wall_millis()))
 }
 
-/// The two reports are not of one instant, so both clusters can seem to lead around a switchover. A second pair of reports tells.
+/// The two reports are not of one instant, so both clusters can seem to lead around a switchover, and every rollover looks like a
+/// fault for a moment. Such a verdict stands only if later reports repeat it. A good one always rests on the last reports alone.
 async fn collect(services: &CcrServices) -> Result<Reports> {
-    let first = Observed::just_now(collect_once(services).await);
-    let both_report = first.outcome.as_ref().is_ok_and(|reports| matches!(reports.peer, PeerAnswer::Report(_)));
-    if both_report && combine(services, &first).is_some_and(|status| status.state == ProtectionState::SplitBrain) {
-        return collect_once(services).await;
+    let deadline = clock::now() + TOTAL_TIMEOUT;
+    let mut reports = Observed::just_now(collect_once(services).await);
+    let settled_at = clock::now() + SETTLE_TIMEOUT;
+    let mut pause = SETTLE_PAUSE;
+    let mut was_split = false;
+    loop {
+        let both_report = reports.outcome.as_ref().is_ok_and(|reports| matches!(reports.peer, PeerAnswer::Report(_)));
+        let Some(status) = combine(services, &reports) else { return reports.outcome };
+        let is_split = status.state == ProtectionState::SplitBrain;
+        let asks_again = if is_split { !was_split } else { pair::may_be_transient(&status) && clock::now() + pause < settled_at };
+        if !both_report || !asks_again {
+            return reports.outcome;
+        }
+        was_split |= is_split;
+        clock::sleep(pause).await;
+        pause += SETTLE_PAUSE;
+        match clock::timeout(deadline.saturating_duration_since(clock::now()), collect_once(services)).await {
+            Some(later) => reports = Observed::just_now(later),
+            None => return reports.outcome,
+        }
     }
-    first.outcome
 }
 
 #[tandem_common::boxed]

@@ -96,7 +96,7 @@ const ROLES: &[BuiltinRole] = &[
     ("cross_cluster_search_remote_full_access", "", &[("*", "indices:admin/shards/search_shards indices:data/read/search")]),
     (
         "cross_cluster_replication_leader_full_access",
-        "cluster:admin/plugins/replication/definitions/get",
+        "cluster:admin/plugins/replication/definitions/get cluster:monitor/plugins/replication/lead",
         &[(
             "*",
             "indices:admin/plugins/replication/index/setup/validate indices:data/read/plugins/replication/changes
@@ -111,7 +111,7 @@ const ROLES: &[BuiltinRole] = &[
     (
         "cross_cluster_replication_follower_full_access",
         "cluster:admin/plugins/replication/autofollow/update cluster:admin/plugins/replication/bulk/*
-         cluster:admin/plugins/replication/definitions/put",
+         cluster:admin/plugins/replication/definitions/put cluster:monitor/plugins/replication/lead",
         &[(
             "*",
             "indices:admin/plugins/replication/index/setup/validate indices:admin/plugins/replication/index/start
