@@ -29,3 +29,8 @@ scenarios:
       - {do: PUT /_plugins/_replication/_group/vot/_failover, on: follower, body: {witnesses: [w]}, status: 404, error: {type: resource_not_found_exception, reason: 'replication group [vot] does not exist'}}
       - {do: GET /_plugins/_replication/_group/vot/_failover, on: follower, status: 404}
       - {do: GET /_plugins/_replication/_votes, on: follower, status: 200, match: {'': {votes: []}}}
+
+  - name: a cluster without a standby is unprotected
+    steps:
+      - {do: GET /_plugins/_replication/_protection/_status, status: 200, match: {state: unprotected, data_loss.extent: all, failover.automatic: false, problems.0.kind: no_standby, events: []}, regex: {headline: has no standby}}
+      - {do: 'GET /_plugins/_replication/_protection/_status?verbose=true', status: 400}

@@ -30,8 +30,11 @@ fn maintenance_waits_for_all_three_clusters_and_removal_for_both() {
     expect(&west, "dr failover --yes", 1, "not Tandem 0.12");
     expect(&west, "replication retired purge * --yes", 1, "not Tandem 0.12");
 
+    expect(&west, "dr status", 1, "replication readiness");
+
     upgrade(&mut west);
     expect(&west, &protect, 0, "west sets plugins.replication.replicate.delete_index");
+    expect(&west, "dr status", 3, "an earlier release");
     expect(&west, "dr remove --yes --accept-data-loss --accept-two-leaders", 1, NOT_YET);
     expect(&west, "dr switchover --yes", 0, "west leads");
     expect(&west, "dr maintenance on --for 1h", 1, NOT_YET);

@@ -24,7 +24,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 #[derive(Debug)]
 pub(crate) struct Ran {
     code: Option<i32>,
-    printed: String,
+    pub(crate) printed: String,
     errors: String,
 }
 

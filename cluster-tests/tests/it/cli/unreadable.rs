@@ -20,6 +20,7 @@ fn with_response(words: &str, route: &str, response: &(u16, Value)) -> Ran {
                     None => return,
                     Some(line) if line.contains(route) => response.clone(),
                     Some(line) if line.contains("/_remote/") => (200, json!({})),
+                    Some(line) if line.contains("/_protection/") => (200, json!({"status": "REPLICATION NOT IN PROGRESS"})),
                     Some(_) => (200, empty.clone()),
                 };
                 write!(stream, "HTTP/1.1 {status} Mock\r\nconnection: close\r\n\r\n{body}").unwrap();
@@ -35,7 +36,7 @@ fn with_response(words: &str, route: &str, response: &(u16, Value)) -> Ran {
 #[test]
 fn replication_that_cannot_be_read_is_not_healthy_unless_a_permission_is_lacking() {
     let error = json!({"error": {"type": "exception", "reason": "no"}});
-    for route in ["_replication/_status", "_followers", "_group", "_promotions"] {
+    for route in ["_replication/_status", "_followers", "_group", "_promotions", "_protection"] {
         for (response, code) in [((403, error.clone()), 0), ((503, error.clone()), 3), ((400, error.clone()), 3), ((200, json!({})), 3)] {
             let status = with_response("status --json", route, &response).ends_with(code).json();
             assert_eq!([&status["healthy"], &status["replication"]["healthy"]], [code == 0; 2], "{route}: {status}");
@@ -46,6 +47,7 @@ fn replication_that_cannot_be_read_is_not_healthy_unless_a_permission_is_lacking
 #[test]
 fn a_missing_field_is_an_error() {
     for words in [
+        "dr status",
         "replication status",
         "replication readiness",
         "replication lost",

@@ -98,7 +98,7 @@ fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     eventually(LIMIT, "the leader has the new answer", || east.must(200, "GET", PROTECTION, None)["without_standby"] == "continue");
 
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
-    assert!(findings(east, "standby_not_ready")[0]["message"].as_str().unwrap().contains("the group is paused"));
+    assert!(findings(east, "standby_not_ready")[0]["message"].as_str().unwrap().contains("the group standby is paused"));
     at(east, "status").says(&["west is not ready"]);
 }
 
@@ -117,7 +117,7 @@ fn a_failback_names_the_hidden_indices_that_stay_behind_and_so_do_both_doctors_a
     let told = ["will exist only in west", "[.app]", "[hid]", "west forwards them to east"];
     at(&clusters.east, "replication failback --all --from west --yes").ends_with(0).says(&told);
     for node in [&clusters.east, &clusters.west] {
-        eventually(LIMIT, "the doctor names them", || json!(findings(node, "only_in_standby")).to_string().contains(".app, hid"));
+        eventually(LIMIT, "the doctor names them", || json!(findings(node, "only_in_standby")).to_string().contains("[.app], [hid]"));
     }
 }
 
@@ -176,7 +176,7 @@ fn a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover(
     wait_until_leading(&west.client());
     eventually(LIMIT, "the doctor misses the archive", || !findings(west, "archive_past_missing").is_empty());
     at(west, "archive status").ends_with(3).says(&["lacks the earlier timeline"]);
-    at(west, "archive start vault --new-timeline").ends_with(0);
+    crate::cli::follow_advice(west, &findings(west, "archive_past_missing")[0]["commands"][0]);
     at(west, "archive status").ends_with(0);
 }
 

@@ -3,8 +3,11 @@
 mod command;
 mod contexts;
 mod operations;
+mod operator;
+mod remedies;
 mod removal;
 mod retention;
+mod status;
 
 use crate::NODE;
 use crate::cli::{Ran, command, run};

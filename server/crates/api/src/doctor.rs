@@ -35,6 +35,8 @@ pub struct DoctorJson {
 pub struct DoctorFindingJson {
     pub severity: FindingSeverity,
     pub check: String,
+    /// The `kind` of the problem that it prints, if it is from the status of a pair, a group or the archive.
+    pub kind: Option<String>,
     pub message: String,
     pub advice: Vec<String>,
     /// Commands for the cluster that was examined, without connection options.
@@ -92,6 +94,7 @@ impl DoctorFindingJson {
         Self {
             severity: FindingSeverity::Problem,
             check: check.to_owned(),
+            kind: None,
             message,
             advice: advice.map(str::to_owned).into(),
             commands: Vec::new(),

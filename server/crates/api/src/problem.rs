@@ -9,7 +9,7 @@ use tandem_macros::response;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[schemars(rename = "ProtectionProblem")]
 pub struct Problem {
-    /// A stable name for scripts. `tandem doctor` shows it as the `check`.
+    /// A stable name for scripts.
     pub kind: String,
     pub severity: Severity,
     /// The name of the cluster that has found it.

@@ -19,6 +19,7 @@ const EXAMPLES: &[&str] = &[
     "tandem protect east west --witness witness --without-standby continue",
     "tandem protect https://east:9200 https://west:9200 --async --dry-run",
     "tandem protect east --archive s3://backups/east",
+    "tandem dr status --context west",
     "tandem dr failover --context west",
     "tandem dr switchover --context east --dry-run",
     "tandem dr maintenance on --for 2h",

@@ -2,6 +2,7 @@
 
 use super::client::Request;
 use super::output::Output;
+use super::plan::{Consent, Plan};
 use super::target::Target;
 use super::{complain, say, stdin};
 use flate2::read::MultiGzDecoder;
@@ -54,6 +55,12 @@ pub struct Arguments {
     /// The one status that counts as success; default: every status below 400
     #[arg(long, value_name = "STATUS")]
     expect: Option<u16>,
+    /// Show this cost of the request, and ask before sending it
+    #[arg(long, value_name = "COST")]
+    confirm: Option<String>,
+    /// Do not ask; needed with --confirm where there is no terminal
+    #[arg(long, short)]
+    yes: bool,
 }
 
 impl Arguments {
@@ -66,6 +73,11 @@ impl Arguments {
 
 /// Sends the request.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
+    if let Some(cost) = &arguments.confirm {
+        let step = format!("Send {} {} to {}.", arguments.method.to_ascii_uppercase(), arguments.path, arguments.target.api()?.url());
+        let plan = Plan { steps: vec![step], warnings: vec![cost.clone()], ..Plan::default() };
+        Consent { dry_run: false, yes: arguments.yes }.is_given(&plan, output)?;
+    }
     let default_type = if arguments.takes_lines() { "application/x-ndjson" } else { "application/json" };
     let request = Request {
         method: arguments.method.to_ascii_uppercase(),

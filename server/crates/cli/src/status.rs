@@ -7,7 +7,7 @@ use super::replication::overview::{self, OverviewOutput};
 use super::replication::{Overview, readiness_lines};
 use super::target::Target;
 use super::words::counted;
-use super::{progress, remote};
+use super::{dr, progress, remote};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -39,14 +39,17 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&json!({"healthy": false, "health": health}), &page);
         return Ok(trouble_if(true));
     }
-    let parts = async { tokio::join!(api.get(NODES), api.get(INDICES), api.get("/_remote/info"), Overview::fetch(&api)) };
-    let (nodes, indices, remotes, replication) = progress::during("asking the cluster", Box::pin(parts)).await;
+    let parts = async {
+        tokio::join!(api.get(NODES), api.get(INDICES), api.get("/_remote/info"), Overview::fetch(&api), overview::fetch_pair(&api))
+    };
+    let (nodes, indices, remotes, replication, pair) = progress::during("asking the cluster", Box::pin(parts)).await;
     let mut missing = serde_json::Map::new();
     let mut note = |name: &str, error: tandem_common::Error| _ = missing.insert(name.to_owned(), error.to_string().into());
     let [nodes, indices, remotes] = [("nodes", nodes), ("indices", indices), ("remotes", remotes)]
         .map(|(name, part)| part.map_err(|error| note(name, error)).unwrap_or_default());
-    let is_replication_unknown = has_failed(&replication);
-    let replication = replication.map_err(|error| note("replication", error)).unwrap_or_default();
+    let is_replication_unknown = has_failed(&replication) || has_failed(&pair);
+    let mut replication = replication.map_err(|error| note("replication", error)).unwrap_or_default();
+    replication.pair = pair.map_err(|error| note("protection", error)).unwrap_or_default();
     let readiness = progress::during("asking for the readiness", Box::pin(replication.fetch_readiness(&api))).await;
     let is_readiness_unknown = has_failed(&readiness);
     let readiness = readiness.map_err(|error| note("readiness", error)).unwrap_or_default();
@@ -61,6 +64,9 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let totals = if indices.is_null() { Value::Null } else { totals };
     page.toned(Tone::of_health(status), &headline(&health, &totals));
     page.line(&shards(&health));
+    if let Some(pair) = &replication.pair {
+        dr::add_headline(&mut page, pair);
+    }
     page.table(&["NODE", "ADDRESS", "ROLES", "VERSION", ">CPU", ">MEMORY", ">DISK FREE", ">UPTIME"], &node_rows(&nodes));
     remote::add_table(&mut page, &remotes);
     overview::add_tables(&mut page, &replication, &[]);

@@ -7,7 +7,7 @@ use tandem_api::archive::{ARCHIVE_BEHIND, RestoresJson};
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     restored(facts, report);
     for problem in facts.archive.iter().flat_map(|archive| archive.problems.iter().flatten()) {
-        report.add_problem(problem, &problem.cluster);
+        report.add_problem(problem);
         if problem.kind == ARCHIVE_BEHIND {
             report.command("archive status");
         }

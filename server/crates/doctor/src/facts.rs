@@ -6,6 +6,7 @@ use super::set_aside::{self, SetAside};
 use tandem_api::Named;
 use tandem_api::archive::{ArchiveStatusJson, RestoresJson};
 use tandem_api::client::{Client, if_permitted, read, request, segment};
+use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::{AutofollowStatsJson, DeletedListJson, LostListJson, OperationsJson, ReadinessJson, VotesJson};
 use tandem_api::untyped::{entries, items, number, text};
 
@@ -45,6 +46,8 @@ pub(super) struct Facts {
     pub(super) replication: Overview,
     /// Whether `replication` was read, so that an empty one means that there is none.
     pub(super) knows_replication: bool,
+    /// Whether the cluster may be in a pair, whose status could not be read although the user may ask.
+    pub(super) has_pair_status_failed: bool,
     pub(super) rules: Option<AutofollowStatsJson>,
     /// `_readiness`, if the cluster follows another or has a group.
     pub(super) readiness: Option<ReadinessJson>,
@@ -139,7 +142,13 @@ impl Facts {
 
     async fn ask_about_replication(&mut self, client: &dyn Client) {
         self.rules = self.answer("auto-follow rules", read(client, "/_plugins/_replication/autofollow_stats").await.map(Some));
-        let readiness = self.replication.fetch_readiness(client).await;
+        let (readiness, pair) = tokio::join!(self.replication.fetch_readiness(client), ProtectionStatus::fetch_if_paired(client));
+        let may_be_paired =
+            !self.knows_replication || self.replication.definitions.iter().any(|group| group.definition.standby == Some(true));
+        if pair.is_ok() || may_be_paired {
+            self.has_pair_status_failed = pair.as_ref().is_err_and(|error| error.status() != 403);
+            self.replication.pair = self.answer("protection", pair);
+        }
         self.readiness = self.answer("readiness", readiness);
         if entries(&self.remotes).next().is_some() {
             self.operations = self.answer("operations", read(client, "/_plugins/_replication/_operations").await.map(Some));

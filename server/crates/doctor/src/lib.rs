@@ -9,19 +9,23 @@
 #![warn(missing_docs)]
 
 mod archive;
+mod assessment;
 mod cluster;
 mod copies;
 mod copy_to;
 mod facts;
+mod followers;
 mod lost_writes;
 mod notes;
 mod old_tokens;
-mod regions;
+mod pending;
+mod readiness;
 mod replication;
 mod report;
 mod set_aside;
 mod shards;
 mod standby;
+mod synchronous;
 mod two_leaders;
 
 use facts::Facts;
@@ -41,7 +45,7 @@ pub async fn diagnose(client: &dyn Client, lag_max: Duration) -> Result<DoctorJs
     Ok(DoctorJson::new(facts.cluster_name().to_owned(), examine(&facts, lag_max), facts.missing))
 }
 
-/// Runs the checks, causes before their effects.
+/// Runs the checks, causes before their effects. `assessment` and `readiness` leave out what an earlier check has told.
 fn examine(facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     let mut report = Report::default();
     cluster::check(facts, &mut report);
@@ -50,11 +54,15 @@ fn examine(facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     set_aside::check(facts, &mut report);
     two_leaders::check(facts, &mut report);
     old_tokens::check(facts, &mut report);
-    replication::check(facts, lag_max, &mut report);
-    regions::check(facts, &mut report);
+    archive::check(facts, &mut report);
+    assessment::check(facts, lag_max, &mut report);
+    replication::check(facts, &mut report);
+    followers::check(facts, lag_max, &mut report);
+    synchronous::check(facts, &mut report);
+    readiness::check(facts, &mut report);
+    pending::check(facts, &mut report);
     copies::check(facts, &mut report);
     lost_writes::check(facts, &mut report);
-    archive::check(facts, &mut report);
     notes::check(facts, &mut report);
     report.findings.sort_by_key(|finding| finding.severity);
     report.findings

@@ -3,7 +3,7 @@
 use super::{Finding, Severity};
 use serde_json::Value;
 use tandem_api::problem::{self, Problem};
-use tandem_api::text::quoted;
+use tandem_api::text::{confirmed_request, quoted};
 
 /// The findings so far.
 #[derive(Default)]
@@ -14,7 +14,7 @@ pub(super) struct Report {
 impl Report {
     /// Adds a finding. [`Self::advise`] and [`Self::command`] add to the last one.
     pub(super) fn add(&mut self, severity: Severity, check: &str, message: String) -> &mut Self {
-        self.findings.push(Finding { severity, check: check.to_owned(), message, advice: Vec::new(), commands: Vec::new() });
+        self.findings.push(Finding { severity, check: check.to_owned(), kind: None, message, advice: Vec::new(), commands: Vec::new() });
         self
     }
 
@@ -50,20 +50,50 @@ impl Report {
         self.command_at(other_cluster, &format!("req {method} {} --body {}", quoted(path), quoted(&body.to_string())))
     }
 
-    /// Adds a problem that the server has found, with its remedy and what that costs. `here` names the cluster that is examined.
-    pub(super) fn add_problem(&mut self, problem: &Problem, here: &str) -> &mut Self {
-        let severity = match problem.severity {
-            problem::Severity::Critical => Severity::Problem,
-            problem::Severity::Unknown | problem::Severity::Warning => Severity::Warning,
-            problem::Severity::Note => Severity::Note,
-        };
-        self.add(severity, &problem.kind, problem.message.clone()).advise(&problem.remedy.advice);
+    /// Adds a request that states its cost and asks.
+    pub(super) fn destructive_request(&mut self, method: &str, path: &str, body: &Value, cost: &str) -> &mut Self {
+        self.command(&confirmed_request(method, path, &body.to_string(), cost))
+    }
+
+    /// Whether there is a finding of this check.
+    pub(super) fn has(&self, check: &str) -> bool {
+        self.findings.iter().any(|finding| finding.check == check)
+    }
+
+    /// Whether a finding has this text in its message.
+    pub(super) fn mentions(&self, text: &str) -> bool {
+        self.findings.iter().any(|finding| finding.message.contains(text))
+    }
+
+    /// Adds a problem that this cluster has found, with its remedy and what that costs.
+    pub(super) fn add_problem(&mut self, problem: &Problem) -> &mut Self {
+        self.add_problem_as(finding_severity(problem), &problem.kind, problem, &problem.cluster)
+    }
+
+    /// The same for a problem of any cluster, as a finding of `check`. `here` names the cluster that is examined.
+    pub(super) fn add_problem_as(&mut self, severity: Severity, check: &str, problem: &Problem, here: &str) -> &mut Self {
+        self.findings.push(Finding {
+            severity,
+            check: check.to_owned(),
+            kind: Some(problem.kind.clone()),
+            message: problem.message.clone(),
+            advice: vec![problem.remedy.advice.clone()],
+            commands: Vec::new(),
+        });
         for remedy in &problem.remedy.commands {
             if let Some(cost) = &remedy.cost {
-                self.advise(cost);
+                self.advise(&format!("Cost: {cost}"));
             }
             self.command_at(remedy.cluster.as_deref().filter(|cluster| *cluster != here), remedy.command.trim_start_matches("tandem "));
         }
         self
+    }
+}
+
+pub(super) fn finding_severity(problem: &Problem) -> Severity {
+    match problem.severity {
+        problem::Severity::Critical => Severity::Problem,
+        problem::Severity::Unknown | problem::Severity::Warning => Severity::Warning,
+        problem::Severity::Note => Severity::Note,
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_api::client::segment;
 use tandem_api::text::{counted, listed, quoted};
-use tandem_api::untyped::{entries, items, number, text};
+use tandem_api::untyped::{entries, items, number, text, texts};
 
 const ALLOCATION: &str = "cluster.routing.allocation.enable";
 
@@ -96,6 +96,9 @@ fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut 
         );
     } else if deciders.contains("max_retry") {
         report.advise("Mend the cause of the failure, then try again:").command("req POST '/_cluster/reroute?retry_failed=true' --quiet");
+        if explanation["primary"] == true && info["last_allocation_status"] == "no_valid_shard_copy" {
+            advise_new_copy(explanation, facts, report);
+        }
     } else if deciders.contains("disk_threshold") {
         report.advise("Free or add disk space.");
     } else if deciders.iter().eq(&["same_shard"]) {
@@ -106,15 +109,19 @@ fn advise_on(explanation: &Value, indices: &[&str], facts: &Facts, report: &mut 
     }
 }
 
-/// Tells how a follower gets a lost shard back. A raw request cannot ask, so the operator has to complete this one.
+/// Tells how a follower gets a lost shard back.
 fn advise_new_copy(explanation: &Value, facts: &Facts, report: &mut Report) {
     let index = text(&explanation["index"]);
     let Some(leader) = facts.leader_for(index) else { return };
-    let allocation = json!({"index": index, "shard": explanation["shard"], "node": "NODE", "accept_data_loss": true});
-    let body = quoted(&json!({"commands": [{"allocate_empty_primary": allocation}]}).to_string());
     report.advise(&format!("Do not delete {index}: a standby forwards that to its leader."));
-    report.advise(&format!("If the node is lost for good and {leader} has the shard, give up the lost copy, and copy it anew to NODE:"));
-    report.advise(&format!("`tandem req POST /_cluster/reroute --body {body}`"));
+    let data_nodes = entries(&facts.node_stats["nodes"]).filter(|(_, node)| texts(&node["roles"]).contains(&"data"));
+    let Some((node, _)) = data_nodes.max_by_key(|(_, node)| number(&node["fs"]["total"]["available_in_bytes"])) else { return };
+    let shard = &explanation["shard"];
+    let allocation = json!({"index": index, "shard": shard, "node": node, "accept_data_loss": true});
+    let cost = format!("The lost copy of shard {shard} of {index} is given up for good, with any write that {leader} no longer has.");
+    report.advise(&format!("If that copy is lost for good and {leader} has the shard, copy it anew. If that pauses it, resume it."));
+    let path = "/_cluster/reroute?filter_path=acknowledged";
+    report.destructive_request("POST", path, &json!({"commands": [{"allocate_empty_primary": allocation}]}), &cost);
 }
 
 /// A follower gets an override, because a change of its settings is refused, or is forwarded to the leader.

@@ -98,6 +98,12 @@ fn follower(status: &str, reason: &str, alias: &str, own: &Value) -> Value {
     json!({"status": status, "reason": reason, "leader_alias": alias, "leader_index": "a", "follower_index": "a", "tandem": own})
 }
 
+fn assessed(state: &str, reason: Option<&str>, mut own: Value) -> Value {
+    own["protection"] =
+        json!({"state": state, "health": "critical", "reason": reason, "data_loss": {"extent": "unknown", "description": ""}});
+    own
+}
+
 fn contact(leader: &str) -> Value {
     json!({"lag": {"operations": 7, "bytes": 0, "seconds": 90.0}, "leader": leader})
 }
@@ -121,9 +127,9 @@ fn group_shop(role: &str, indices: &Value, own: &Value) -> Overview {
 #[test]
 fn followers_and_leases_get_the_remedy_of_the_runbook() {
     let statuses = json!({
-        "a;b": follower("PAUSED", "AutoPaused: HistoryMismatchException", "north", &json!({})),
-        "slow": follower("SYNCING", "", "north", &contact("reachable")),
-        "cut": follower("SYNCING", "", "east", &contact("unreachable")),
+        "a;b": follower("PAUSED", "AutoPaused: HistoryMismatchException", "north", &assessed("paused", Some("is paused"), json!({}))),
+        "slow": follower("SYNCING", "", "north", &assessed("behind", None, contact("reachable"))),
+        "cut": follower("SYNCING", "", "east", &assessed("disconnected", Some("is cut off"), contact("unreachable"))),
     });
     let followers = Follower::list(&from_value(statuses).unwrap()).unwrap();
     let lease = |age: u64, left: u64| {
@@ -141,8 +147,8 @@ fn followers_and_leases_get_the_remedy_of_the_runbook() {
     };
     let expected: [&[&str]; 4] = [
         &["problem remote_unreachable", "tandem replication promote cut"],
+        &["problem lease_expiring", "on old expires in 10s", "_forget_follower", "--confirm"],
         &["problem follower_paused", "tandem replication resume 'a;b' --force"],
-        &["problem lease_expiring", "on old expires in 10s", "_forget_follower"],
         &["warning follower_lag", "1.5m and 7 operations behind"],
     ];
     assert_finds(&facts, &expected);
@@ -156,14 +162,16 @@ fn a_leader_that_is_alone_and_a_lost_witness_are_problems() {
     });
     let alone = followed_by_west(&json!([]), &json!({"synchronous": synchronous}));
     let followed = from_value(json!({"a": alone, "b": alone})).unwrap();
-    let lead = json!({
-        "mode": "automatic", "leader": "north", "epoch": 1, "heirs": [], "lease": "6s", "max_loss": "0s", "rejoin": true,
-        "state": "leading", "lease_seconds_left": 1.0,
-        "voters": [{"name": "w", "uuid": "3", "role": "witness", "reachable": false, "error": "refused"}],
+    let remedy = json!({"advice": "", "commands": []});
+    let protection = json!({
+        "health": "warning", "takes_writes": true, "data_loss": {"extent": "unknown", "description": ""},
+        "problems": [{"kind": "witness_lost", "severity": "warning", "cluster": "north", "message": "[w] is silent", "remedy": remedy}],
     });
-    let facts =
-        Facts { replication: Overview { followed, ..group_shop("leader", &json!({}), &json!({"lead": lead})) }, ..Facts::default() };
-    assert_finds(&facts, &[&["problem synchronous_alone", "west: a, b"], &["problem witness_lost", "[w] of the group shop"]]);
+    let facts = Facts {
+        replication: Overview { followed, ..group_shop("leader", &json!({}), &json!({"protection": protection})) },
+        ..Facts::default()
+    };
+    assert_finds(&facts, &[&["problem witness_lost", "[w] is silent"], &["problem synchronous_alone", "west: a, b"]]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::{API, Follower};
 use crate::client::{Client, if_permitted, read, segment};
+use crate::problem::Problem;
 use crate::replication::{
     ClonesJson, DelayJson, GroupJson, GroupProgressJson, GroupRole, GroupStatusJson, GroupsJson, LeadJson, ReplicationState,
 };
@@ -75,6 +76,11 @@ impl Group {
     /// Whether an index is a member.
     pub fn has(&self, index: &str) -> bool {
         self.status.indices.contains_key(index)
+    }
+
+    /// The problems of its assessment. Release 0.11 gives none.
+    pub fn problems(&self) -> &[Problem] {
+        self.status.tandem.protection.as_ref().map_or(&[], |protection| &protection.problems)
     }
 
     /// `tandem.lead`, which only a group with failover has.

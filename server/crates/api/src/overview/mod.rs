@@ -2,6 +2,7 @@
 
 mod follower;
 mod group;
+mod pair;
 mod readiness;
 mod two_leaders;
 
@@ -12,6 +13,7 @@ pub use two_leaders::TwoLeaders;
 
 use crate::Named;
 use crate::client::{Client, if_permitted, read};
+use crate::protection::ProtectionStatus;
 use crate::replication::{FollowerJson, FollowersJson, GroupJson, PromotionsJson, ReadinessJson, SplitJson};
 use tandem_common::Result;
 
@@ -33,6 +35,8 @@ pub struct Overview {
     pub definitions: Vec<GroupJson>,
     /// The splits in which both clusters take writes.
     pub two_leaders: Vec<SplitJson>,
+    /// The status of its pair. That calls the other cluster, so [`Self::fetch`] leaves it to those who print it.
+    pub pair: Option<ProtectionStatus>,
 }
 
 impl Overview {
@@ -65,6 +69,7 @@ impl Overview {
             groups,
             definitions,
             two_leaders: splits.filter(|split| split.two_leaders).collect(),
+            pair: None,
         })
     }
 
@@ -90,6 +95,25 @@ impl Overview {
         self.groups
             .iter()
             .any(|group| group.held_deletions().contains(index) || group.replacing().any(|(_, sources)| sources.contains(index)))
+    }
+
+    /// Whether the status of the pair speaks for this group.
+    pub fn is_pair_group(&self, group: &str) -> bool {
+        self.pair.as_ref().is_some_and(|pair| pair.is_about(group))
+    }
+
+    /// Whether the status of a group or of the pair speaks for this follower. A user may see a member, and not its group.
+    pub fn is_assessed_with_group(&self, follower: &Follower) -> bool {
+        follower.group().is_some_and(|name| self.is_pair_group(name) || self.groups.iter().any(|group| group.name == name))
+    }
+
+    /// Returns the group through which another cluster follows a leader index.
+    pub fn group_leading(&self, index: &str, follower: &FollowerJson) -> Option<&Group> {
+        self.groups.iter().find(|group| {
+            let peer = &group.status.head.peer;
+            let is_peer = peer.cluster_uuid == follower.follower_cluster_uuid || peer.cluster_name == follower.follower_cluster;
+            is_peer && !group.is_followed() && group.has(index)
+        })
     }
 
     /// Each leader index with each of its followers.

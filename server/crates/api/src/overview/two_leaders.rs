@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 pub struct TwoLeaders<'a> {
     pub peer: &'a str,
     pub is_promoted_here: bool,
-    group: Option<&'a str>,
+    pub group: Option<&'a str>,
     splits: Vec<&'a SplitJson>,
 }
 

@@ -65,6 +65,14 @@ pub(crate) fn find_for_cluster(cluster_name: &str) -> Option<String> {
     Contexts::load().ok()?.find_for_cluster(cluster_name).cloned()
 }
 
+/// The same for a cluster whose UUID is known. A context for another cluster of its name, such as one for tests, is never chosen.
+pub(crate) fn find_for_uuid(uuid: &str) -> Option<String> {
+    let mut all = Contexts::load().ok()?;
+    all.contexts.retain(|_, saved| saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_uuid == uuid));
+    let cluster = all.contexts.values().next()?.cluster.as_ref()?;
+    all.find_for_cluster(&cluster.cluster_name).cloned()
+}
+
 /// Runs the command.
 pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCode> {
     let contexts = match &arguments.verb {

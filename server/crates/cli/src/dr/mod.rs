@@ -1,6 +1,9 @@
 //! `tandem dr`: operates a protected pair. The clusters plan and do the work; this shows the plan, asks, and prints the outcome.
 
 mod operation;
+mod status;
+
+pub(crate) use status::add_headline;
 
 use crate::output::Output;
 use crate::plan::Consent;
@@ -24,6 +27,8 @@ pub struct Arguments {
 
 #[derive(Debug, clap::Subcommand)]
 enum Verb {
+    /// Says whether the pair is protected, and what to do if it is not; exits with 0 only if it is
+    Status,
     /// Lets the standby take over from a leader that is lost; states the possible data loss, and asks
     Failover {
         /// Take over without a quorum, when the witness is lost too. If the leader runs, both clusters take writes
@@ -75,6 +80,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let api = arguments.target.api()?;
     let operator = Operator::new(&api, output);
     match &arguments.verb {
+        Verb::Status => status::run(&api, output).await,
         Verb::Failover { accept_two_leaders, consent } => operator.failover(*accept_two_leaders, consent).await,
         Verb::Switchover { consent } => operator.switchover(consent).await,
         Verb::Maintenance { window, dry_run } => {

@@ -3,7 +3,7 @@
 
 use super::{Follower, Group, Overview};
 use crate::output::Tone;
-use tandem_api::protection::{Health, ReplicaState};
+use tandem_api::protection::{Health, ProtectionState, ReplicaState};
 use tandem_api::replication::{FollowerJson, GroupJson, LeadershipState, ReadinessJson, ReplicationState, SyncState};
 
 /// What is printed where an assessment is missing.
@@ -14,9 +14,17 @@ const FOLLOWING: &str = "following";
 pub(crate) fn is_healthy(overview: &Overview) -> bool {
     // Release 0.11 calls a follower paused that a group keeps on purpose.
     let followers = overview.followers.iter().filter(|follower| follower.own.protection.is_some() || !overview.is_held_deletion(follower));
-    let remote_followers = overview.leases().map(|(_, follower)| remote_follower_health(follower));
-    let mut all = followers.map(follower_health).chain(overview.groups.iter().map(group_health)).chain(remote_followers);
-    overview.two_leaders.is_empty() && all.all(|health| matches!(health, Health::Ok | Health::Pending))
+    // The status of a pair is the one verdict on its group.
+    let followers = followers.filter(|follower| !follower.group().is_some_and(|name| overview.is_pair_group(name)));
+    let groups = overview.groups.iter().filter(|group| !overview.is_pair_group(&group.name));
+    let remote_followers = overview
+        .leases()
+        .filter(|(index, follower)| !overview.group_leading(index, follower).is_some_and(|group| overview.is_pair_group(&group.name)))
+        .map(|(_, follower)| remote_follower_health(follower));
+    let mut all = followers.map(follower_health).chain(groups.map(group_health)).chain(remote_followers);
+    overview.pair.as_ref().is_none_or(|pair| pair.state == ProtectionState::Protected)
+        && overview.two_leaders.is_empty()
+        && all.all(|health| matches!(health, Health::Ok | Health::Pending))
 }
 
 /// Whether the server calls every standby ready. A group that is neither a standby nor fails over may lack things on purpose.
@@ -26,6 +34,7 @@ pub(crate) fn are_standbys_ready(overview: &Overview, readiness: &ReadinessJson)
     let led = readiness.standbys.iter().flatten().map(|standby| (&standby.group, standby.ready));
     followed
         .chain(led)
+        .filter(|(name, _)| !overview.is_pair_group(name))
         .all(|(name, is_ready)| is_ready || overview.definitions.iter().any(|group| group.head.name == *name && is_plain(group)))
 }
 

@@ -5,30 +5,41 @@ use crate::api::Api;
 use crate::output::Page;
 use crate::words::{grouped, millis};
 use tandem_api::Named;
+use tandem_api::client::if_permitted;
+use tandem_api::protection::ProtectionStatus;
 use tandem_api::replication::{FollowerJson, GroupStatusJson, SplitJson, StatusJson};
 use tandem_common::Result;
 use tandem_common::units::format_bytes;
 
 /// Fetches the state of the indices that match `patterns`, or of all indices and groups if there are no patterns.
 pub(super) async fn fetch_matching(api: &Api, patterns: &[String]) -> Result<Overview> {
-    let mut overview = Overview::fetch(api).await?;
-    if !patterns.is_empty() {
-        let is_meant = |index: &str| patterns.iter().any(|pattern| matches(pattern, index));
-        overview.followers.retain(|follower| is_meant(&follower.index));
-        overview.followed.retain(|index, _| is_meant(index));
-        overview.two_leaders.retain(|split| is_meant(split.index.as_deref().unwrap_or_default()));
-        overview.groups.clear();
+    if patterns.is_empty() {
+        let (overview, pair) = tokio::join!(Overview::fetch(api), fetch_pair(api));
+        return Ok(Overview { pair: pair?, ..overview? });
     }
+    let mut overview = Overview::fetch(api).await?;
+    let is_meant = |index: &str| patterns.iter().any(|pattern| matches(pattern, index));
+    overview.followers.retain(|follower| is_meant(&follower.index));
+    overview.followed.retain(|index, _| is_meant(index));
+    overview.two_leaders.retain(|split| is_meant(split.index.as_deref().unwrap_or_default()));
+    overview.groups.clear();
     Ok(overview)
+}
+
+/// Fetches the status of the pair, if there is one and the user may see it.
+pub(crate) async fn fetch_pair(api: &Api) -> Result<Option<ProtectionStatus>> {
+    Ok(if_permitted(ProtectionStatus::fetch_if_paired(api).await)?.flatten())
 }
 
 /// Fetches the state of one group and its indices.
 pub(super) async fn fetch_group(api: &Api, name: &str) -> Result<Overview> {
-    let group = Group::named(api, name).await?;
+    let (group, pair) = tokio::join!(Group::named(api, name), fetch_pair(api));
+    let group = group?;
+    let pair = pair?.filter(|pair| pair.is_about(name));
     let mut followed = if group.is_followed() { Named::new() } else { Overview::fetch(api).await?.followed };
     followed.retain(|index, _| group.has(index));
     let two_leaders = group.status.tandem.two_leaders.clone().unwrap_or_default();
-    Ok(Overview { followers: group.followers.clone(), followed, groups: vec![group], two_leaders, ..Overview::default() })
+    Ok(Overview { followers: group.followers.clone(), followed, groups: vec![group], two_leaders, pair, ..Overview::default() })
 }
 
 /// Adds the tables. `rates` is as for [`follower::add_table`].
@@ -62,6 +73,8 @@ pub(crate) struct OverviewOutput<'a> {
     groups: Named<&'a GroupStatusJson>,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     two_leaders: &'a [SplitJson],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    protection: Option<&'a ProtectionStatus>,
 }
 
 impl<'a> From<&'a Overview> for OverviewOutput<'a> {
@@ -72,6 +85,7 @@ impl<'a> From<&'a Overview> for OverviewOutput<'a> {
             leaders: &overview.followed,
             groups: overview.groups.iter().map(|group| (group.name.clone(), &group.status)).collect(),
             two_leaders: &overview.two_leaders,
+            protection: overview.pair.as_ref(),
         }
     }
 }

@@ -4,7 +4,7 @@ use super::overview::{self, OverviewOutput};
 use super::{Follower, Overview, health};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, to_json, trouble_if, write};
-use crate::{error_json, words};
+use crate::{dr, error_json, words};
 use console::Term;
 use serde_json::Value;
 use std::process::ExitCode;
@@ -100,8 +100,11 @@ impl Status {
 
 fn page(overview: &Overview, rates: &[Option<f64>]) -> Page {
     let mut page = Page::default();
+    if let Some(pair) = &overview.pair {
+        dr::add_headline(&mut page, pair);
+    }
     overview::add_tables(&mut page, overview, rates);
-    if overview.is_empty() {
+    if overview.is_empty() && overview.pair.is_none() {
         page.line("No index follows or is followed. To begin: tandem replication start INDEX --from ALIAS");
     }
     page

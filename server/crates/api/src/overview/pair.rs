@@ -1,0 +1,37 @@
+//! Asks a cluster of any release for the status of its pair.
+
+use super::API;
+use crate::client::{Client, decode};
+use crate::protection::ProtectionStatus;
+use crate::replication::{ReplicationState, StatusJson};
+use tandem_common::Result;
+
+impl ProtectionStatus {
+    /// Fetches the status; `None` from release 0.11.
+    ///
+    /// # Errors
+    /// The request fails.
+    #[tandem_common::boxed]
+    pub async fn fetch(client: &dyn Client) -> Result<Option<ProtectionStatus>> {
+        let path = format!("{API}/_protection/_status");
+        let body = client.fetch("GET", &path, None).await?;
+        // Release 0.11 takes `_protection` for the name of an index.
+        if decode::<StatusJson>(&path, &body).is_ok_and(|index| index.status == ReplicationState::NotInProgress) {
+            return Ok(None);
+        }
+        decode(&path, &body).map(Some)
+    }
+
+    /// As [`Self::fetch`], and also `None` if the cluster is in no pair.
+    ///
+    /// # Errors
+    /// The request fails.
+    pub async fn fetch_if_paired(client: &dyn Client) -> Result<Option<Self>> {
+        Ok(Self::fetch(client).await?.filter(|status| status.group.is_some()))
+    }
+
+    /// Whether this is the name of the pair's group.
+    pub fn is_about(&self, group: &str) -> bool {
+        self.group.as_deref() == Some(group)
+    }
+}

@@ -1,0 +1,43 @@
+//! What waits for an operator's decision: an index that a promotion left behind, a deletion that a delay holds back, a running switchover.
+
+use super::Severity::{Problem, Warning};
+use super::{Facts, Report};
+use tandem_api::replication::{OperationKind, OperationState, StepName};
+use tandem_api::text::quoted;
+
+pub(super) fn check(facts: &Facts, report: &mut Report) {
+    for group in &facts.replication.groups {
+        let name = &group.name;
+        for (index, why) in group.missing().filter(|(index, _)| facts.health["indices"][*index].is_null()) {
+            report.add(Warning, "missing_index", format!("the group {name} was promoted without {index}: {why}"));
+            report.advise("Make it again, or take it from the former leader, which retires it when it follows.");
+        }
+        for index in group.held_deletions() {
+            let word = quoted(index);
+            let delay = group.delay().and_then(|delay| delay.apply_delay.as_deref()).unwrap_or_default();
+            report.add(
+                Warning,
+                "held_deletion",
+                format!("the leader has deleted {index}; the group {name} deletes it after its delay of {delay}"),
+            );
+            report.advise("If that was a mistake, open it here as it was before:");
+            report.command(&format!("replication promote {word} --group {} --before-deletion-of {word}", quoted(name)));
+        }
+    }
+    operations(facts, report);
+}
+
+fn operations(facts: &Facts, report: &mut Report) {
+    for operation in facts.operations.iter().flat_map(|all| &all.operations).filter(|operation| operation.state == OperationState::Running)
+    {
+        let Some(step) = operation.steps.iter().find(|step| step.state == OperationState::Running) else { continue };
+        let Some(id) = &operation.id else { continue };
+        let is_fence = operation.r#type == OperationKind::Handover
+            && matches!(step.name, StepName::StopWrites | StepName::HandOver | StepName::Follow);
+        let (severity, effect) = if is_fence { (Problem, "writes are stopped by the") } else { (Warning, "there is a running") };
+        let waits = step.detail.as_deref().unwrap_or(&step.description);
+        report.add(severity, "operation_running", format!("{effect} {} with {}: {waits}", operation.r#type, operation.peer.cluster_name));
+        report.advise("It goes on by itself. If the other cluster is lost, cancel it:");
+        report.command(&format!("replication operations {} --cancel", quoted(id)));
+    }
+}

@@ -1,0 +1,85 @@
+//! Prints what `_readiness` says beyond the assessment.
+
+use super::Severity::Warning;
+use super::{Facts, Report};
+use tandem_api::overview::ReadinessSubject;
+use tandem_api::protection::ProtectionState;
+use tandem_api::replication::{ProblemJson, ReadinessJson};
+use tandem_api::text::listed;
+
+/// The kinds of finding that the assessment of a group or a follower has too.
+const ASSESSED: [&str; 3] = ["not_followed", "synchronous", "takeover"];
+
+pub(super) fn check(facts: &Facts, report: &mut Report) {
+    let Some(readiness) = &facts.readiness else { return };
+    let mut subjects = readiness.subjects();
+    // Readiness is of one instant, such as that of a rollover. The status of a pair waits such a moment out.
+    if let Some(pair) = facts.replication.pair.as_ref().filter(|pair| pair.state == ProtectionState::Protected) {
+        subjects.retain(|subject| !subject.group_name().is_some_and(|name| pair.is_about(name)));
+    }
+    for subject in &subjects {
+        missing(facts, subject, report);
+    }
+    // A script may look for this check alone.
+    if !report.has("not_ready")
+        && let Some(subject) = subjects.iter().find(|subject| problems(subject).next().is_some())
+    {
+        let message = format!("this cluster is not ready to take over from {}; the other findings say why", subject.findings.leader_alias);
+        report.add(Warning, "not_ready", message).command("replication readiness");
+    }
+    let is_pair_told = report.has("standby_not_ready");
+    for standby in readiness.standbys.iter().flatten() {
+        let Some(trouble) = standby.describe_not_ready() else { continue };
+        match facts.replication.pair.as_ref().filter(|pair| pair.is_about(&standby.group)) {
+            Some(pair) if is_pair_told || pair.state == ProtectionState::Protected => {}
+            // A standby of release 0.11 gives no report, so its readiness is all that is known.
+            Some(_) if !report.has("no_report") => {
+                let message = format!("{} is not ready to take over; the other findings say why", standby.cluster_name);
+                report.add(Warning, "standby_not_ready", message);
+            }
+            _ => _ = report.add(Warning, "standby_not_ready", trouble).advise("Run the doctor on that cluster, which says what to do."),
+        }
+    }
+    if facts.replication.pair.is_none() {
+        leftovers(readiness, report);
+    }
+}
+
+/// `--max-lag` decides about the lag.
+fn problems<'a>(subject: &ReadinessSubject<'a>) -> impl Iterator<Item = &'a ProblemJson> {
+    subject.findings.problems.iter().filter(|problem| problem.kind != "lag")
+}
+
+fn missing(facts: &Facts, subject: &ReadinessSubject<'_>, report: &mut Report) {
+    let scope = subject.group_name().map(|name| format!(" of the group {name}")).unwrap_or_default();
+    if let Some(known) = subject.describe_last_known() {
+        // A leader whose indices are all in groups has nothing to add to those.
+        if subject.group.is_some() || !subject.findings.will_be_missing.is_empty() {
+            report.add(Warning, "not_ready", format!("the leader{scope} cannot be compared now. {known}")).command("replication readiness");
+        }
+        return;
+    }
+    if subject.group_name().is_some_and(|name| facts.replication.is_pair_group(name)) {
+        return;
+    }
+    let untold = problems(subject).filter(|problem| !ASSESSED.contains(&problem.kind.as_str()) && !report.mentions(&problem.reason));
+    let reasons: Vec<&str> = untold.map(|problem| problem.reason.as_str()).collect();
+    if !reasons.is_empty() {
+        let leader = &subject.findings.leader_alias;
+        report.add(Warning, "not_ready", format!("if {leader} were lost now, something{scope} would be missing: {}", reasons.join("; ")));
+        report.advise("Follow or copy what is missing, unless that is meant.").command("replication readiness");
+    }
+}
+
+fn leftovers(readiness: &ReadinessJson, report: &mut Report) {
+    let in_standbys = readiness.standbys.iter().flatten().filter_map(|standby| standby.describe_only_in_standby());
+    for stranded in readiness.subjects().iter().filter_map(ReadinessSubject::describe_only_in_standby).chain(in_standbys) {
+        report.add(Warning, "only_in_standby", stranded);
+        report.advise("Nothing replicates them. Copy what you need to the leader, or name them in the group's filters.exclude_index.");
+    }
+    let retired: Vec<&str> = readiness.retired.iter().map(|one| one.index.as_str()).collect();
+    if !retired.is_empty() {
+        report.add(Warning, "retired_index", format!("retired indices take up disk space: {}", listed(&retired)));
+        report.advise("Restore what you need of them, and purge the rest:").command("replication retired list");
+    }
+}
