@@ -68,15 +68,18 @@ impl Removal<'_> {
     }
 
     fn new_plan(&self, summary: String) -> PairOperation {
-        let (leader, standby) = self.names();
+        let (leader, _) = self.names();
         let mut plan = PairOperation::new(Planned, summary);
-        plan.warnings
-            .push(format!("Point all clients at {leader} first. {standby} will refuse their writes, and answer reads with old data."));
         plan.warnings.push(format!("{leader} will have no standby."));
         if self.state.standby_group().is_some_and(|group| self.state.seat(&group.name).is_some()) {
             plan.steps.push("Automatic failover is switched off.".to_owned());
         }
         plan
+    }
+
+    fn clients_warning(&self) -> String {
+        let (leader, standby) = self.names();
+        format!("Point all clients at {leader} first. {standby} will refuse their writes, and answer reads with old data.")
     }
 
     fn standby_step(&self) -> String {
@@ -113,6 +116,7 @@ impl Removal<'_> {
         if self.mode == RunMode::DryRun {
             let leaders_plan = if self.own.record.is_standby { &theirs } else { &self.own };
             let mut plan = self.new_plan(format!("{standby_name} stops being the standby of {leader_name}."));
+            plan.warnings.push(self.clients_warning());
             plan.steps.extend([self.standby_step(), self.leader_step()]);
             plan.steps.extend(leaders_plan.witness.iter().map(|witness| format!("{witness} stops voting for the two, and trusting them.")));
             plan.follow_up.clone_from(&leaders_plan.follow_up);
@@ -163,8 +167,10 @@ impl Removal<'_> {
         self.step(None, RemovalStep::Detach(self.request)).await?;
         let mut outcome = PairOperation::new(Done, format!("{here} has left its pair with {other}."));
         outcome.follow_up = self.step(None, RemovalStep::Unlink).await?;
-        let advice = format!("If {other} still has its half of the pair, remove that too.");
-        outcome.follow_up.push(follow_up(advice, other, &["dr remove --accept-data-loss --accept-two-leaders".to_owned()]));
+        let advice = format!(
+            "If {other} still has its half of the pair, remove that too. If it was lost as the leader, that opens its old data for writes."
+        );
+        outcome.follow_up.push(follow_up(advice, other, &["dr remove".to_owned()]));
         outcome.follow_up.extend(self.own.record.is_standby.then(|| self.how_to_reuse_standby()));
         Ok(outcome)
     }
@@ -178,11 +184,13 @@ impl Removal<'_> {
             plan.must_accept.extend((!self.request.accept_data_loss).then_some(Acceptance::DataLoss));
             if record.is_standby {
                 plan.steps.push(self.standby_step());
+                plan.warnings.push(self.clients_warning());
                 plan.warnings
                     .push(format!("{other} is not told, and its writes may wait for {here}. If {other} is lost, fail over first."));
             } else {
                 plan.steps.push(self.leader_step());
                 plan.warnings.push(format!("{other} is not told. If it has taken over, {here} lacks its writes, and both take writes."));
+                plan.warnings.push("Point all clients at the cluster that has led last, and at no other.".to_owned());
             }
         }
         plan.steps.extend(self.own.witness.iter().map(|witness| format!("{witness} stops trusting {here}.")));
