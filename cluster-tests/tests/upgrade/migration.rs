@@ -15,7 +15,7 @@ use tandem_cluster_tests::process::{TestNode, eventually};
 
 const MIGRATION: &str = "/_plugins/_replication/_migration/old";
 const LIMIT: Duration = Duration::from_secs(120);
-/// The last request of a drain.
+/// The last request of a drain. The path of the record of the fence begins with it.
 const PUT_FENCE: &str = "/_ingest/pipeline/tandem-fence";
 
 struct Move {
@@ -65,19 +65,26 @@ impl Move {
         self.written += 1;
     }
 
-    /// Leaves the requests with one of these in their target unanswered until the upgrade.
-    fn hold(&self, parts: &[&'static str]) {
-        let (parts, is_released) = (parts.to_vec(), Arc::clone(&self.is_released));
+    /// Leaves the requests that `is_held` selects by their target unanswered until the upgrade.
+    fn hold(&self, is_held: impl Fn(&str) -> bool + Send + Sync + 'static) {
+        let is_released = Arc::clone(&self.is_released);
         self.old.intercept(move |request| {
-            parts.iter().any(|part| request.target.contains(*part)).then(|| {
+            is_held(&request.target).then(|| {
                 eventually(LIMIT, "the node is upgraded", || is_released.load(Ordering::Relaxed));
                 (503, Value::Null)
             })
         });
     }
 
-    fn begin_cutover(&self, held: &'static str) {
-        self.hold(&[held]);
+    /// Selects the requests of one phase that have `part` in their target. Earlier phases may send the same.
+    fn sent_in(&self, phase: &str, part: &'static str) -> impl Fn(&str) -> bool + use<> {
+        let client = self.node.client();
+        let phase = phase.to_owned();
+        move |target| target.contains(part) && client.json("GET", MIGRATION, None).is_ok_and(|(_, status)| status["phase"] == phase)
+    }
+
+    fn begin_cutover(&self, phase: &str, held: &'static str) {
+        self.hold(self.sent_in(phase, held));
         self.ask("_cutover", json!({"drain_timeout": "10m"}));
     }
 
@@ -92,32 +99,33 @@ impl Move {
     /// Leaves a write that the old cluster lacks.
     fn hold_push(&mut self) {
         self.cut_over();
-        self.hold(&["_bulk"]);
+        self.hold(|target| target.contains("_bulk"));
         self.write();
     }
 
     fn reach(&mut self, phase: &str) {
         match phase {
             "following" => {}
-            "catching_up" => self.begin_cutover("/a/_alias"),
-            "stopping_writes" => self.begin_cutover("/a/_block/write"),
-            "draining" => self.begin_cutover(PUT_FENCE),
+            "catching_up" => self.begin_cutover(phase, "/a/_alias"),
+            "stopping_writes" => self.begin_cutover(phase, "/a/_block/write"),
+            "draining" => self.begin_cutover(phase, PUT_FENCE),
             "unblocking" => {
                 self.reach("draining");
-                self.hold(&[PUT_FENCE, "/a"]);
+                self.hold(|target| target.contains(PUT_FENCE) || target.contains("/a"));
                 self.ask("_rollback", json!({}));
             }
             "promoting" => {
                 let client = self.node.client();
+                let is_draining = self.sent_in("draining", PUT_FENCE);
                 self.old.intercept(move |request| {
-                    if request.target == PUT_FENCE {
+                    if request.target == PUT_FENCE && is_draining(&request.target) {
                         client.must(200, "PUT", "/_cluster/settings", Some(&read_only(true.into())));
                     }
                     None
                 });
                 self.ask("_cutover", json!({}));
             }
-            "starting_push" => self.begin_cutover("/a/_settings"),
+            "starting_push" => self.begin_cutover(phase, "/a/_settings"),
             "moved" => self.hold_push(),
             "draining_push" => {
                 self.hold_push();
@@ -125,14 +133,14 @@ impl Move {
             }
             "reopening" => {
                 self.hold_push();
-                self.node.must(200, "PUT", "/a/_settings", Some(&json!({"blocks.write": true})));
-                self.node.must(200, "PUT", "/a/_settings", Some(&json!({"blocks.metadata": true})));
+                let fences_again = self.sent_in(phase, PUT_FENCE);
+                self.hold(move |target| target.contains("_bulk") || fences_again(target));
                 self.ask("_rollback", json!({"drain_timeout": "1ms"}));
             }
             _ => {
                 self.cut_over();
                 if ["restoring", "finishing"].contains(&phase) {
-                    self.hold(&["/a/_settings"]);
+                    self.hold(self.sent_in(phase, "/a/_settings"));
                 }
                 self.ask(if phase.starts_with("finish") { "_finish" } else { "_rollback" }, json!({}));
             }
@@ -146,10 +154,8 @@ impl Move {
         self.is_released.store(true, Ordering::Relaxed);
         self.node.set_program(CURRENT);
         self.node.restart();
-        match phase {
-            "promoting" => _ = self.node.must(200, "PUT", "/_cluster/settings", Some(&read_only(Value::Null))),
-            "reopening" => _ = self.node.must(200, "PUT", "/a/_settings", Some(&json!({"blocks.metadata": null}))),
-            _ => {}
+        if phase == "promoting" {
+            self.node.must(200, "PUT", "/_cluster/settings", Some(&read_only(Value::Null)));
         }
         eventually(LIMIT, "the data has the new format", || format_of(&self.node) == tandem_state::FEATURE_LEVEL.to_string());
     }
