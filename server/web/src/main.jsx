@@ -16,11 +16,12 @@ import search from "./search/page.jsx";
 import { App } from "./shell/app.jsx";
 import { Fleet } from "./shell/fleet.js";
 import { followTheme } from "./shell/theme.js";
+import status from "./status/page.jsx";
 
 followTheme();
 const fleet = new Fleet(location.origin);
 fleet.start();
 render(
-  <App fleet={fleet} pages={[replication, cluster, search, devtools, load, migrate, indices, doctor, archive]} />,
+  <App fleet={fleet} pages={[status, replication, cluster, search, devtools, load, migrate, indices, doctor, archive]} />,
   document.getElementById("app"),
 );

@@ -3,27 +3,32 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bodyOf, EMPTY_FORM, placeOf, undoOf, verdictOf } from "../src/archive/model.js";
+import { bodyOf, describeArchive, EMPTY_FORM, placeOf, undoOf } from "../src/archive/model.js";
 
 /** @import { Status } from "../src/archive/types.js" */
 
-test("the archive is green only if it is up to date and has passed a check", () => {
-  const check = { at_millis: 0, shards: 1, documents: 1 };
+test("the archive has the colour of the server's worst problem", () => {
+  const problem = { kind: "", cluster: "east", message: "", remedy: { advice: "", commands: [] } };
   /** @type {Status} */
-  const good = { state: "running", interval_millis: 1000, behind_millis: 900, last_check: check };
+  const good = { state: "running", problems: [] };
   /** @type {[Partial<Status>, string][]} */
   const cases = [
     [{}, "ok"],
-    [{ last_check: undefined }, "info"],
-    [{ last_check: { ...check, problem: "missing" } }, "bad"],
-    [{ behind_millis: 120_000 }, "bad"],
-    [{ state: "failing", error: "no route" }, "bad"],
-    [{ state: "incomplete" }, "warn"],
-    [{ state: "stopped" }, "warn"],
+    [{ problems: undefined }, "muted"],
+    [
+      {
+        problems: [
+          { ...problem, severity: "warning" },
+          { ...problem, severity: "critical" },
+        ],
+      },
+      "bad",
+    ],
+    [{ state: "off" }, "warn"],
     [{ state: "standby" }, "info"],
   ];
-  for (const [changes, tone] of cases) assert.equal(verdictOf("east", { ...good, ...changes }).tone, tone, JSON.stringify(changes));
-  assert.equal(verdictOf("east", undefined).tone, "info");
+  for (const [changes, tone] of cases) assert.equal(describeArchive("east", { ...good, ...changes }).tone, tone, JSON.stringify(changes));
+  assert.equal(describeArchive("east", undefined).tone, "muted");
 });
 
 test("an undo goes back to just before the deletion, and beside an index that still exists", () => {

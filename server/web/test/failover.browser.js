@@ -12,7 +12,7 @@ async function disasterAndBack(page, index, press, look) {
   await Promise.all([settled(east), settled(west)]);
   await create(east, index, { aliases: { [`${index}-write`]: { is_write_index: true } } });
   await open(page, "replication", urlOf("west-1"));
-  await summary.getByText(/Replication (is healthy|runs)/).waitFor();
+  await summary.getByText(/Replication is healthy|Something would be missing/).waitFor();
 
   await press(button("Follow indices"));
   await press(dialog.getByRole("checkbox", { name: index }));
@@ -40,7 +40,7 @@ async function disasterAndBack(page, index, press, look) {
   await summary.getByText("west has taken over").waitFor();
   await write(west, index, "meanwhile");
 
-  await press(button("Start leader"));
+  await press(button("Start east"));
   await settled(east);
   await summary.getByText("Both east and west take writes").waitFor();
   await press(button("Fail back to east", summary));
@@ -51,7 +51,7 @@ async function disasterAndBack(page, index, press, look) {
   await dialog.getByText(/that only east had are under Lost writes/).waitFor();
   await look("failback-done");
   await press(button("Done", dialog));
-  await summary.getByText(/Replication (is healthy|runs)/).waitFor();
+  await summary.getByText(/Replication is healthy|Something would be missing/).waitFor();
   await rowOf(index).getByText("east → west").waitFor();
 
   await arrived(east, index, "meanwhile");

@@ -126,10 +126,11 @@ browserTest("the page tells what the loss of the leader would cost", async (/** 
   await checkLooks(page, "readiness");
 
   await press("Pause the group shop");
+  await submit("Pause the whole group");
   await group.getByText("Would not happen").waitFor();
   assert.equal(await page.locator(".readiness .ok, .headline.ok").count(), 0);
   await press("Resume the group shop");
-  await summary.getByText("Replication runs, but something would be missing").waitFor();
+  await summary.getByText("Something would be missing").waitFor();
 
   await press("Edit the group shop");
   await dialog.getByLabel("Standby").check();

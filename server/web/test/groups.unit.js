@@ -72,15 +72,22 @@ function view(name, answers, { state = "up", errors = {} } = {}) {
 
 /** West follows the group shop of two indices. `second` changes the status of one, and `said` what `_readiness` says of the group. */
 function following({ second = {}, said = {}, answers = {}, state = "up", errors = {} } = {}) {
-  const tandem = { group: { name: "shop" }, leader: "reachable", lag: { operations: 0, seconds: 0 } };
+  const protection = { state: "following", health: "ok" };
+  const tandem = { protection, group: { name: "shop" }, leader: "reachable", lag: { operations: 0, seconds: 0 } };
   const member = { status: "SYNCING", leader_alias: "east", tandem };
-  const group = { name: "shop", role: "follower", definition: STORED, indices: ["a", "b"], status: { status: "SYNCING", tandem: {} } };
+  const group = {
+    name: "shop",
+    role: "follower",
+    definition: STORED,
+    indices: ["a", "b"],
+    status: { status: "SYNCING", tandem: { protection } },
+  };
   const readiness = { leaders: [{ ...READY, takeover: undefined, leader_alias: "east", groups: [{ ...READY, group: "shop", ...said }] }] };
   const status = { indices: { a: member, b: { ...member, ...second } } };
-  return overview([view("west", { status, groups: [group], readiness, ...answers }, { state, errors })], []);
+  return overview([view("west", { status, groups: [group], readiness, ...answers }, { state, errors })]);
 }
 
-test("nothing is green unless it is true of every member, and known now", () => {
+test("nothing is green unless the server says so now", () => {
   /** @param {Parameters<typeof following>[0]} [options] */
   const greens = (options) => {
     const model = following(options);
@@ -88,8 +95,7 @@ test("nothing is green unless it is true of every member, and known now", () => 
     return [...cells, summary(model)].filter(({ tone }) => tone === "ok").length;
   };
   assert.equal(greens(), 4);
-  assert.equal(greens({ second: { status: "PAUSED" } }), 0);
-  assert.equal(greens({ second: { status: "BOOTSTRAPPING" } }), 0);
+  assert.equal(summary(following({ second: { tandem: { protection: { state: "paused", health: "critical" } } } })).title, "b: paused");
   assert.equal(greens({ said: { ready: false, problems: [{ kind: "not_followed", reason: "[c] has no follower yet" }] } }), 0);
   assert.equal(greens({ state: "down" }), 0);
   assert.equal(greens({ answers: { readiness: undefined } }), 0);
@@ -136,7 +142,7 @@ test("a browser that saw nothing learns of a promotion and of two leaders from o
   const first = (both) => {
     const splits = [{ index: "a", peer_index: "a", peer: { cluster_name: "east" }, promoted_here: true, two_leaders: both }];
     const answers = { remotes: { east: {} }, indices: { indices: [{ name: "a" }] }, promotions: { promotions: [], splits } };
-    const { tone, title } = summary(overview([view("west", answers)], []));
+    const { tone, title } = summary(overview([view("west", answers)]));
     return [tone, title];
   };
   assert.deepEqual(first(false), ["warn", "west has taken over a"]);
@@ -158,8 +164,9 @@ test("the first line shows an operation that this page has not started", () => {
 
 test("an empty cluster is offered a rejoin, and a former leader a failback", () => {
   const groups = [{ name: "shop", role: "leader", peer: { cluster_name: "east" }, definition: {}, indices: ["a"], promotions: 1 }];
+  const promotions = { splits: [{ group: "shop", promoted_here: true }] };
   /** @param {object} answers */
-  const offer = (answers) => summary(overview([view("east", answers), view("west", { groups })], []));
+  const offer = (answers) => summary(overview([view("east", answers), view("west", { groups, promotions })]));
   assert.equal(offer({}).rebuilt?.leader.name, "east");
   assert.equal(offer({ indices: undefined }).rebuilt, undefined);
   const returned = offer({ indices: { indices: [{ name: "a" }] } });

@@ -57,7 +57,7 @@ browserTest("thousands of indices are shown a page at a time, and the filter fin
   await rowOf(page, "logs-4999").waitFor();
 });
 
-browserTest("an index is protected only while it is followed, and one button fails all back", async (/** @type {Page} */ page) => {
+browserTest("an index shows the state of its follower, and one button fails all back", async (/** @type {Page} */ page) => {
   const dialog = page.getByRole("dialog");
   for (const [cluster, other] of [
     [east, west],
@@ -72,12 +72,11 @@ browserTest("an index is protected only while it is followed, and one button fai
   await west.put(`${API}/orders/_start`, { leader_alias: "east", leader_index: "orders" });
   await west.put(`${API}/_group/shop`, { leader_alias: "east", pattern: "shop-*" });
   await open(page, "indices", east.url);
-  for (const index of ["orders", "shop-1"]) await rowOf(page, index).getByText("Protected", { exact: true }).waitFor();
+  for (const index of ["orders", "shop-1"]) await rowOf(page, index).getByText("Following", { exact: true }).waitFor();
   await west.post(`${API}/orders/_pause`, {});
-  await rowOf(page, "orders").getByText("Not ready", { exact: true }).waitFor();
+  await rowOf(page, "orders").getByText("Paused", { exact: true }).waitFor();
   await west.post(`${API}/orders/_resume`, {});
 
-  // The page remembers what it has seen follow.
   await page.getByRole("link", { name: "Replication" }).click();
   await page.getByRole("button", { name: "Pause orders" }).waitFor();
   await west.post(`${API}/_promote`, { indices: ["orders"] });

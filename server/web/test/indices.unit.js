@@ -10,13 +10,12 @@ import { protectionOf } from "../src/indices/protection.js";
 
 const ORDERS = { index: "orders", health: "green", status: "open" };
 const LEASE = { follower_cluster: "west", follower_cluster_uuid: "w", follower_index: "copy" };
-const STATUS = { status: "SYNCING", leader_alias: "e", leader_index: "orders", tandem: { leader: "reachable" } };
-const READY = { ready: true, reachable: true, problems: [] };
-const IN_GROUP = { tandem: { leader: "reachable", group: { name: "shop" } } };
+const FOLLOWING = /** @type {const} */ ({ state: "following", health: "ok", data_loss: { extent: "bounded", description: "" } });
+const STATUS = { leader_alias: "e", leader_index: "orders", tandem: { protection: FOLLOWING } };
 
 /** @returns {Evidence} */
 function evidence({ status = {}, leader = {}, uuid = "w", leases = [LEASE] } = {}) {
-  const leaders = [{ ...READY, leader_alias: "e", cluster_name: "east", groups: [], ...leader }];
+  const leaders = [{ leader_alias: "e", cluster_name: "east", groups: [], ...leader }];
   return {
     name: "east",
     leases: { orders: leases },
@@ -25,35 +24,33 @@ function evidence({ status = {}, leader = {}, uuid = "w", leases = [LEASE] } = {
   };
 }
 
-test("an index is green only on the word of a follower that is ready", () => {
-  /** @param {string} kind */
-  const failing = (kind) => ({ ready: false, problems: [{ kind, reason: "why" }] });
+test("an index shows the assessment of its pair or of its follower", () => {
+  /** @type {(state: "protected" | "degraded", member: string) => Evidence} */
+  const paired = (state, member) => ({
+    ...evidence({ uuid: "unlisted" }),
+    pair: { state, headline: "", group: "standby" },
+    groups: [{ name: "standby", indices: [member] }],
+  });
   /** @type {[string, Evidence | undefined, string][]} */
   const cases = [
-    ["all is well", evidence(), "Protected"],
-    ["another index has no follower", evidence({ leader: failing("not_covered") }), "Protected"],
-    [
-      "its group is ready",
-      evidence({ status: IN_GROUP, leader: { ...failing("lag"), groups: [{ ...READY, group: "shop" }] } }),
-      "Protected",
-    ],
-    ["one of two followers is lost", evidence({ leases: [{ ...LEASE, follower_cluster_uuid: "lost" }, LEASE] }), "Protected"],
-    ["its group is not", evidence({ status: IN_GROUP, leader: { groups: [{ ...READY, ...failing("new"), group: "shop" }] } }), "Not ready"],
-    ["a pipeline is missing", evidence({ leader: failing("definitions") }), "Not ready"],
-    ["it was paused a moment ago", evidence({ status: { status: "PAUSED" } }), "Not ready"],
-    ["it is disconnected", evidence({ status: { tandem: { leader: "unreachable" } } }), "Not ready"],
-    ["its group is not reported", evidence({ status: IN_GROUP }), "Unknown"],
+    ["its pair is protected", paired("protected", "orders"), "Protected"],
+    ["its pair is degraded", paired("degraded", "orders"), "Degraded"],
+    ["it is outside the pair", paired("protected", "other"), "Unknown"],
+    ["it has a follower", evidence(), "Following"],
+    ["one of two followers is lost", evidence({ leases: [{ ...LEASE, follower_cluster_uuid: "lost" }, LEASE] }), "Following"],
+    ["it is paused", evidence({ status: { tandem: { protection: { state: "paused", health: "critical" } } } }), "Paused"],
+    ["the follower runs 0.11", evidence({ status: { tandem: {} } }), "Unknown"],
     ["only a namesake of the follower answers", evidence({ uuid: "rebuilt" }), "Unknown"],
     ["the leases are refused", { ...evidence(), leases: undefined }, "Unknown"],
     ["nothing has answered", undefined, "Unknown"],
     ["the lease is of a former follower", evidence({ status: { leader_index: "other" } }), "Unprotected"],
-    ["the follower has another leader", evidence({ leader: { cluster_name: "north" } }), "Unprotected"],
+    ["the follower has another leader", evidence({ leader: { cluster_name: "north" } }), "Unknown"],
     ["it was made again under its name", evidence({ leases: [] }), "Unprotected"],
     ["it is a copy itself", { ...evidence({ leases: [] }), follows: { orders: STATUS } }, "Follower"],
   ];
   for (const [when, known, word] of cases) {
     const protection = protectionOf(ORDERS, known);
-    assert.deepEqual([protection.word, protection.tone === "ok"], [word, word === "Protected"], when);
+    assert.deepEqual([protection.word, protection.tone === "ok"], [word, ["Protected", "Following"].includes(word)], when);
   }
   assert.equal(protectionOf({ ...ORDERS, index: "constructor" }, evidence()).word, "Unprotected");
   assert.equal(protectionOf({ ...ORDERS, status: "close" }, evidence({ leases: [] })).word, "Unknown");

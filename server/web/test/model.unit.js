@@ -6,7 +6,8 @@ import { settingsOf } from "../src/cluster/catalogue.js";
 import { columnsOf, hotThreadsOf, NOWHERE, rowsOf } from "../src/cluster/layout.js";
 import { bytes, seconds } from "../src/lib/format.js";
 import { History } from "../src/replication/history.js";
-import { headline, overview, remembered } from "../src/replication/model.js";
+import { overview } from "../src/replication/model.js";
+import { summary } from "../src/replication/summary.js";
 
 function view(name, { state = "up", follows = {}, ...answers } = {}) {
   const nodes = { nodes: { a: { transport_address: `${name}:9300` } } };
@@ -25,12 +26,12 @@ function follower(tandem = {}, fields = {}) {
 
 test("a connection is matched to a cluster by address before name", () => {
   const remotes = { east: { seeds: ["south:9300"] } };
-  const { followers } = overview([view("east"), view("south"), view("west", { follows: follower(), remotes })], []);
+  const { followers } = overview([view("east"), view("south"), view("west", { follows: follower(), remotes })]);
   assert.equal(followers[0].leader.name, "south");
 });
 
 test("a leader that the browser does not know is still shown", () => {
-  const { sites } = overview([view("west", { follows: follower() })], []);
+  const { sites } = overview([view("west", { follows: follower() })]);
   assert.deepEqual(
     sites.map(({ name, cluster }) => [name, Boolean(cluster)]),
     [
@@ -40,54 +41,36 @@ test("a leader that the browser does not know is still shown", () => {
   );
 });
 
-test("a promotion is called harmless only if the follower can catch up or is synchronous", () => {
-  const lag = { operations: 3, bytes: 9, seconds: 70 };
-  for (const [follows, tone, text] of [
-    [follower({ lag }), "ok", "Nothing"],
-    [follower({ lag, leader: "unreachable" }), "bad", "3 operations or more"],
-    [follower({ leader: "unreachable" }), "warn", "Nothing known"],
-    [follower({}, { status: "PAUSED" }), "warn", "Nothing known"],
-    [follower({ leader: "unreachable", synchronous: { state: "complete" } }), "warn", "Nothing known"],
-    [follower({ leader: "unreachable", synchronous: { state: "alone" } }), "warn", "Nothing known"],
-    [follower({}, { status: "BOOTSTRAPPING" }), "muted", "Not ready"],
-  ]) {
-    const [{ loss }] = overview([view("west", { follows })], []).followers;
-    assert.deepEqual([loss.tone, loss.text], [tone, text]);
-  }
-  const leases = {
-    indices: { orders: [{ follower_cluster: "west", follower_index: "orders", tandem: { synchronous: { alone_after: "-1" } } }] },
+test("a follower shows the server's assessment, and is unknown without one", () => {
+  const shown = (protection) => {
+    const [{ state, loss }] = overview([view("west", { follows: follower({ protection }) })]).followers;
+    return [state.tone, state.word, loss.text];
   };
-  const follows = follower({ leader: "unreachable", synchronous: { state: "complete" } });
-  assert.equal(overview([view("east", { state: "down", leases }), view("west", { follows })], []).followers[0].loss.text, "Nothing");
+  assert.deepEqual(shown({ state: "out_of_sync", health: "warning", data_loss: { extent: "bounded", description: "" } }), [
+    "warn",
+    "Out of sync",
+    "Bounded",
+  ]);
+  assert.deepEqual(shown(undefined), ["muted", "Unknown", "Unknown"]);
 });
 
 test("old answers of a cluster that is down are not shown as healthy", () => {
-  const model = overview([view("east"), view("west", { state: "down", follows: follower() })], []);
-  assert.deepEqual([model.followers[0].state.word, headline(model).title], ["Unknown", "west does not answer"]);
+  const model = overview([view("east"), view("west", { state: "down", follows: follower() })]);
+  assert.deepEqual([model.followers[0].state.word, summary(model).title], ["Unknown", "west does not answer"]);
 });
 
-test("a failback is offered in the direction of the last promotion, and only when the old leader answers", () => {
-  const memory = remembered([], overview([view("east"), view("west", { follows: follower() })], []));
-  assert.equal(headline(overview([view("east", { state: "down" }), view("west")], memory)).splits, undefined);
-  assert.equal(headline(overview([view("east"), view("west")], memory)).splits[0].leader.name, "east");
-  const back = overview([view("east", { follows: follower({}, { leader_alias: "west" }) }), view("west")], memory);
-  assert.deepEqual(back.splits, []);
-  assert.equal(overview([view("east"), view("west")], remembered(memory, back)).splits[0].leader.name, "west");
+test("a failback is offered for a recorded promotion, once the former leader answers", () => {
+  const splits = [{ index: "orders", peer_index: "orders", peer: { cluster_name: "east" }, promoted_here: true }];
+  const west = view("west", { promotions: { splits } });
+  assert.equal(summary(overview([view("east", { state: "down" }), west])).splits, undefined);
+  assert.equal(summary(overview([view("east"), west])).splits[0].leader.name, "east");
 });
 
-test("a browser that has not seen the promotion knows it by the leader's lease", () => {
-  const leases = { indices: { orders: [{ follower_cluster: "west", follower_index: "orders" }] } };
-  assert.equal(overview([view("east", { leases }), view("west")], []).splits[0].site.name, "west");
-  assert.deepEqual(overview([view("east"), view("west")], []).splits, []);
-});
-
-test("of two clusters that lead a group, the one that was promoted last counts", () => {
-  const led = (peer, promotions) => [{ name: "g", role: "leader", peer: { cluster_name: peer }, definition: {}, indices: [], promotions }];
-  const { splits } = overview([view("east", { groups: led("west", 2) }), view("west", { groups: led("east", 1) })], []);
-  assert.deepEqual(
-    splits.map(({ site }) => site.name),
-    ["east"],
-  );
+test("a leader that does not hear its follower is neither green nor said to have none", () => {
+  const leases = { indices: { orders: [{ follower_cluster: "west" }] } };
+  const status = { tandem: { protection: { health: "ok" } } };
+  const groups = [{ name: "g", role: "leader", peer: { cluster_name: "west" }, definition: {}, indices: [], status }];
+  for (const answers of [{ leases, groups: [] }, { groups }]) assert.equal(summary(overview([view("east", answers)])).tone, "muted");
 });
 
 test("a time without samples is a gap in the curve", () => {

@@ -1,130 +1,201 @@
 // @ts-check
-// The story of `tandem demo --protected`. Each state is looked at in the browser that has seen it all, and in one that has seen none of it.
+// The pair of `tandem demo --protected`, whose consoles each reach only their own cluster. Each test goes on where the one before has ended.
 
+import assert from "node:assert/strict";
+import { STATUS_PATH } from "../src/status/requests.js";
 import { API, control, create, east, settled, urlOf, west, write } from "./demo.js";
-import { browserTest, inFreshProfile, open, screenshot, until } from "./harness.js";
+import { browserTest, checkLooks, open, screenshot, until } from "./harness.js";
 
-/** @import { Page } from "playwright-core" */
-/** @import { Cluster } from "../src/lib/api.js" */
+/** @import { Locator, Page } from "playwright-core" */
 
-/**
- * What the pages say in one state.
- *
- * @typedef {object} Expected
- * @property {string} headline that of Replication
- * @property {[region: string, text: string | RegExp]} detail what tells this state from others with that headline
- * @property {[cluster: string, text: string | RegExp]} orders what Indices says there of the protection of `orders`
- * @property {RegExp} doctor the headline of Doctor, for west
- */
+/** @type {(name: string, body: (page: Page) => Promise<void>) => void} */
+const pairTest = (name, body) => browserTest(name, body, { viewport: { width: 1366, height: 768 } });
+/** @type {(page: Page, cluster: string, route?: string) => Promise<void>} */
+const visit = (page, cluster, route = "") => open(page, route, urlOf(`${cluster}-1`));
+/** @type {(page: Page, name: string) => Locator} */
+const region = (page, name) => page.getByRole("region", { name });
+/** @type {(page: Page, name: RegExp) => Promise<void>} */
+const seeHeadline = (page, name) => region(page, "Summary").getByRole("heading", { name }).waitFor();
+/** @type {(page: Page, role: string, text: string) => Promise<void>} */
+const seeSite = (page, role, text) => page.getByRole("article", { name: role }).getByText(text, { exact: true }).first().waitFor();
+/** @type {(page: Page, name: string) => Locator} */
+const dialogButton = (page, name) => page.getByRole("dialog").getByRole("button", { name, exact: true });
 
-const GROUP = `${API}/_group/standby`;
-/** High enough for a screenshot to show the panels. */
-const TALL = { viewport: { width: 1280, height: 2000 } };
-const HEALTHY = { headline: "Replication is healthy", doctor: /^Nothing is wrong with west$/ };
-/** @type {Expected} */
-const LED_BY_EAST = {
-  ...HEALTHY,
-  detail: ["Summary", "west follows 2 indices of east"],
-  orders: ["east", "west follows it in the group standby, and is ready"],
-};
+/** @type {(page: Page, action: string) => Promise<void>} */
+async function plan(page, action) {
+  await region(page, "Actions").getByRole("button", { name: action }).click();
+  await region(page, "The plan").waitFor();
+}
 
-/** @type {(page: Page, route: string) => Promise<void>} */
-const visit = (page, route) => open(page, route, urlOf("west-1"));
+/** @type {(page: Page, action: string) => Promise<void>} */
+async function confirm(page, action) {
+  await dialogButton(page, action).click();
+  await dialogButton(page, "Done").click();
+}
 
-/** @type {(page: Page, name: string) => import("playwright-core").Locator} */
-const region = (page, name) => page.getByRole("region", { name, exact: true });
-
-/** @param {Cluster} standby */
-async function isProtectedBy(standby) {
+async function untilProtected() {
   await Promise.all([settled(east), settled(west)]);
-  await until(`${standby.name} is ready`, async () => (await standby.get(`${API}/_readiness`)).ready);
+  await until("the pair is protected", async () => (await west.get(STATUS_PATH)).state === "protected");
 }
 
-/**
- * Checks the three pages, and stays on Replication.
- *
- * @param {Page} page
- * @param {string} name what the names of the screenshots begin with
- * @param {Expected} expected
- */
-async function checkPages(page, name, { headline, detail, orders, doctor }) {
-  await visit(page, `indices?cluster=${orders[0]}`);
-  const row = page.getByRole("row").filter({ has: page.getByRole("link", { name: "orders", exact: true }) });
-  await row.getByText(orders[1]).waitFor();
-  await screenshot(page, `${name}-indices`);
-
-  await visit(page, "doctor");
-  await region(page, "Summary").getByRole("heading", { name: doctor }).waitFor();
-  await screenshot(page, `${name}-doctor`);
-
-  await visit(page, "replication");
-  await region(page, "Summary").getByRole("heading", { name: headline, exact: true }).waitFor();
-  await region(page, detail[0]).getByText(detail[1]).first().waitFor();
-  await screenshot(page, `${name}-replication`);
-}
-
-/** @param {Page} page */
-async function story(page) {
-  const dialog = page.getByRole("dialog");
-  /** @type {(button: string, submit: string) => Promise<void>} */
-  const confirm = async (button, submit) => {
-    await page.getByRole("button", { name: button }).click();
-    await dialog.getByRole("button", { name: submit, exact: true }).click();
-  };
-  /** @type {(state: string, expected: Expected) => Promise<void>} */
-  const look = async (state, expected) => {
-    await checkPages(page, `story-${state}`, expected);
-    const name = `story-${state}-fresh`;
-    await inFreshProfile(name, (/** @type {Page} */ fresh) => checkPages(fresh, name, expected), TALL);
-  };
-
+pairTest("both clusters open on the same status, and the other pages agree", async (page) => {
   await create(east, "notes");
-  await isProtectedBy(west);
-  await look("1-protected", LED_BY_EAST);
+  await untilProtected();
+  for (const cluster of ["west", "east"]) {
+    await visit(page, cluster);
+    await seeHeadline(page, /^Protected: east takes the writes/);
+    await seeSite(page, "Leader", "east");
+    await seeSite(page, "Standby", "west");
+    await seeSite(page, "Witness", "answers");
+    await region(page, "Data loss").getByText("west has every acknowledged write").waitFor();
+    await region(page, "Archive").getByText("restorable to").waitFor();
+    await checkLooks(page, `status-${cluster}`);
+    await page.getByRole("link", { name: "Groups, rules and connections" }).click();
+    await region(page, "Groups").getByText("2 indices").waitFor();
+    await seeHeadline(page, /^Protected: east takes the writes/);
+    assert.doesNotMatch(await page.locator("main").innerText(), /No index follows yet|nothing is replicated/);
+    await screenshot(page, `pair-replication-${cluster}`);
+  }
+  await visit(page, "east", "indices");
+  await page.getByRole("row", { name: "orders" }).getByText("Protected", { exact: true }).waitFor();
+});
 
-  await confirm("Rehearse standby in west", "Open the branch");
-  await dialog.waitFor({ state: "detached" });
-  await write(west, "rehearsal-notes", "only-in-the-branch");
-  await look("2-rehearsing", { ...LED_BY_EAST, detail: ["Rehearsals", /^open$/] });
+pairTest("a status that is refused or stale is unknown", async (page) => {
+  for (const route of ["status", "replication"]) {
+    await visit(page, "west", route);
+    await seeHeadline(page, /^Protected/);
+    await page.route(`**${STATUS_PATH}`, (request) => request.fulfill({ status: 403, json: { error: "no permissions" } }));
+    await seeHeadline(page, /^Unknown/);
+    await region(page, "Summary").getByText("no permissions").waitFor();
+    await page.unrouteAll();
+  }
+  await visit(page, "west", "status");
+  await region(page, "Events").waitFor();
+  await page.route(`**${STATUS_PATH}`, () => {});
+  await region(page, "Summary").getByText("the last answer is more than").waitFor();
+  assert.equal(await page.locator("main .ok").count(), 0);
+  await checkLooks(page, "status-unknown");
+});
 
-  // Without the witness west cannot take over, so this state lasts for as long as it is looked at.
+pairTest("a rehearsal is opened and ended", async (page) => {
+  await visit(page, "west", "replication");
+  await page.getByRole("button", { name: "Rehearse standby in west" }).click();
+  await dialogButton(page, "Open the branch").click();
+  await region(page, "Rehearsals")
+    .getByText(/^open$/)
+    .waitFor();
+  await west.get("/rehearsal-notes/_doc/first");
+  await page.getByRole("button", { name: "End the rehearsal of standby in west" }).click();
+  await dialogButton(page, "End").click();
+  await region(page, "Rehearsals")
+    .getByText(/^ended$/)
+    .waitFor();
+});
+
+pairTest("a pause of one member says that it pauses the group, and asks", async (page) => {
+  await visit(page, "west", "replication");
+  const row = page.getByRole("row").filter({ has: page.getByRole("button", { name: "notes", exact: true }) });
+  await row.getByRole("button", { name: "Pause" }).click();
+  await page.getByRole("dialog").getByText("notes cannot be paused alone").waitFor();
+  await page.getByRole("dialog").getByText("This can stop all writes").waitFor();
+  await screenshot(page, "pause");
+  assert.equal((await west.get(`${API}/_group/standby`)).paused, false);
+  await dialogButton(page, "Pause the whole group").click();
+  await seeHeadline(page, /^Unprotected: the group standby is paused/);
+  await row.getByRole("button", { name: "Resume" }).click();
+  await seeHeadline(page, /^Protected/);
+});
+
+pairTest("the leader shows a dead standby, and a removal without it needs each risk accepted", async (page) => {
+  await visit(page, "east");
+  await seeHeadline(page, /^Protected/);
+  await control.post("/clusters/west/stop");
+  await seeHeadline(page, /^Unprotected/);
+  await seeSite(page, "Standby", "unreachable");
+  await region(page, "Problems").getByText("Check that west runs").waitFor();
+  await checkLooks(page, "status-standby-lost");
+  await visit(page, "east", "replication");
+  await region(page, "Groups").waitFor();
+  await seeHeadline(page, /^Unprotected/);
+
   await control.post("/nodes/witness/stop");
-  await control.post("/clusters/east/stop");
-  await look("3-leader-lost", {
-    headline: "west cannot reach east",
-    detail: ["If east were lost now, what would be missing in west?", /^Was (not )?ready$/],
-    orders: ["west", "A copy of east:orders"],
-    doctor: /^west has [1-9]\d* problems? and/,
-  });
-
+  await visit(page, "east");
+  await seeHeadline(page, /east takes no writes/);
+  await plan(page, "Remove the pair");
+  for (const risk of ["writes may be lost", "split brain"]) {
+    assert.equal(await dialogButton(page, "Remove the pair").isDisabled(), true);
+    await page.getByLabel(risk).check();
+  }
+  assert.equal(await dialogButton(page, "Remove the pair").isDisabled(), false);
+  await checkLooks(page, "remove-alone");
+  await dialogButton(page, "Cancel").click();
   await control.post("/nodes/witness/start");
-  await until("west leads", () => west.get(`${GROUP}/_leader`));
-  await west.get("/notes/_doc/first");
+  await control.post("/clusters/west/start");
+  await untilProtected();
+});
+
+pairTest("a leader that is lost during maintenance is failed over by hand", async (page) => {
+  await visit(page, "west");
+  await plan(page, "Start maintenance");
+  await page.getByLabel("Duration").fill("soon");
+  await page.getByRole("dialog").getByRole("alert").waitFor();
+  await page.getByLabel("Duration").fill("2h");
+  await confirm(page, "Start maintenance");
+  await seeHeadline(page, /^Degraded: automatic failover is suspended/);
+  await screenshot(page, "status-maintenance");
+
+  await page.getByRole("button", { name: "Stop leader" }).click();
+  await seeSite(page, "Leader", "unreachable");
+  await plan(page, "Fail over");
+  await region(page, "The plan").getByText("Data loss").waitFor();
+  await screenshot(page, "failover-plan");
+  assert.equal((await west.get(`${API}/_group/standby`)).role, "follower", "the plan alone changes nothing");
+  await confirm(page, "Fail over");
+  await seeSite(page, "Leader", "west");
+  await region(page, "Events").getByText("Manual failover", { exact: true }).waitFor();
   await write(west, "notes", "meanwhile");
-  await look("4-taken-over", {
-    headline: "west has taken over the group standby",
-    detail: ["Promotions", /^automatic$/],
-    orders: ["west", /No follower is known|east has followed it, and cannot be asked/],
-    doctor: /^west has \d+ problems? and [1-9]/,
-  });
-  await west.get("/rehearsal-notes/_doc/only-in-the-branch");
-  await confirm("End the rehearsal of standby in west", "End");
-  await dialog.waitFor({ state: "detached" });
 
-  await control.post("/clusters/east/start");
-  await isProtectedBy(east);
-  await look("5-rejoined", {
-    ...HEALTHY,
-    detail: ["Summary", "east follows 2 indices of west"],
-    orders: ["west", "east follows it in the group standby, and is ready"],
-  });
+  await page.getByRole("button", { name: "Start east" }).click();
+  await plan(page, "End maintenance");
+  await confirm(page, "End maintenance");
+  await untilProtected();
+  await seeHeadline(page, /^Protected: west/);
+});
 
-  await confirm("Switch over", "Switch over");
-  await dialog.getByText("east takes the writes now").waitFor();
-  await dialog.getByRole("button", { name: "Done" }).click();
-  await isProtectedBy(west);
+pairTest("a switchover at the leader fails back", async (page) => {
+  await visit(page, "west");
+  await plan(page, "Switch over");
+  await confirm(page, "Switch over");
   await east.get("/notes/_doc/meanwhile");
-  await look("6-failed-back", LED_BY_EAST);
-}
+  await untilProtected();
+  await seeHeadline(page, /^Protected: east/);
+  await region(page, "Events").getByText("Switchover", { exact: true }).waitFor();
+  await screenshot(page, "status-failed-back");
+});
 
-browserTest("a protected cluster is rehearsed, lost, taken over and failed back, and any browser tells the same", story, TALL);
+pairTest("a plan that an automatic failover overtakes changes nothing", async (page) => {
+  await visit(page, "west");
+  await plan(page, "Fail over");
+  await control.post("/clusters/east/stop");
+  await until("west leads", () => west.get(`${API}/_group/standby/_leader`));
+  await control.post("/clusters/east/start");
+  await untilProtected();
+  await dialogButton(page, "Fail over").click();
+  await region(page, "The outcome").getByText("west leads already").waitFor();
+  await dialogButton(page, "Done").click();
+  await region(page, "Events").getByText("Automatic failover", { exact: true }).waitFor();
+  await seeHeadline(page, /^Protected: west/);
+});
+
+pairTest("the pair is removed, and the console opens on the doctor again", async (page) => {
+  await visit(page, "west");
+  await plan(page, "Remove the pair");
+  await region(page, "The plan").getByText("Point all clients at west first").waitFor();
+  await dialogButton(page, "Remove the pair").click();
+  await region(page, "The outcome").getByText("east is read-only").waitFor();
+  await screenshot(page, "removed");
+  await dialogButton(page, "Done").click();
+  await seeHeadline(page, /west has no standby/);
+  await page.reload();
+  await page.getByRole("button", { name: "Check again" }).waitFor();
+});

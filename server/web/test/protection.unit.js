@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { applyProtection, linesOf, planProtection, problemsOf } from "../src/replication/protection.js";
+import { applyProtection, linesOf, planProtection } from "../src/replication/protection.js";
 
-/** @import { LeaderReadiness, Site } from "../src/replication/types.js" */
+/** @import { Site } from "../src/replication/types.js" */
 
 test("the clusters do their shares in the order of their present roles, and one without steps is not asked", async () => {
   /** @type {string[]} */
@@ -20,12 +20,4 @@ test("the clusters do their shares in the order of their present roles, and one 
   assert.deepEqual([linesOf(protection, "steps"), linesOf(protection, "obstacles")], [["a", "b"], ["shared"]]);
   await applyProtection(protection);
   assert.deepEqual(applied, ["west", "east"]);
-});
-
-test("only a ready leader with the group has no problems", () => {
-  const count = (/** @type {boolean} */ ready, /** @type {string} */ group) => {
-    const leader = /** @type {unknown} */ ({ ready, problems: [], groups: [{ group, problems: [] }] });
-    return problemsOf({ leaders: [/** @type {LeaderReadiness} */ (leader)] }).length;
-  };
-  assert.deepEqual([count(true, "standby"), count(false, "standby"), count(true, "other")], [0, 1, 1]);
 });

@@ -7,7 +7,7 @@ import { browserTest, checkLooks, MARKUP, open, until } from "./harness.js";
 browserTest("the curves move, and names full of markup stay text", async (page) => {
   const dialog = page.getByRole("dialog");
   await open(page, "", urlOf("west-1"));
-  await page.getByText(/Replication (is healthy|runs)/).waitFor();
+  await page.getByText(/Replication is healthy|Something would be missing/).waitFor();
   await page.getByRole("article", { name: "east" }).getByText("Leader").waitFor();
   const curve = page.getByRole("img", { name: "Operations replicated" }).locator("canvas");
   const drawn = () => curve.evaluate((canvas) => canvas.toDataURL());

@@ -3,13 +3,12 @@
 
 import { path } from "../lib/api.js";
 import { plural, seconds } from "../lib/format.js";
+import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
 
 /** @import { Tone } from "../ui/index.js" */
 /** @import { Event, Form, Status } from "./types.js" */
 
 export const API = "/_plugins/_archive";
-/** How much older than two intervals the newest restorable time may be, as for `tandem archive status`. */
-const DELAY_MAX_MILLIS = 60_000;
 /** @type {Form} */
 export const EMPTY_FORM = { at: "latest", indices: "", definitions: "", prefix: "", key: "", overwrite: false };
 
@@ -20,35 +19,31 @@ export const pathOf = (repository) => API + path`/_repository/${repository}`;
 export const iso = (millis) => new Date(millis).toISOString();
 
 /**
- * Returns the headline. It is green only for an archive that is up to date, and whose last check has passed.
+ * Returns the headline. Its colour is that of the server's worst problem.
  *
  * @param {string} name of the cluster
  * @param {Status} [status]
  * @returns {{tone: Tone, title: string, detail: string}}
  */
-export function verdictOf(name, status) {
-  if (!status) return { tone: "info", title: `The archive of ${name} is not known`, detail: "" };
-  const { state, repository, last_check: check, behind_millis: behind = 0, interval_millis: interval = 0 } = status;
-  if (state === "off" || state === "stopped") {
-    const title = state === "off" ? `${name} has no archive` : `The archive of ${name} is stopped`;
-    return { tone: "warn", title, detail: `To start it, and get its key: tandem archive start ${repository ?? "REPOSITORY"}` };
-  }
+export function describeArchive(name, status) {
+  const unknown = `The condition of the archive of ${name} is unknown`;
+  if (!status) return { tone: "muted", title: unknown, detail: "" };
+  const { state, repository, problems, last_check: check, behind_millis: behind = 0 } = status;
+  if (state === "off")
+    return { tone: "warn", title: `${name} has no archive`, detail: "To start it, and get its key: tandem archive start REPOSITORY" };
   if (state === "standby") return { tone: "info", title: "The leader writes the archive", detail: `${name} goes on when it takes over.` };
-  if (status.error) return { tone: "bad", title: `The archive of ${name} is not written`, detail: status.error };
-  if (status.missing_timeline) {
-    const detail = "It is another folder or bucket, or was emptied. To see what to do: tandem archive status";
-    return { tone: "bad", title: `${repository} lacks the earlier archive of ${name}`, detail };
-  }
-  if (check?.problem) return { tone: "bad", title: "The last check of the archive has failed", detail: check.problem };
-  if (state !== "running") {
-    const detail = (status.lacking ?? []).slice(0, 5).map(({ index, reason }) => `${index}: ${reason}`);
-    return { tone: "warn", title: `The archive does not have all of ${name}`, detail: detail.join("; ") };
-  }
-  const title = `${name} can be restored to ${seconds(behind / 1000)} ago`;
+  if (!problems)
+    return { tone: "muted", title: unknown, detail: `${NO_ASSESSMENT} Its state is ${state}. ${status.error ?? check?.problem ?? ""}` };
   const options = `Every ${status.interval} to ${repository}, for ${status.retention}.`;
-  if (behind > 2 * interval + DELAY_MAX_MILLIS) return { tone: "bad", title, detail: options };
-  if (!check) return { tone: "info", title, detail: `${options} It has not been checked yet.` };
-  return { tone: "ok", title, detail: `${options} The check at ${iso(check.at_millis)} found ${plural(check.shards, "shard")} equal.` };
+  const [worst] = problems
+    .filter(({ severity }) => severity !== "note")
+    .map(({ severity }) => ({ tone: toneFor(severity) }))
+    .sort(worstFirst);
+  if (worst) return { ...worst, title: `The archive of ${name} has ${plural(problems.length, "problem")}`, detail: options };
+  const checked = check
+    ? `The check at ${iso(check.at_millis)} found ${plural(check.shards, "shard")} equal.`
+    : "It has not been checked yet.";
+  return { tone: "ok", title: `${name} can be restored to ${seconds(behind / 1000)} ago`, detail: `${options} ${checked}` };
 }
 
 /** @param {Event} event */

@@ -7,9 +7,11 @@ import { Refusal } from "../cluster/common.jsx";
 import { path } from "../lib/api.js";
 import { failure as inWords, plural } from "../lib/format.js";
 import { useAction, useCurrent } from "../lib/hooks.js";
-import { Badge, Button, Empty, ErrorNote, Field, Icon, Meter, Note, Panel } from "../ui/index.js";
+import { Headline } from "../status/headline.jsx";
+import { Problems } from "../status/problems.jsx";
+import { Badge, Button, Empty, ErrorNote, Field, Meter, Note, Panel } from "../ui/index.js";
 import { RestoreDialog, SnapshotDialog } from "./dialogs.jsx";
-import { API, iso, pathOf, verdictOf } from "./model.js";
+import { API, describeArchive, iso, pathOf } from "./model.js";
 import { TimeLine } from "./timeline.jsx";
 
 /** @import { Member } from "../indices/types.js" */
@@ -39,7 +41,7 @@ function Page({ cluster }) {
   const check = useAction(() => cluster.post(`${API}/_check`, {}, { timeout: 0 }).then(status.reload));
   /** @type {Status | undefined} */
   const archive = status.data;
-  const { tone, title, detail } = verdictOf(cluster.title, archive);
+  const { tone, title, detail } = describeArchive(cluster.title, archive);
   const names = Object.keys(repositories.data ?? {});
   // It is decided once, so that an open dialog stays while the status is asked again.
   const first = useRef(/** @type {string | undefined} */ (undefined));
@@ -47,22 +49,15 @@ function Page({ cluster }) {
   const repository = picked || first.current;
   return (
     <div class="archive">
-      <section class={`headline ${tone}`} aria-label="Summary">
-        <span class="sign">
-          <Icon name={tone === "ok" ? "check" : tone === "info" ? "clock" : "alert"} />
-        </span>
-        <div class="grow">
-          <h2>{title}</h2>
-          <p>{inWords(detail)}</p>
-        </div>
+      <Headline tone={tone} title={title} text={inWords(detail)} isQuiet>
         {archive?.timeline && (
           <Button icon="check" busy={check.busy} onClick={check.run}>
             Check now
           </Button>
         )}
-      </section>
+      </Headline>
       <Refusal error={status.error ?? check.error ?? repositories.error} />
-      {archive?.warning && <Note tone="warn">{archive.warning}</Note>}
+      <Problems problems={archive?.problems ?? []} />
       {restores.data?.off.length > 0 && (
         <Note tone="warn">
           This cluster was restored, and these are off: {restores.data.off.join(", ")}. If it takes the original's place, run{" "}

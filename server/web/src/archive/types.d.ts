@@ -1,19 +1,19 @@
 // The answers of the archive's routes, as far as the page reads them. Times are epoch milliseconds.
 
+import type { Problem } from "../status/types.js";
+
 export type Check = { at_millis: number; shards: number; documents: number; problem?: string };
 
 export type Status = {
   state: "off" | "stopped" | "standby" | "starting" | "running" | "incomplete" | "failing";
   repository?: string;
   interval?: string;
-  interval_millis?: number;
   retention?: string;
   timeline?: string;
-  missing_timeline?: string;
   behind_millis?: number;
-  lacking?: { index: string; reason: string }[];
   error?: string;
-  warning?: string;
+  /** Absent in release 0.11. */
+  problems?: Problem[];
   last_check?: Check;
 };
 

@@ -6,7 +6,9 @@ import { useState } from "preact/hooks";
 import { count, failure as inWords } from "../lib/format.js";
 import { useCurrent } from "../lib/hooks.js";
 import { href } from "../lib/router.js";
-import { Badge, Button, copy, ErrorNote, Icon, Panel } from "../ui/index.js";
+import { Headline } from "../status/headline.jsx";
+import { toneFor } from "../status/labels.js";
+import { Badge, Button, copy, ErrorNote, Panel } from "../ui/index.js";
 import { commandFor, verdictOf } from "./report.js";
 
 /** @import { Member } from "../indices/types.js" */
@@ -28,21 +30,14 @@ function Page({ cluster }) {
   const [findings, unchecked] = [data?.findings ?? [], Object.entries(data?.not_checked ?? {})];
   return (
     <div class="doctor">
-      <section class={`headline ${tone}`} aria-label="Summary">
-        <span class="sign">
-          <Icon name={tone === "ok" ? "check" : tone === "info" ? "clock" : "alert"} />
-        </span>
-        <div class="grow">
-          <h2 aria-live="polite">{title}</h2>
-          <p>This is about one cluster. Whether another could take over is a question for each index.</p>
-        </div>
+      <Headline tone={tone} title={title} text="This is about one cluster. The Status page says whether another could take over.">
         <a class="button" href={href("indices")}>
           Show the indices
         </a>
         <Button icon="refresh" busy={loading} onClick={reload}>
           Check again
         </Button>
-      </section>
+      </Headline>
       <ErrorNote error={error} />
       {findings.length > 0 && (
         <Panel title="Findings">
@@ -82,7 +77,7 @@ function Entry({ finding: { severity, message, advice, commands }, url }) {
     <li>
       <div class="grow stack">
         <p>
-          <Badge tone={severity === "problem" ? "bad" : "warn"}>{severity}</Badge> <strong>{inWords(message)}</strong>
+          <Badge tone={toneFor(severity)}>{severity}</Badge> <strong>{inWords(message)}</strong>
         </p>
         {advice.length > 0 && <p>{advice.map(inWords).join(" ")}</p>}
         {commands

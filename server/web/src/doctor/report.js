@@ -5,7 +5,7 @@ import { plural } from "../lib/format.js";
 
 /** @import { Tone } from "../ui/index.js" */
 
-/** @typedef {{severity: "problem" | "warning", check: string, message: string, advice: string[], commands: string[]}} Finding */
+/** @typedef {{severity: "problem" | "warning" | "note", check: string, message: string, advice: string[], commands: string[]}} Finding */
 /** @typedef {{problems: number, warnings: number, findings: Finding[], not_checked: Record<string, string>}} Report */
 
 /**

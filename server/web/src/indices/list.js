@@ -2,7 +2,7 @@
 // The order of the list of indices, and the deletion of one.
 
 import { path } from "../lib/api.js";
-import { WORDS } from "./protection.js";
+import { WORST_FIRST } from "../status/labels.js";
 
 /** @import { Index, Member, Row } from "./types.js" */
 
@@ -18,7 +18,7 @@ const RANKS = {
   health: ({ health }) => ["red", "yellow", "green"].indexOf(health),
   documents: (row) => -Number(row["docs.count"]),
   size: (row) => -Number(row["store.size"]),
-  protection: ({ protection }) => -WORDS.indexOf(protection.word),
+  protection: ({ protection }) => WORST_FIRST.indexOf(protection.tone),
 };
 const names = new Intl.Collator("en", { numeric: true });
 

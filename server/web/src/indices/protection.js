@@ -1,16 +1,14 @@
 // @ts-check
-// Whether another cluster could go on with an index.
+// Finds the server's assessment of each index: that of its pair, or else that of its follower.
 //
-// A leader keeps a retention lease long after its follower is paused, promoted or lost. So a lease only says whom to ask, and an index is
-// protected only on the word of that cluster.
+// A leader keeps a retention lease long after its follower is paused, promoted or lost, so a lease only says whom to ask.
 
-import { failure as inWords } from "../lib/format.js";
 import { API } from "../replication/model.js";
+import { labelFor, replicaLabel, toneFor, worstFirst } from "../status/labels.js";
+import { STATUS_PATH } from "../status/requests.js";
 
 /** @import { Evidence, Index, Lease, Member, Other, Protection } from "./types.js" */
 
-/** The words, the best first. */
-export const WORDS = ["Protected", "Not ready", "Unknown", "Follower", "Unprotected"];
 const PATIENCE_MILLIS = 10_000;
 
 /**
@@ -29,12 +27,14 @@ export async function gather(cluster, all, signal) {
     const [root, status, readiness] = await Promise.all(["/", `${API}/_status`, `${API}/_readiness`].map((target) => ask(other, target)));
     return root && status && readiness ? [{ uuid: root.cluster_uuid, follows: status.indices, leaders: readiness.leaders }] : [];
   };
-  const [leases, status, others] = await Promise.all([
+  const [pair, groups, leases, status, others] = await Promise.all([
+    ask(cluster, STATUS_PATH),
+    ask(cluster, `${API}/_group`),
     ask(cluster, `${API}/_followers`),
     ask(cluster, `${API}/_status`),
     Promise.all(all.filter((other) => other !== cluster && other.state === "up").map(askOther)),
   ]);
-  return { name: cluster.title, leases: leases?.indices, follows: status?.indices, others: others.flat() };
+  return { name: cluster.title, leases: leases?.indices, follows: status?.indices, others: others.flat(), pair, groups: groups?.groups };
 }
 
 /**
@@ -44,17 +44,28 @@ export async function gather(cluster, all, signal) {
  */
 export function protectionOf({ index, health, status }, evidence) {
   if (!evidence) return unknown("");
-  const { name, leases, follows, others } = evidence;
+  const { name, leases, follows, others, pair, groups } = evidence;
   if (!leases || !follows) return unknown(`${name} does not tell about its replication.`);
+  const followed = named(follows, index);
+  if (followed) {
+    const { tone, word } = replicaLabel(index, followed.tandem?.protection);
+    return {
+      tone: tone === "ok" ? "info" : tone,
+      word: "Follower",
+      detail: `A copy of ${followed.leader_alias}:${followed.leader_index}. ${word}.`,
+    };
+  }
+  if (pair && groups?.some((group) => group.name === pair.group && group.indices.includes(index)))
+    return { tone: toneFor(pair.state), word: labelFor(pair.state), detail: pair.headline.replace(`${labelFor(pair.state)}: `, "") };
   const all = (named(leases, index) ?? []).map((lease) => {
     const other = others.find(({ uuid }) => uuid === lease.follower_cluster_uuid);
-    return other ? byFollower(index, name, lease, other) : unknown(`${lease.follower_cluster} has followed it, and cannot be asked here.`);
+    return other
+      ? followerReport(index, name, lease, other)
+      : unknown(`${lease.follower_cluster} has followed it, and cannot be asked here.`);
   });
-  const followed = named(follows, index);
-  if (followed) all.push({ tone: "info", word: "Follower", detail: `A copy of ${followed.leader_alias}:${followed.leader_index}.` });
   // Only an active primary reports its leases.
-  else if (!all.length && (health === "red" || status !== "open")) return unknown("A closed or red index does not tell its followers.");
-  return all.sort((a, b) => WORDS.indexOf(a.word) - WORDS.indexOf(b.word))[0] ?? unprotected("No follower is known.");
+  if (!all.length && (health === "red" || status !== "open")) return unknown("A closed or red index does not tell its followers.");
+  return all.sort(worstFirst).at(-1) ?? unprotected("No follower is known.");
 }
 
 /**
@@ -64,24 +75,13 @@ export function protectionOf({ index, health, status }, evidence) {
  * @param {Other} other
  * @returns {Protection}
  */
-function byFollower(index, name, { follower_cluster: cluster, follower_index: copy }, { follows, leaders }) {
+function followerReport(index, name, { follower_cluster: cluster, follower_index: copy }, { follows, leaders }) {
   const status = named(follows, copy);
   if (status?.leader_index !== index) return unprotected(`${cluster} reports no follower of it any more.`);
-  /** @type {(why: string) => Protection} */
-  const notReady = (why) => ({ tone: "warn", word: "Not ready", detail: `In ${cluster}: ${inWords(why)}` });
   const leader = leaders.find(({ leader_alias: alias }) => alias === status.leader_alias);
-  const group = status.tandem?.group?.name;
-  const readiness = group ? leader?.groups.find((one) => one.group === group) : leader;
-  if (!leader || !readiness) return unknown(`${cluster} does not tell whether it is ready.`);
-  const own = named(readiness.not_followed ?? {}, copy);
-  if (own) return notReady(`${copy} ${own}`);
-  // That other indices have no follower takes nothing from this one.
-  const problem = readiness.problems.find(({ kind }) => group || kind !== "not_covered");
-  if (problem) return notReady(problem.reason);
-  if (status.status !== "SYNCING" || status.tandem?.leader !== "reachable" || !readiness.reachable)
-    return notReady(`${copy} is not following`);
-  if (leader.cluster_name !== name) return unprotected(`${cluster} follows another cluster now.`);
-  return { tone: "ok", word: "Protected", detail: `${cluster} follows it${group ? ` in the group ${group}` : ""}, and is ready.` };
+  if (leader?.cluster_name !== name) return unknown(`${cluster} does not name ${name} as its leader.`);
+  const { tone, word, detail } = replicaLabel(copy, status.tandem?.protection);
+  return { tone, word, detail: detail ? `In ${cluster}: ${detail}` : `Its follower is ${copy} in ${cluster}.` };
 }
 
 /** @type {(detail: string) => Protection} */

@@ -1,6 +1,7 @@
 // What the Indices page reads, and the clusters that it reads from.
 
 import type { Client, LeaderReadiness } from "../replication/types.js";
+import type { IndexProtection, PairStatus } from "../status/types.js";
 import type { Tone } from "../ui/index.js";
 
 /** A `Member` of shell/fleet.js. */
@@ -22,13 +23,20 @@ export type Index = {
 export type Lease = { follower_cluster: string; follower_cluster_uuid: string; follower_index: string };
 
 /** An entry of `_status`. */
-export type Status = { status: string; leader_alias: string; leader_index: string; tandem?: { leader?: string; group?: { name: string } } };
+export type Status = { leader_alias: string; leader_index: string; tandem?: { protection?: IndexProtection } };
 
 /** What another cluster says of itself. */
-export type Other = { uuid: string; follows: Record<string, Status>; leaders: LeaderReadiness[] };
+export type Other = { uuid: string; follows: Record<string, Status>; leaders: Pick<LeaderReadiness, "leader_alias" | "cluster_name">[] };
 
 /** The answers that tell whether an index is protected. A request that has failed leaves its field out. */
-export type Evidence = { name: string; leases?: Record<string, Lease[]>; follows?: Record<string, Status>; others: Other[] };
+export type Evidence = {
+  name: string;
+  leases?: Record<string, Lease[]>;
+  follows?: Record<string, Status>;
+  others: Other[];
+  pair?: Pick<PairStatus, "state" | "headline" | "group">;
+  groups?: { name: string; indices: string[] }[];
+};
 
 export type Protection = { tone: Tone; word: string; detail: string };
 export type Row = Index & { protection: Protection };

@@ -6,7 +6,7 @@ import { count } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { Badge, Button, ErrorNote, toast } from "../ui/index.js";
 
-export function Demo({ url, model }) {
+export function Demo({ url, leader, followers = [] }) {
   const control = useMemo(() => new Cluster([url], "The demo"), [url]);
   const { data: state, error, reload } = useLoad((signal) => control.get("/state", { signal }), [control], { every: 1000 });
   const add = useAction(async () => {
@@ -14,7 +14,7 @@ export function Demo({ url, model }) {
     toast(`Added ${count(added)} documents to ${index} in ${cluster}`);
   });
   const stopped = state?.clusters.find(({ nodes }) => nodes.some(({ running }) => !running));
-  const leaderName = model.followers.find(({ index }) => index === state?.index)?.leader.name ?? state?.writes.cluster;
+  const leaderName = leader ?? followers.find(({ index }) => index === state?.index)?.leader.name ?? state?.writes.cluster;
   const target = stopped?.name ?? leaderName;
   const toggle = useAction(async () => {
     await control.post(path`/clusters/${target}/${stopped ? "start" : "stop"}`);
@@ -34,7 +34,7 @@ export function Demo({ url, model }) {
           Add 1,000 documents
         </Button>
         <Button small icon={stopped ? "play" : "stop"} busy={toggle.busy} disabled={!target} onClick={toggle.run}>
-          {stopped ? "Start" : "Stop"} leader{target && ` (${target})`}
+          {stopped ? `Start ${target}` : `Stop leader${target ? ` (${target})` : ""}`}
         </Button>
       </div>
       <ErrorNote error={add.error ?? toggle.error ?? error} />

@@ -47,7 +47,7 @@ export function FollowerDetails({ model, follower: opened, history, fleet, open,
           <dd>
             {leaderIndex} of {leader.name}, through the connection {raw.leader_alias}
           </dd>
-          <dt>A promotion loses</dt>
+          <dt>Data loss without the leader</dt>
           <dd>
             <Verdict of={follower.loss} />
           </dd>

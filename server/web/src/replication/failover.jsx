@@ -40,7 +40,7 @@ export function PromoteDialog({ model, link: opened, only, open, onChanged, onCl
         things={followers}
         chosen={chosen}
         onChange={setChosen}
-        columns={{ "A promotion now loses": ({ loss }) => <Verdict of={loss} /> }}
+        columns={{ "Data loss without the leader": ({ loss }) => <Verdict of={loss} /> }}
       />
       {followers.length < all.length && <small>Indices of groups, and indices that are still being copied, are left out.</small>}
       {!switches && <WillBeMissing site={site} alias={all[0].raw.leader_alias} />}

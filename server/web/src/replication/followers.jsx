@@ -11,10 +11,10 @@ import { FollowerDetails } from "./details.jsx";
 import { PromoteDialog } from "./failover.jsx";
 import { GroupPromoteDialog } from "./group-dialogs.jsx";
 import { API } from "./model.js";
+import { PauseDialog } from "./pause.jsx";
 import { FollowDialog } from "./setup.jsx";
 
 const PAGE_ROWS = 50;
-const SYNCHRONOUS_TONES = { complete: "ok", joining: "info", alone: "warn" };
 
 export function Followers({ model, history, open, onChanged }) {
   const [filter, setFilter] = useState("");
@@ -55,7 +55,7 @@ export function Followers({ model, history, open, onChanged }) {
               <th class="number">Operations</th>
               <th class="number">Bytes</th>
               <th class="spark">Last minute</th>
-              <th>A promotion now loses</th>
+              <th>Data loss without the leader</th>
               <th>
                 <span class="sr-only">Actions</span>
               </th>
@@ -68,8 +68,8 @@ export function Followers({ model, history, open, onChanged }) {
           </tbody>
         </table>
       ) : (
-        <Empty title={filter ? "No follower matches" : "No followers"}>
-          {!filter && "A follower is a read-only copy of an index of another cluster."}
+        <Empty title={filter ? "No follower matches" : "No follower indices here"}>
+          {!filter && "A follower is a read-only copy of an index of another cluster. The cluster that holds it lists it."}
         </Empty>
       )}
       {matching.length > limit && (
@@ -79,10 +79,6 @@ export function Followers({ model, history, open, onChanged }) {
       )}
     </Panel>
   );
-}
-
-export function SynchronousBadge({ state }) {
-  return state ? <Badge tone={SYNCHRONOUS_TONES[state]}>synchronous: {state}</Badge> : null;
 }
 
 function Row({ follower, model, history, open, onChanged }) {
@@ -99,6 +95,7 @@ function Row({ follower, model, history, open, onChanged }) {
     group
       ? open(GroupPromoteDialog, { group })
       : open(PromoteDialog, { link: model.links.find((link) => link.followers.includes(follower)), only: index });
+  const mustAsk = isRunning && (follower.group || follower.synchronous);
   const verb = isRunning ? "Pause" : "Resume";
   return (
     <tr>
@@ -113,7 +110,7 @@ function Row({ follower, model, history, open, onChanged }) {
         </small>
       </th>
       <td class="state">
-        <Badge tone={state.tone}>{state.word}</Badge> <SynchronousBadge state={follower.synchronous} />
+        <Badge tone={state.tone}>{state.word}</Badge> {follower.synchronous && <Badge>synchronous</Badge>}
         {state.percent != null && <Meter percent={state.percent} />}
         {state.detail && (
           <small class="below clamp" title={state.detail}>
@@ -134,7 +131,7 @@ function Row({ follower, model, history, open, onChanged }) {
       <td class={`spark ${state.tone}`}>
         <Sparkline values={history.of(follower.key).seconds} />
       </td>
-      <td class="whole" data-label="A promotion now loses">
+      <td class="whole" data-label="Data loss without the leader">
         <Verdict of={follower.loss} />
       </td>
       <td class="actions">
@@ -144,9 +141,11 @@ function Row({ follower, model, history, open, onChanged }) {
           aria-label={`${verb} ${subject}`}
           busy={toggle.busy}
           disabled={!site.isLive || (isCopying && isRunning)}
-          onClick={toggle.run}
+          onClick={mustAsk ? () => open(PauseDialog, { site, leader, index, groupName: follower.group }) : toggle.run}
         >
           {verb}
+          {follower.group && " group"}
+          {mustAsk && "…"}
         </Button>
         <Button small aria-label={`Promote ${subject}`} disabled={!site.isLive || isCopying} onClick={promote}>
           Promote…

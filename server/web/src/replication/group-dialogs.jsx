@@ -92,7 +92,7 @@ function Losses({ followers }) {
         <thead>
           <tr>
             <th>Index</th>
-            <th>A promotion now loses</th>
+            <th>Data loss without the leader</th>
           </tr>
         </thead>
         <tbody>

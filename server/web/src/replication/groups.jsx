@@ -2,22 +2,14 @@
 
 import { bytes, count, plural, seconds } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
+import { labelFor, toneFor } from "../status/labels.js";
 import { Badge, Button, Empty, ErrorNote, Note, Panel } from "../ui/index.js";
-import { SynchronousBadge } from "./followers.jsx";
 import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
 import { AddGroupDialog, EditGroupDialog } from "./group-editor.jsx";
-import { membersOf } from "./missing.js";
+import { PauseDialog } from "./pause.jsx";
 import { ProtectDialog } from "./protect.jsx";
 import { groupPath, PATIENT } from "./requests.js";
 import { ConfirmDialog } from "./setup.jsx";
-
-const STATES = {
-  SYNCING: ["ok", "Following"],
-  BOOTSTRAPPING: ["info", "Copying"],
-  PAUSED: ["warn", "Paused"],
-  DEGRADED: ["bad", "Degraded"],
-  LEADING: ["info", "Leading"],
-};
 
 export function Groups({ model, open, onChanged }) {
   const twinOf = (group) => model.groups.find((other) => other.site === group.peer && other.name === group.name);
@@ -37,7 +29,7 @@ export function Groups({ model, open, onChanged }) {
       {shown.length ? (
         <ul class="entries">
           {shown.map((group) => (
-            <Group key={group.key} twin={twinOf(group)} {...{ group, model, open, onChanged }} />
+            <Group key={group.key} twin={twinOf(group)} {...{ group, open, onChanged }} />
           ))}
         </ul>
       ) : (
@@ -47,21 +39,15 @@ export function Groups({ model, open, onChanged }) {
   );
 }
 
-function Group({ group, twin, model, open, onChanged }) {
+function Group({ group, twin, open, onChanged }) {
   const { name, site, peer, definition, status, isFollowed, isPaused } = group;
-  const { group: progress, synchronous, delay, lead } = status?.tandem ?? {};
-  const members = membersOf(group, model);
-  const isCutOff = !isPaused && members.some((member) => member.isCutOff);
-  const ailing = status?.status === "SYNCING" && members.find(({ state }) => state.tone !== "ok")?.state;
-  const [tone, word] = isCutOff
-    ? ["bad", "Disconnected"]
-    : ailing
-      ? [ailing.tone, ailing.word]
-      : (STATES[status?.status] ?? ["muted", "Unknown"]);
-  const isPartly = synchronous?.state === "complete" && members.some((member) => member.synchronous !== "complete");
+  const { group: progress, synchronous, delay, lead, protection } = status?.tandem ?? {};
+  const health = protection?.health ?? "unknown";
+  // A leader alone does not know how its follower stands, so its role is not green.
+  const role = isFollowed ? <Badge tone="ok">Following</Badge> : <Badge tone="info">Leading</Badge>;
   const waiting = (isFollowed ? twin?.status?.tandem.synchronous : synchronous)?.waiting_writes;
   const verb = isPaused ? "Resume" : "Pause";
-  const toggle = useAction(() => site.cluster.post(groupPath(name, `/_${verb.toLowerCase()}`), {}, PATIENT).then(onChanged));
+  const resume = useAction(() => site.cluster.post(groupPath(name, "/_resume"), {}, PATIENT).then(onChanged));
   const remove = () =>
     open(ConfirmDialog, {
       title: `Delete the group ${name} in ${site.name}`,
@@ -81,12 +67,9 @@ function Group({ group, twin, model, open, onChanged }) {
     lead && ["Lead", lead.leader ?? "nobody", `epoch ${lead.epoch}, ${lead.state.replaceAll("_", "-")}`],
     lead && ["Voters", <Voters key="voters" voters={lead.voters} />],
   ].filter(Boolean);
-  const problems = [
-    status?.reason,
-    lead?.last_failure,
-    lead?.forced && `${lead.leader} leads without a quorum of voters, because somebody has forced it.`,
-    !isCutOff && progress?.last_failure?.reason,
-    ...Object.entries(progress?.not_followed ?? {}).map(([index, { reason }]) => `${index} is not followed: ${reason}`),
+  const notes = [
+    !protection && status?.reason,
+    !protection?.problems.length && progress?.last_failure?.reason,
     delay?.held_deletions.length > 0 &&
       `Deleted in ${peer.name}, and still here until the delay is over: ${delay.held_deletions.join(", ")}`,
   ].filter(Boolean);
@@ -96,13 +79,8 @@ function Group({ group, twin, model, open, onChanged }) {
         <div class="row">
           <strong>{name}</strong>
           <code>{definition.pattern}</code>
-          <Badge tone={tone}>{word}</Badge>
-          {/* A leader goes on saying `complete` of a follower that it has lost. */}
-          {!isFollowed && synchronous?.state === "complete" ? (
-            <Badge>synchronous</Badge>
-          ) : (
-            <SynchronousBadge state={isPartly ? "joining" : synchronous?.state} />
-          )}
+          {health === "ok" ? role : <Badge tone={toneFor(health)}>{labelFor(health)}</Badge>}
+          {definition.synchronous && <Badge>synchronous</Badge>}
           {definition.standby && <Badge>standby</Badge>}
           {definition.forward_writes && <Badge>forwards writes</Badge>}
           {definition.failover && <Badge>failover: {definition.failover.mode}</Badge>}
@@ -122,12 +100,17 @@ function Group({ group, twin, model, open, onChanged }) {
             ))}
           </dl>
         )}
-        {problems.map((problem) => (
-          <Note key={problem} tone="warn">
-            {problem}
+        {protection?.problems.map(({ severity, message }) => (
+          <Note key={message} tone={toneFor(severity)}>
+            {message}
           </Note>
         ))}
-        <ErrorNote error={toggle.error} />
+        {notes.map((note) => (
+          <Note key={note} tone="warn">
+            {note}
+          </Note>
+        ))}
+        <ErrorNote error={resume.error} />
       </div>
       <div class="row">
         {isFollowed && (
@@ -136,11 +119,11 @@ function Group({ group, twin, model, open, onChanged }) {
               small
               icon={isPaused ? "play" : "pause"}
               aria-label={`${verb} the group ${name}`}
-              busy={toggle.busy}
+              busy={resume.busy}
               disabled={!site.isLive}
-              onClick={toggle.run}
+              onClick={isPaused ? resume.run : () => open(PauseDialog, { site, leader: peer, groupName: name })}
             >
-              {verb}
+              {isPaused ? "Resume" : "Pause…"}
             </Button>
             <Button
               small
@@ -174,7 +157,7 @@ function Voters({ voters }) {
   return (
     <span class="row">
       {voters.map(({ name, reachable }) => (
-        <Badge key={name} tone={reachable === false ? "bad" : reachable ? "ok" : "muted"}>
+        <Badge key={name} tone={reachable === false ? "bad" : "muted"}>
           {name}
           {reachable === false && ": unreachable"}
         </Badge>

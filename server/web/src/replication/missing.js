@@ -1,12 +1,10 @@
 // @ts-check
 // "If the leader were lost now, what would be missing?" for each group and for each leader as a whole. Pure.
-//
-// The answer of `_readiness` is some seconds old. So it is shown as ready only while the newer status of every member agrees.
 
 import { count, plural, seconds } from "../lib/format.js";
 
 /** @import { Tone } from "../ui/index.js" */
-/** @import { Follower, Group, Model, Peer, Readiness, Site } from "./types.js" */
+/** @import { Model, Peer, Readiness, Site } from "./types.js" */
 
 /** @typedef {{tone: Tone, text: string, detail?: string}} Cell */
 /**
@@ -25,13 +23,6 @@ import { count, plural, seconds } from "../lib/format.js";
 const NAMES_MAX = 5;
 /** @type {Cell} */
 const UNKNOWN = { tone: "muted", text: "Unknown" };
-
-/**
- * @param {Pick<Group, "site" | "name">} group
- * @param {Pick<Model, "followers">} model
- */
-export const membersOf = ({ site, name }, { followers }) =>
-  followers.filter((follower) => follower.site === site && follower.group === name);
 
 /**
  * Returns the rows for each connection through which a cluster follows.
@@ -53,20 +44,9 @@ export function missingOf(model) {
       .filter((group) => group.site === site && group.definition.leader_alias === alias)
       .map((group) => {
         const answer = whole?.groups.find((one) => one.group === group.name);
-        const status = group.status?.status;
-        const doubts = [
-          ...doubtsOf(membersOf(group, model)),
-          ...(status === "DEGRADED" || status === "PAUSED" ? [`The group is ${status.toLowerCase()}.`] : []),
-        ];
-        return { group: group.name, ...rowOf(answer, doubts) };
+        return { group: group.name, ...rowOf(answer) };
       });
-    const doubts = [
-      ...rows
-        .filter(({ verdict }) => verdict.tone !== "ok")
-        .map(({ group, verdict }) => `The group ${group} is not ${verdict === UNKNOWN ? "known to be " : ""}ready.`),
-      ...doubtsOf(model.followers.filter((follower) => follower.site === site && follower.raw.leader_alias === alias)),
-    ];
-    return { key, site, leader, error, rows: [...rows, rowOf(whole && together(whole), doubts)] };
+    return { key, site, leader, error, rows: [...rows, rowOf(whole && together(whole))] };
   });
 }
 
@@ -82,6 +62,7 @@ function together(leader) {
   const notFollowed = (parts) => Object.fromEntries(parts.flatMap((one) => Object.entries(one?.not_followed ?? {})));
   return {
     ...leader,
+    ready: all.every((one) => one.ready),
     not_followed: notFollowed(all),
     last_known: leader.last_known && {
       ...leader.last_known,
@@ -111,26 +92,19 @@ export function outlookOf(site, alias, groups) {
 /** @param {string} time */
 export const timeOf = (time) => new Date(time).toLocaleString("en-GB");
 
-/** @param {Follower[]} followers */
-function doubtsOf(followers) {
-  const ailing = followers.filter(({ site, state }) => site.isLive && state.tone !== "ok");
-  return ailing.length ? [`${some(ailing.map(({ index, state }) => `${index}: ${state.word.toLowerCase()}`))}.`] : [];
-}
-
 /**
  * @param {Readiness | undefined} answer
- * @param {string[]} doubts what the page knows against it
  * @returns {Row}
  */
-function rowOf(answer, doubts) {
-  if (!answer) return { verdict: UNKNOWN, problems: doubts, lag: UNKNOWN, indices: UNKNOWN, definitions: UNKNOWN, takeover: UNKNOWN };
+function rowOf(answer) {
+  if (!answer) return { verdict: UNKNOWN, problems: [], lag: UNKNOWN, indices: UNKNOWN, definitions: UNKNOWN, takeover: UNKNOWN };
   if (!answer.reachable && answer.last_known) return lastKnownRow(answer, answer.last_known);
-  const isReady = answer.ready && !doubts.length;
+  const isReady = answer.ready;
   /** @param {string} kind */
   const toneOf = (kind) => (answer.problems.some((problem) => problem.kind === kind) ? "warn" : "muted");
   return {
     verdict: isReady ? { tone: "ok", text: "Ready" } : { tone: answer.reachable ? "warn" : "bad", text: "Not ready" },
-    problems: answer.problems.length ? answer.problems.map(({ reason }) => reason) : doubts,
+    problems: answer.problems.map(({ reason }) => reason),
     lag: lagOf(answer, toneOf("lag")),
     indices: indicesOf(answer),
     definitions: definitionsOf(answer, toneOf("definitions")),

@@ -3,6 +3,7 @@
 import { path } from "../lib/api.js";
 import { withPlainReasons } from "../lib/format.js";
 import { Observable, repeat } from "../lib/live.js";
+import { STALE_MILLIS, STATUS_PATH } from "../status/requests.js";
 import { History } from "./history.js";
 import { API, overview } from "./model.js";
 
@@ -10,6 +11,7 @@ const TICK_MILLIS = 1000;
 const PATIENCE = { timeout: 15_000 };
 /** The name of each answer, its target or the function that loads it, and the milliseconds between two requests. */
 const SOURCES = [
+  ["pair", STATUS_PATH, 2000],
   ["status", `${API}/_status`, 1000],
   ["groups", loadGroups, 1500],
   ["operations", `${API}/_operations`, 1000],
@@ -25,6 +27,8 @@ const SOURCES = [
   ["ruleStats", `${API}/autofollow_stats`, 3000],
   ["nodes", "/_nodes/transport?filter_path=nodes.*.name,nodes.*.transport_address", 10_000],
 ];
+/** The answers that are not shown once they are stale. */
+const ASSESSMENTS = ["pair", "status", "groups", "readiness"];
 
 export class Monitor extends Observable {
   history = new History();
@@ -37,10 +41,15 @@ export class Monitor extends Observable {
   }
 
   /** Returns the state of replication, as `overview` describes it. */
-  read(memory = []) {
+  read() {
     return overview(
-      this.fleet.clusters.map((cluster) => ({ cluster, ...this.#viewOf(cluster) })),
-      memory,
+      this.fleet.clusters.map((cluster) => {
+        const view = this.#viewOf(cluster);
+        for (const name of ASSESSMENTS) {
+          if (Date.now() - view.received[name] > STALE_MILLIS) view.errors[name] ??= new Error("Its last answer is too old.");
+        }
+        return { cluster, ...view };
+      }),
     );
   }
 
@@ -70,7 +79,7 @@ export class Monitor extends Observable {
 
   #viewOf(cluster) {
     if (!this.#views.has(cluster) || cluster.state === "locked")
-      this.#views.set(cluster, { answers: {}, errors: {}, times: {}, rates: {} });
+      this.#views.set(cluster, { answers: {}, errors: {}, times: {}, received: {}, rates: {} });
     return this.#views.get(cluster);
   }
 
@@ -89,6 +98,7 @@ export class Monitor extends Observable {
     if (view.times[name] > asked) return;
     if (name === "status" && answer) view.rates = ratesOf(view.answers.status, answer, asked - view.times.status);
     view.times[name] = asked;
+    view.received[name] = Date.now();
     view.errors[name] = error;
     if (answer) view.answers[name] = answer;
     this.changed();

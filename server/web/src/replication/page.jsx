@@ -1,11 +1,12 @@
 // The Replication page: all clusters at once, what is wrong first, and what to press next.
 
 import "./replication.css";
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
-import { useKeys, useStored } from "../lib/hooks.js";
+import { useEffect, useState } from "preact/hooks";
+import { useKeys } from "../lib/hooks.js";
 import { useObserved } from "../lib/live.js";
 import { href } from "../lib/router.js";
-import { Button, Icon } from "../ui/index.js";
+import { Headline } from "../status/headline.jsx";
+import { Button } from "../ui/index.js";
 import { Curves } from "./curves.jsx";
 import { Demo } from "./demo.jsx";
 import { partsOf } from "./failback.js";
@@ -16,7 +17,6 @@ import { GroupFailbackDialog, GroupPromoteDialog } from "./group-dialogs.jsx";
 import { AddGroupDialog } from "./group-editor.jsx";
 import { Groups } from "./groups.jsx";
 import { LostWrites } from "./lost.jsx";
-import { pairKey, remembered } from "./model.js";
 import { Monitor } from "./monitor.js";
 import { Operations, ProgressDialog } from "./progress.jsx";
 import { Promotions, SeparateDialog } from "./promotions.jsx";
@@ -39,20 +39,9 @@ function Page({ fleet, onAddCluster }) {
     monitor.run(shown.signal);
     return () => shown.abort();
   }, []);
-  const [memory, setMemory] = useStored("pairs", []);
-  const model = monitor.read(memory);
-  useLayoutEffect(() => {
-    const updated = remembered(memory, model);
-    if (JSON.stringify(updated) !== JSON.stringify(memory)) setMemory(updated);
-  });
-  const dismiss = (split) => {
-    if (split.isRecorded) {
-      const splits = split.site.answers.promotions.splits.filter(({ index }) => index === split.index);
-      return open(SeparateDialog, { site: split.site, splits });
-    }
-    const dismissed = { ...split, site: split.site.id, leader: split.leader.id, isDismissed: true };
-    setMemory([dismissed, ...memory.filter((pair) => pairKey(pair) !== pairKey(split))]);
-  };
+  const model = monitor.read();
+  const dismiss = ({ site, index }) =>
+    open(SeparateDialog, { site, splits: site.answers.promotions.splits.filter((split) => split.index === index) });
 
   const [dialog, setDialog] = useState();
   const open = (Dialog, props) => setDialog({ Dialog, props });
@@ -89,23 +78,16 @@ function Page({ fleet, onAddCluster }) {
 
   return (
     <div class="replication">
-      <section class={`headline ${news.tone}`} aria-label="Summary">
-        <span class="sign">
-          <Icon name={{ ok: "check", info: "clock" }[news.tone] ?? "alert"} />
-        </span>
-        <div class="grow">
-          <h2 aria-live="polite">{news.title}</h2>
-          <p>{news.text}</p>
-        </div>
+      <Headline tone={news.tone} title={news.title} text={news.text}>
+        {model.pairs.length > 0 && (
+          <a class="button" href={href("status", { cluster: fleet.keyOf(model.pairs[0].sites[0].cluster) })}>
+            Show the status
+          </a>
+        )}
         {news.link && (
           <Button kind="danger" onClick={() => promote(news.link)}>
             Promote {news.link.site.name}…
           </Button>
-        )}
-        {news.ailing && (
-          <a class="button" href={href("cluster", { cluster: fleet.keyOf(news.ailing.cluster) })}>
-            Show the shards
-          </a>
         )}
         {news.splits && (
           <Button kind="primary" onClick={() => failBackAll(news.splits)}>
@@ -124,9 +106,11 @@ function Page({ fleet, onAddCluster }) {
           </Button>
         )}
         {news.isFollowing && model.links.length === 1 && <Button onClick={() => promote(model.links[0])}>Switch over…</Button>}
-      </section>
+      </Headline>
       <Topology {...shared} onAddCluster={onAddCluster} />
-      {fleet.config.demo_url && <Demo url={fleet.config.demo_url} model={model} />}
+      {fleet.config.demo_url && (
+        <Demo url={fleet.config.demo_url} leader={model.pairs[0]?.status.leader.name} followers={model.followers} />
+      )}
       {model.links.length > 0 && (
         <Curves
           history={monitor.history}

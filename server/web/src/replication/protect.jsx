@@ -3,9 +3,9 @@
 
 import { useState } from "preact/hooks";
 import { useLoad } from "../lib/hooks.js";
+import { STATUS_PATH } from "../status/requests.js";
 import { ErrorNote, Field, FormDialog, Note } from "../ui/index.js";
-import { API } from "./model.js";
-import { applyProtection, linesOf, planProtection, problemsOf } from "./protection.js";
+import { applyProtection, linesOf, planProtection } from "./protection.js";
 
 /** @import { Protection, Sites } from "./protection.js" */
 /** @import { DialogProps } from "./types.js" */
@@ -17,7 +17,15 @@ import { applyProtection, linesOf, planProtection, problemsOf } from "./protecti
 const CHOICES = [
   ["stop", "Writes stop. The leader acknowledges only what the standby has."],
   ["continue", "Writes go on. If the leader is lost before the standby is back, so are they."],
+  ["asynchronous", "Writes never wait for the standby (asynchronous, for distant regions). A failover loses the latest."],
 ];
+
+/**
+ * Returns what the user consents to. It leaves out sizes, which change with every write.
+ *
+ * @param {Protection} plan
+ */
+const risksIn = (plan) => [...linesOf(plan, "warnings"), plan.needsAcceptance].join().replace(/\d[\d.,]*[kmgtp]?b\b/gi, "");
 
 /** @param {DialogProps} props */
 export function ProtectDialog({ model, open, onChanged, onClose }) {
@@ -31,16 +39,18 @@ export function ProtectDialog({ model, open, onChanged, onClose }) {
     useLoad(() => sites && planProtection(sites, choice), [leader?.id, standby?.id, witness?.id, choice])
   );
   const plan = trial.loading || trial.error ? undefined : trial.data;
-  const chosen = choice || trial.data?.withoutStandby;
+  const chosen = choice || trial.data?.presentChoice;
+  const [acceptedPlan, setAcceptedPlan] = useState(/** @type {Protection | undefined} */ (undefined));
+  const acceptsDataLoss = Boolean(plan) && acceptedPlan === plan;
   const protect = async () => {
     if (!sites || !plan) return;
     // The clusters may have changed while the dialog was open.
     const fresh = await planProtection(sites, choice);
-    if (linesOf(fresh, "obstacles").length || linesOf(fresh, "warnings").join() !== linesOf(plan, "warnings").join()) {
+    if (linesOf(fresh, "obstacles").length || risksIn(fresh) !== risksIn(plan)) {
       trial.reload();
       throw new Error("The clusters have changed. Read the plan again.");
     }
-    await applyProtection(fresh).finally(onChanged);
+    await applyProtection(fresh, { acceptsDataLoss }).finally(onChanged);
     open(ProtectedDialog, { sites, protection: fresh });
   };
   /**
@@ -66,7 +76,7 @@ export function ProtectDialog({ model, open, onChanged, onClose }) {
       kind="wide"
       submit="Protect"
       danger={plan && linesOf(plan, "warnings").length > 0}
-      disabled={!plan || linesOf(plan, "obstacles").length > 0}
+      disabled={!plan || linesOf(plan, "obstacles").length > 0 || (Boolean(plan.needsAcceptance) && !acceptsDataLoss)}
       onSubmit={protect}
       onClose={onClose}
     >
@@ -88,6 +98,15 @@ export function ProtectDialog({ model, open, onChanged, onClose }) {
       <ErrorNote error={trial.loading ? undefined : trial.error} />
       {sites && trial.loading && <Waiting text="The clusters check what is missing…" />}
       {plan && <Plan protection={plan} />}
+      {plan?.needsAcceptance && (
+        <Note tone="bad">
+          {plan.needsAcceptance}
+          <label class="check">
+            <input type="checkbox" checked={acceptsDataLoss} onChange={() => setAcceptedPlan(acceptsDataLoss ? undefined : plan)} />
+            The order is right. Retire the data of the standby.
+          </label>
+        </Note>
+      )}
     </FormDialog>
   );
 }
@@ -117,9 +136,10 @@ function Plan({ protection }) {
 function ProtectedDialog({ sites, protection, onClose }) {
   const [leader, standby] = protection.shares.slice(-2);
   const look = async () => {
-    const problems = problemsOf(await standby.site.cluster.get(`${API}/_readiness`));
-    if (problems.length) return problems;
-    // Readiness does not try everything that the way back needs.
+    /** @type {import("../status/types.js").PairStatus} */
+    const status = await standby.site.cluster.get(STATUS_PATH);
+    if (status.state !== "protected") return [status.headline];
+    // The status does not check everything that a failback needs.
     const left = await planProtection(sites, "");
     return [...linesOf(left, "obstacles"), ...linesOf(left, "steps").map((step) => `This has had no effect: ${step}`)];
   };

@@ -4,11 +4,12 @@
 import { API } from "./model.js";
 import { PATIENT } from "./requests.js";
 
-/** @import { LeaderReadiness, Site } from "./types.js" */
+/** @import { Site } from "./types.js" */
 
 /** @typedef {{leader: Site, standby: Site, witness?: Site}} Sites */
-/** @typedef {{site: Site, authority?: string, role: string, steps: string[], obstacles: string[], warnings: string[]}} Share */
-/** @typedef {{request: object, shares: Share[], withoutStandby?: string}} Protection */
+/** @typedef {{role: string, steps: string[], obstacles: string[], warnings: string[], needs_acceptance?: string}} SharePlan */
+/** @typedef {SharePlan & {site: Site, authority?: string}} Share */
+/** @typedef {{request: object, shares: Share[], presentChoice?: string, needsAcceptance?: string}} Protection */
 
 const PATH = `${API}/_protection`;
 /** The order of the shares. The standby's needs the others. */
@@ -18,13 +19,17 @@ const ORDER = ["witness", "leader", "standby"];
  * Asks each cluster what it has left to do. Changes nothing.
  *
  * @param {Sites} sites
- * @param {string} choice "stop", "continue", or "" for what the clusters do now
+ * @param {string} choice "stop", "continue", "asynchronous", or "" for what the clusters do now
  * @returns {Promise<Protection>}
  */
 export async function planProtection(sites, choice) {
   const named = Object.entries(sites).filter(([, site]) => site);
   const introductions = await Promise.all(named.map(([, site]) => introductionOf(site)));
-  const request = { ...Object.fromEntries(named.map(([role], at) => [role, introductions[at]])), without_standby: choice || undefined };
+  // Release 0.11 refuses fields that it does not know, so a new one is sent only when it is set.
+  const mode = choice === "asynchronous" ? { asynchronous: true } : { without_standby: choice || undefined };
+  const outdated = named.find(([role], at) => role !== "witness" && introductions[at].asynchronous === undefined);
+  if (mode.asynchronous && outdated) throw new Error(`An asynchronous pair needs Tandem 0.12; upgrade ${outdated[1].name}.`);
+  const request = { ...Object.fromEntries(named.map(([role], at) => [role, introductions[at]])), ...mode };
   const shares = await Promise.all(
     named.map(async ([, site], at) => ({
       ...(await site.cluster.post(`${PATH}?dry_run=true`, request, PATIENT)),
@@ -33,7 +38,8 @@ export async function planProtection(sites, choice) {
     })),
   );
   shares.sort((one, other) => ORDER.indexOf(one.role) - ORDER.indexOf(other.role));
-  return { request, shares, withoutStandby: introductions.find((one) => one.without_standby)?.without_standby };
+  const presentChoice = introductions.map((one) => (one.asynchronous ? "asynchronous" : one.without_standby)).find(Boolean);
+  return { request, shares, presentChoice, needsAcceptance: shares.find((share) => share.needs_acceptance)?.needs_acceptance };
 }
 
 /** @param {Site} site */
@@ -52,19 +58,13 @@ function introductionOf(site) {
  */
 export const linesOf = ({ shares }, kind) => [...new Set(shares.flatMap((share) => share[kind]))];
 
-/** @param {Protection} protection */
-export async function applyProtection({ request, shares }) {
-  for (const { site, steps } of shares) if (steps.length) await site.cluster.post(PATH, request, PATIENT);
-}
-
 /**
- * Returns why the standby is not ready for the loss of its leader. Nothing only if it says that it is.
- *
- * @param {{leaders: LeaderReadiness[]}} readiness
+ * @param {Protection} protection
+ * @param {{acceptsDataLoss?: boolean}} [consent]
  */
-export function problemsOf({ leaders }) {
-  const leader = leaders.find(({ groups }) => groups.some(({ group }) => group === "standby"));
-  if (!leader) return ["It does not follow the group standby."];
-  const reasons = new Set([...leader.groups, leader].flatMap(({ problems }) => problems.map(({ reason }) => reason)));
-  return reasons.size || leader.ready ? [...reasons] : ["It gives no reason."];
+export async function applyProtection({ request, shares, needsAcceptance }, { acceptsDataLoss } = {}) {
+  if (needsAcceptance && !acceptsDataLoss) throw new Error(needsAcceptance);
+  for (const share of shares.filter(({ steps }) => steps.length)) {
+    await share.site.cluster.post(PATH, share.needs_acceptance ? { ...request, accept_data_loss: true } : request, PATIENT);
+  }
 }

@@ -4,7 +4,9 @@
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
 import { bytes, plural } from "../lib/format.js";
-import { Badge, Button, Field, FormDialog, Note, Panel, toast } from "../ui/index.js";
+import { useCurrent } from "../lib/hooks.js";
+import { Badge, Button, ErrorNote, Field, FormDialog, Note, Panel, toast } from "../ui/index.js";
+import { some } from "./missing.js";
 import { API } from "./model.js";
 import { PATIENT } from "./requests.js";
 
@@ -18,9 +20,18 @@ export function Retired({ model, open }) {
   const [limit, setLimit] = useState(PAGE_ROWS);
   const all = model.sites.flatMap((site) => (site.answers.retired?.retired ?? []).map((retired) => ({ site, retired })));
   if (!all.length) return null;
-  const size = all.reduce((total, { retired }) => total + (retired.size_in_bytes ?? 0), 0);
+  const actions = (
+    <>
+      <small>{describeSize(all.map(({ retired }) => retired))}</small>
+      {[...new Set(all.map(({ site }) => site))].map((site) => (
+        <Button key={site.id} disabled={!site.isLive} onClick={() => open(PurgeByPatternDialog, { site })}>
+          Purge by pattern in {site.name}…
+        </Button>
+      ))}
+    </>
+  );
   return (
-    <Panel title="Retired indices" actions={<small>{`${plural(all.length, "index", "indices")}, ${bytes(size)}`}</small>}>
+    <Panel title="Retired indices" actions={actions}>
       <ul class="entries">
         {all.slice(0, limit).map(({ site, retired }) => (
           <li key={`${site.id} ${retired.id}`} class="group">
@@ -101,6 +112,50 @@ function PurgeDialog({ site, retired, onChanged, onClose }) {
         This deletes the copy that was retired on {since(retired)}, with {bytes(retired.size_in_bytes)}. It may be the last one, and cannot
         be brought back.
       </p>
+    </FormDialog>
+  );
+}
+
+/** @param {RetiredIndex[]} indices */
+function describeSize(indices) {
+  const size = indices.reduce((total, retired) => total + (retired.size_in_bytes ?? 0), 0);
+  return `${plural(indices.length, "index", "indices")}, ${bytes(size)}`;
+}
+
+/** @param {DialogProps & {site: Site}} props */
+function PurgeByPatternDialog({ site, onChanged, onClose }) {
+  const [typed, setTyped] = useState("");
+  const pattern = typed.trim();
+  const target = `${API}/_retired/_purge`;
+  const dryRun = useCurrent(async () => (pattern ? site.cluster.post(`${target}?dry_run=true`, { pattern }) : undefined), [pattern]);
+  /** @type {RetiredIndex[]} */
+  const matching = dryRun.data?.retired ?? [];
+  const purge = async () => {
+    // The ids spare an index that was retired after the dry run.
+    const { retired } = await site.cluster.post(target, { pattern, ids: matching.map(({ id }) => id) }, PATIENT);
+    toast(`Purged ${plural(retired.length, "index", "indices")} in ${site.name}`);
+    onChanged();
+  };
+  return (
+    <FormDialog
+      title={`Purge retired indices in ${site.name}`}
+      submit="Purge"
+      danger
+      disabled={!matching.length}
+      onSubmit={purge}
+      onClose={onClose}
+    >
+      <Field label="Pattern" hint="Such as logs-*,old">
+        <input autofocus value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
+      </Field>
+      <ErrorNote error={dryRun.error} />
+      {dryRun.data && !matching.length && <p>No retired index matches.</p>}
+      {matching.length > 0 && (
+        <Note tone="warn">
+          This deletes {describeSize(matching)}: {some(matching.map(({ index }) => index))}. They may be the last copies, and cannot be
+          brought back.
+        </Note>
+      )}
     </FormDialog>
   );
 }

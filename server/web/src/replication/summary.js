@@ -1,15 +1,16 @@
 // @ts-check
-// The first line of the page: `headline`, unless two leaders, an operation, an empty cluster or the readiness has more to say. Pure.
+// The first line of the Replication page: the worst of what the servers report, and the next steps to offer. Pure.
 
+import { plural } from "../lib/format.js";
+import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
 import { missingOf, outlookOf, some, timeOf } from "./missing.js";
-import { headline } from "./model.js";
 import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
 
-/** @import { Link, Model, Operation, Site, Split, StoredSplit } from "./types.js" */
+/** @import { Group, Link, Model, Operation, Site, Split, StoredSplit } from "./types.js" */
 
 /**
  * @typedef {object} Summary
- * @property {string} tone
+ * @property {import("../ui/index.js").Tone} tone
  * @property {string} title
  * @property {string} text
  * @property {Link} [link] what to promote
@@ -25,43 +26,155 @@ import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
  * @returns {Summary}
  */
 export function summary(model) {
-  /** @type {Summary} */
-  const news = headline(model);
   const twoLeaders = twoLeadersOf(model);
   if (twoLeaders) return twoLeaders;
-  if (news.link) return { ...news, text: `${news.text} ${lossOf(news.link)}`.trim() };
+  const link = model.links.find(isDisconnected);
   // A lost cluster matters more than the operation that waits for it.
-  if (model.sites.some(({ cluster }) => cluster?.state === "down")) return news;
-  const running = operationsOf(model.sites).find(({ operation }) => isRunning(operation));
-  if (running) return { tone: "info", title: titleOf(running.site, running.operation), text: progressOf(running.operation), running };
-  if (news.tone === "bad") return news;
-
-  const empty = model.groups.find(
-    ({ name, site, peer, isFollowed, indices }) =>
-      !isFollowed &&
-      site.isLive &&
-      peer.isLive &&
-      /** @type {const} */ (["groups", "indices"]).every((answer) => peer.answers[answer] && !peer.errors[answer]) &&
-      !model.groups.some((twin) => twin.site.id === peer.id && twin.name === name) &&
-      !indices.some((index) => peer.indices.has(index)),
-  );
-  if (empty) {
-    const { name, site, peer } = empty;
-    const text = `Only ${site.name} has it. If ${peer.name} was rebuilt, let it rejoin.`;
-    return { tone: "warn", title: `${peer.name} has nothing of the group ${name}`, text, rebuilt: { site, leader: peer, group: empty } };
+  if (!link && !model.sites.some(({ cluster }) => cluster?.state === "down")) {
+    const running = operationsOf(model.sites).find(({ operation }) => isRunning(operation));
+    if (running) return { tone: "info", title: titleOf(running.site, running.operation), text: progressOf(running.operation), running };
   }
-
-  if (news.tone !== "ok") return news;
-  const rows = missingOf(model).flatMap(({ leader, rows }) => rows.map((row) => ({ ...row, leader })));
-  const unready = rows.find(({ group, problems, verdict }) => (group ? problems.length : !["ok", "muted"].includes(verdict.tone)));
-  if (!unready) {
-    const isKnown = rows.every(({ verdict }) => verdict.tone === "ok");
-    return { ...news, ...(isKnown ? {} : { tone: "info", title: "Replication runs, but its readiness is not known" }), isFollowing: true };
+  const reports = [pairReports, outageReports, groupReports, followerReports, readinessReports].flatMap((collect) => collect(model));
+  const returned = model.splits.find(({ leader, group }) => leader.isLive && !group?.definition.failover?.rejoin);
+  const rebuilt = model.groups.find((group) => isPeerEmpty(model, group));
+  const first = reports.sort(worstFirst)[0] ?? withoutFollowers(model);
+  if (rebuilt && !link) {
+    const { name, site, peer } = rebuilt;
+    const text = `${peer.name} has nothing of the group ${name}. If it was rebuilt, let it rejoin.`;
+    return { ...first, text, rebuilt: { site, leader: peer, group: rebuilt } };
   }
-  const title = unready.group
-    ? `The group ${unready.group} is not ready for a failover`
-    : `Replication runs, but something would be missing if ${unready.leader.name} were lost`;
-  return { tone: "warn", title, text: unready.problems.join("; "), isFollowing: !unready.group };
+  return {
+    ...first,
+    link,
+    splits:
+      returned &&
+      model.splits.filter(({ site, leader, group }) => site === returned.site && leader === returned.leader && group === returned.group),
+    isFollowing: model.followers.every(({ state }) => state.tone === "ok"),
+  };
+}
+
+/** @param {Link} link */
+const isDisconnected = ({ site, followers }) => site.isLive && followers.some(({ isCutOff, isRunning }) => isCutOff && isRunning);
+
+/**
+ * Whether the status of a pair speaks for this group.
+ *
+ * @type {(model: Model, site: Site, group?: string) => boolean}
+ */
+const isInPair = ({ pairs }, site, group) => pairs.some(({ sites, status }) => sites.includes(site) && status.group === group);
+
+/** @type {(model: Model, group: Group) => boolean} */
+const isPeerEmpty = (model, { name, site, peer, isFollowed, indices }) =>
+  !isFollowed &&
+  site.isLive &&
+  peer.isLive &&
+  /** @type {const} */ (["groups", "indices"]).every((answer) => peer.answers[answer] && !peer.errors[answer]) &&
+  !model.groups.some((twin) => twin.site.id === peer.id && twin.name === name) &&
+  !indices.some((index) => peer.indices.has(index));
+
+/** @type {(model: Model) => Summary[]} */
+function pairReports({ pairs }) {
+  return pairs.map(({ status }) => ({
+    tone: toneFor(status.state),
+    title: status.headline,
+    text: `Data loss: ${status.data_loss.description}`,
+  }));
+}
+
+/** @type {(model: Model) => Summary[]} */
+function outageReports({ sites, links, splits }) {
+  /** @type {Summary[]} */
+  const reports = [];
+  for (const link of links.filter(isDisconnected)) {
+    const { site, leader } = link;
+    const advice =
+      leader.cluster?.state === "up"
+        ? `${leader.name} still answers this browser, so it may still take writes. Look at the network between them before you promote.`
+        : `Wait, or promote ${site.name} if ${leader.name} is lost.`;
+    reports.push({ tone: "bad", title: `${site.name} cannot reach ${leader.name}`, text: `${advice} ${describeOutlook(link)}`.trim() });
+  }
+  if (splits.length) {
+    const [{ site, leader }] = splits;
+    const names = splits.filter((split) => split.site === site).map(({ group, index }) => (group ? `the group ${group.name}` : `${index}`));
+    reports.push({
+      tone: "warn",
+      title: `${site.name} has taken over ${some(names)}`,
+      text: `Point the writers at ${site.name}. ${leader.name} does not follow it yet.`,
+    });
+  }
+  for (const { id, name, cluster, isLive, errors, answers } of sites) {
+    if (cluster?.state === "down" && !splits.some(({ leader }) => leader.id === id))
+      reports.push({ tone: "bad", title: `${name} does not answer`, text: "The console keeps trying." });
+    if (cluster?.state === "up" && (!isLive || !answers.groups || errors.groups))
+      reports.push({
+        tone: "muted",
+        title: `Unknown: ${name} has not reported its replication`,
+        text: (errors.status ?? errors.groups)?.message ?? "",
+      });
+  }
+  return reports;
+}
+
+/** @type {(model: Model) => Summary[]} */
+function groupReports(model) {
+  return model.groups
+    .filter(({ site, name }) => site.isLive && !isInPair(model, site, name))
+    .flatMap(({ name, site, peer, definition, status, isFollowed }) => {
+      const protection = status?.tandem?.protection;
+      /** @type {(text?: string) => Summary[]} */
+      const unknown = (text = "") => [{ tone: "muted", title: `Unknown: the protection of the group ${name}`, text }];
+      if (!protection) return unknown(status && NO_ASSESSMENT);
+      if (protection.health !== "ok") {
+        const text = protection.problems.map(({ message }) => message).join("; ");
+        return [{ tone: toneFor(protection.health), title: `The group ${name} in ${site.name}: ${protection.health}`, text }];
+      }
+      if (definition.standby) return unknown(site.errors.pair?.message);
+      const isFollowerHeard = isFollowed || (peer.isLive && model.groups.some((twin) => twin.site.id === peer.id && twin.name === name));
+      return isFollowerHeard ? [] : unknown(`${site.name} leads it. The console of ${peer.name} shows how it follows.`);
+    });
+}
+
+/** @type {(model: Model) => Summary[]} */
+function followerReports(model) {
+  const followers = model.followers.filter(({ site, group }) => !isInPair(model, site, group));
+  if (!followers.length) return [];
+  const [{ tone, word, detail = "" }] = followers.map(({ state }) => state).sort(worstFirst);
+  if (tone === "ok") {
+    const sentences = model.links.map(
+      (link) => `${link.site.name} follows ${plural(link.followers.length, "index", "indices")} of ${link.leader.name}.`,
+    );
+    return [{ tone, title: "Replication is healthy", text: sentences.join(" ") }];
+  }
+  const names = followers.filter(({ state }) => state.word === word).map(({ index }) => index);
+  return [{ tone, title: `${some(names)}: ${word.toLowerCase()}`, text: detail }];
+}
+
+/** @type {(model: Model) => Summary[]} */
+function readinessReports(model) {
+  return missingOf(model)
+    .filter(({ site, rows }) => !rows.some(({ group }) => isInPair(model, site, group)))
+    .flatMap(({ leader, rows }) =>
+      rows
+        .filter(({ verdict }) => verdict.tone !== "ok")
+        .map(({ verdict: { tone }, problems }) => ({
+          tone,
+          title: `${tone === "muted" ? "Unknown: what" : "Something"} would be missing if ${leader.name} were lost`,
+          text: problems.join("; "),
+        })),
+    );
+}
+
+/** @type {(model: Model) => Summary} */
+function withoutFollowers({ sites }) {
+  const leases = sites.flatMap(({ answers }) => Object.values(answers.leases?.indices ?? {}).flat());
+  const names = [...new Set(leases.map((lease) => lease.follower_cluster))];
+  if (names.length)
+    return {
+      tone: "muted",
+      title: `History is kept for followers in ${some(names)}`,
+      text: "Only a follower's cluster reports whether it still follows.",
+    };
+  return { tone: "info", title: "No index follows yet", text: "Choose Protect… to pair two clusters, or follow single indices." };
 }
 
 /**
@@ -69,7 +182,7 @@ export function summary(model) {
  *
  * @param {Link} link
  */
-function lossOf({ site, leader, followers }) {
+function describeOutlook({ site, leader, followers }) {
   const groups = followers.map(({ group }) => group);
   const outlook = outlookOf(site, followers[0].raw.leader_alias, groups);
   if (!outlook) return "";

@@ -4,11 +4,13 @@ import { clock, count, seconds } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { conditionOf } from "../shell/fleet.js";
 import { SignInDialog } from "../shell/sign-in.jsx";
+import { Sites } from "../status/sites.jsx";
 import { Badge, Button, Icon } from "../ui/index.js";
 
 /** Returns the rows of the picture: each pair of sites that replicate, then the rest in twos. A witness is only listed as a connection. */
-function rowsOf({ sites, links }) {
-  const replicate = (a, b) => links.some(({ site, leader }) => [site, leader].every((end) => end === a || end === b));
+function rowsOf({ sites, links, groups }) {
+  const ties = [...links, ...groups.map(({ site, peer }) => ({ site, leader: peer }))];
+  const replicate = (a, b) => ties.some(({ site, leader }) => [site, leader].every((end) => end === a || end === b));
   const rows = sites.flatMap((a, i) =>
     sites
       .slice(i + 1)
@@ -22,15 +24,25 @@ function rowsOf({ sites, links }) {
 }
 
 export function Topology({ model, fleet, open, onAddCluster }) {
+  const paired = model.groups
+    .filter(({ site, name }) => model.pairs.some(({ sites, status }) => sites.includes(site) && status.group === name))
+    .flatMap(({ site, peer }) => [site, peer]);
+  const isDrawn = (site) =>
+    site.cluster?.state !== "locked" && (paired.includes(site) || model.pairs.some(({ status }) => status.witness?.name === site.name));
+  const rows = rowsOf(model).filter((row) => !row.every(isDrawn));
   const card = (site) => <SiteCard {...{ site, model, fleet, open, onAddCluster }} />;
   return (
     <section class="stack" aria-label="Clusters and what flows between them">
-      {rowsOf(model).map(([left, right]) => (
+      {model.pairs.map(({ status }) => (
+        <Sites key={status.leader.uuid} status={status} />
+      ))}
+      {rows.map(([left, right]) => (
         <div class="pair" key={`${left.id} ${right?.id}`}>
           {card(left)}
           <Flows
             links={model.links.filter(({ site, leader }) => [site, leader].every((end) => end === left || end === right))}
             left={left}
+            right={right}
           />
           {right ? (
             card(right)
@@ -53,13 +65,13 @@ export function Topology({ model, fleet, open, onAddCluster }) {
   );
 }
 
-function Flows({ links, left }) {
+function Flows({ links, left, right }) {
   if (!links.length) {
     return (
       <div class="flows">
         <div class="flow idle">
           <span class="wire" />
-          <small>nothing is replicated</small>
+          <small>{right && (left.isLive && right.isLive ? "no follower is reported" : "not known here")}</small>
         </div>
       </div>
     );
@@ -98,6 +110,9 @@ function SiteCard({ site, model, fleet, open, onAddCluster }) {
   const seen = inward.some(({ info }) => info.connected) ? { tone: "ok", word: "connected" } : { tone: "bad", word: "unreachable" };
   const { tone, word } = cluster ? conditionOf(cluster) : seen;
   const led = new Set([
+    ...model.groups
+      .filter((group) => group.site === site && group.status?.tandem?.protection?.takes_writes)
+      .flatMap(({ indices }) => indices),
     ...model.followers.filter(({ leader }) => leader === site).map(({ leaderIndex }) => leaderIndex),
     ...model.splits.filter((split) => split.site === site).flatMap(({ index, group }) => group?.indices ?? index),
   ]);

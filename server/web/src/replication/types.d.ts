@@ -1,6 +1,7 @@
 // The answers of the replication API, and the part of `overview` in model.js that the type-checked files use.
 
 import type { ComponentType } from "preact";
+import type { GroupProtection, PairStatus } from "../status/types.js";
 import type { Tone } from "../ui/index.js";
 import type { LostListing } from "./lost.js";
 
@@ -131,6 +132,7 @@ export type Site = {
   answers: {
     remotes?: Record<string, unknown>;
     groups?: unknown;
+    leases?: { indices?: Record<string, { follower_cluster: string }[]> };
     indices?: unknown;
     retired?: { retired: RetiredIndex[] };
     rehearsals?: { rehearsals: Rehearsal[]; schedules: { group: string; next_at: string }[] };
@@ -150,7 +152,10 @@ export type Follower = {
   leader: Peer;
   group?: string;
   raw: { leader_alias: string };
-  state: { tone: Tone; word: string };
+  state: { tone: Tone; word: string; detail?: string };
+  isCutOff: boolean;
+  isRunning: boolean;
+  synchronous?: string;
 };
 export type Group = {
   name: string;
@@ -160,13 +165,21 @@ export type Group = {
   promotions?: number;
   definition: Definition;
   indices: string[];
-  status?: { status: string };
+  status?: { status: string; tandem?: { protection?: GroupProtection } };
 };
 export type Connection = { site: Site; alias: string; target: Peer };
 export type Link = { site: Site; leader: Peer; followers: Follower[] };
 /** Something that `site` has taken over, and that `leader` does not follow yet. */
 export type Split = { site: Site; leader: Peer; group?: Group; index?: string; leaderIndex?: string };
-export type Model = { sites: Site[]; connections: Connection[]; groups: Group[]; followers: Follower[]; links: Link[]; splits: Split[] };
+export type Model = {
+  sites: Site[];
+  connections: Connection[];
+  groups: Group[];
+  followers: Follower[];
+  links: Link[];
+  splits: Split[];
+  pairs: { status: PairStatus; sites: Site[] }[];
+};
 
 /** What the page gives to each of its parts. `open` shows a dialog in place of the present one. */
 export type PageProps = {

@@ -11,7 +11,7 @@ const connectionSettings = (alias) => ({ [`cluster.remote.${alias}.*`]: null });
 export function Splits({ model, onFailBack, onDismiss }) {
   if (!model.splits.length) return null;
   return (
-    <Panel title="Promoted or stopped">
+    <Panel title="Promoted">
       <ul class="entries">
         {model.splits.map((split) => (
           <li key={split.group?.key ?? pairKey(split)}>
@@ -19,7 +19,9 @@ export function Splits({ model, onFailBack, onDismiss }) {
               <strong>{split.group ? `group ${split.index}` : split.index}</strong> <Badge tone="warn">not replicated</Badge>
               <small class="below">
                 takes writes in {split.site.name};{" "}
-                {split.leader.isLive ? `so does ${split.leaderIndex} in ${split.leader.name}` : `${split.leader.name} is away`}
+                {split.hasTwoLeaders
+                  ? `so does ${split.leaderIndex} in ${split.leader.name}`
+                  : `${split.leader.name} does not follow it yet`}
               </small>
             </div>
             <Button small aria-label={`Fail back ${split.index}`} disabled={!split.leader.isLive} onClick={() => onFailBack([split])}>

@@ -1,6 +1,7 @@
 // The frame around all pages: navigation, the choice of a cluster, signing in, and the keys that work everywhere.
 //
-// A page is `{id, title, Page, keys, fill, showsAllClusters}`. `Page` gets the chosen `cluster`, the route's `params` and the `fleet`.
+// A page is `{id, title, Page, keys, fill, showsAllClusters, hidesOldAnswers}`.
+// `Page` gets the chosen `cluster`, the route's `params` and the `fleet`.
 
 import "./shell.css";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -16,6 +17,7 @@ import { SignInPanel } from "./sign-in.jsx";
 import { toggleTheme } from "./theme.js";
 
 const ICONS = {
+  status: "shield",
   replication: "replicate",
   cluster: "grid",
   search: "search",
@@ -34,8 +36,11 @@ export function App({ fleet, pages }) {
   const { page: id, params } = useRoute();
   // It is decided once, so that the page does not change under the user when another cluster appears.
   const opening = useRef();
+  const [isPaired, setPaired] = useState();
+  const onPairKnown = (answer) => setPaired((first) => first ?? answer);
   opening.current ??= openingOf(fleet);
-  const page = pages.find((page) => page.id === id) ?? pages.find((page) => page.id === opening.current) ?? UNDECIDED;
+  const start = isPaired === false ? opening.current : "status";
+  const page = pages.find((page) => page.id === id) ?? pages.find((page) => page.id === start) ?? UNDECIDED;
   const cluster = page.showsAllClusters ? fleet.home : fleet.find(params.cluster);
   const clusters = fleet.clusters.toSorted((a, b) => a.title.localeCompare(b.title));
   const [dialog, setDialog] = useState(params.clusters ? "clusters" : null);
@@ -47,7 +52,7 @@ export function App({ fleet, pages }) {
     main.current.focus({ preventScroll: true });
   };
   useKeys({
-    ...Object.fromEntries(pages.map((page, i) => [i + 1, () => go(href(page.id))])),
+    ...Object.fromEntries(pages.map((page, i) => [i, () => go(href(page.id))])),
     c: () => go(linkTo(clusters[(clusters.indexOf(cluster) + 1) % clusters.length])),
     t: toggleTheme,
     "?": () => setDialog("help"),
@@ -75,7 +80,7 @@ export function App({ fleet, pages }) {
         </span>
         <nav class="pages" aria-label="Pages">
           {pages.map((other, i) => (
-            <a key={other.id} href={href(other.id)} aria-current={other === page ? "page" : undefined} aria-keyshortcuts={`${i + 1}`}>
+            <a key={other.id} href={href(other.id)} aria-current={other === page ? "page" : undefined} aria-keyshortcuts={`${i}`}>
               <Icon name={ICONS[other.id]} />
               {other.title}
             </a>
@@ -104,7 +109,11 @@ export function App({ fleet, pages }) {
       </header>
       <main ref={main} tabIndex={-1} class={page.fill ? "fill" : ""}>
         <h1 class="sr-only">{page.title}</h1>
-        <Content key={`${page.id} ${cluster?.id}`} {...{ page, cluster, params, fleet }} onAddCluster={() => setDialog("clusters")} />
+        <Content
+          key={`${page.id} ${cluster?.id}`}
+          {...{ page, cluster, params, fleet, onPairKnown }}
+          onAddCluster={() => setDialog("clusters")}
+        />
         {dialog === "help" && <Help pages={pages} page={page} onClose={() => setDialog(null)} />}
         {dialog === "clusters" && ["up", "down"].includes(fleet.home.state) && (
           <ClustersDialog cluster={fleet.home} offered={params.clusters} onClose={closeClusters} />
@@ -126,7 +135,7 @@ function Account({ fleet, user }) {
   );
 }
 
-function Content({ page, cluster, params, fleet, onAddCluster }) {
+function Content({ page, cluster, params, fleet, onAddCluster, onPairKnown }) {
   const [error, retry] = useErrorBoundary((error) => reportError(error));
   if (error) {
     return (
@@ -147,13 +156,13 @@ function Content({ page, cluster, params, fleet, onAddCluster }) {
   if (cluster.state === "connecting") return <Empty title="Connecting…" />;
   return (
     <>
-      {cluster.state === "down" && !page.showsAllClusters && (
+      {cluster.state === "down" && !page.showsAllClusters && !page.hidesOldAnswers && (
         <Note tone="bad" role="alert">
           <strong>{cluster.title} does not answer.</strong> This is what it said last. The console keeps trying{" "}
           {cluster.urls.toSorted().join(", ")}.
         </Note>
       )}
-      <page.Page {...{ cluster, params, fleet, onAddCluster }} />
+      <page.Page {...{ cluster, params, fleet, onAddCluster, onPairKnown }} />
     </>
   );
 }

@@ -6,7 +6,7 @@ import { Dialog } from "../ui/index.js";
 
 export function Help({ pages, page, onClose }) {
   const everywhere = [
-    ...pages.map(({ title }, i) => [`${i + 1}`, title]),
+    ...pages.map(({ title }, i) => [`${i}`, title]),
     ["c", "Next cluster"],
     ["t", "Light or dark"],
     ["?", "This list"],

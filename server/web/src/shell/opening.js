@@ -1,5 +1,5 @@
 // @ts-check
-// The page that the console opens on. Pure.
+// The page that the console opens on if its cluster is in no pair. Pure.
 
 /**
  * Returns the doctor for one cluster and replication for several, or nothing while a listed URL has yet to tell whose it is. One that is

@@ -1,0 +1,69 @@
+// @ts-check
+// The colours and words for the server's assessment. What a server leaves out, as release 0.11 does, is shown as unknown.
+
+/** @import { Tone } from "../ui/index.js" */
+/** @import { DataLoss, IndexProtection, PairStatus } from "./types.js" */
+
+export const NO_ASSESSMENT = "The cluster gives no assessment. Releases before 0.12 have none.";
+
+/** @type {Record<string, Tone>} */
+const TONES = {
+  protected: "ok",
+  degraded: "warn",
+  unprotected: "bad",
+  split_brain: "bad",
+  ok: "ok",
+  pending: "info",
+  warning: "warn",
+  critical: "bad",
+  problem: "bad",
+};
+/** @type {Record<string, Tone>} */
+const LOSS_TONES = { none: "ok", bounded: "info", all: "bad" };
+/** @type {Tone[]} */
+export const WORST_FIRST = ["bad", "warn", "muted", "info", "ok"];
+
+/** @param {string} [word] the state of a pair, a health, or a severity */
+export const toneFor = (word = "unknown") => TONES[word] ?? "muted";
+
+/** @type {(one: {tone: Tone}, other: {tone: Tone}) => number} */
+export const worstFirst = (one, other) => WORST_FIRST.indexOf(one.tone) - WORST_FIRST.indexOf(other.tone);
+
+/** @param {string} word such as `split_brain` */
+export const labelFor = (word) => word.charAt(0).toUpperCase() + word.slice(1).replaceAll("_", " ");
+
+/** @param {string | number} time shown in UTC, like the times in the server's sentences */
+export const utcTime = (time) => `${new Date(time).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+
+/**
+ * @param {string} index
+ * @param {IndexProtection} [protection]
+ * @returns {{tone: Tone, word: string, detail?: string}}
+ */
+export function replicaLabel(index, protection) {
+  if (!protection) return { tone: "muted", word: "Unknown", detail: NO_ASSESSMENT };
+  const { health, state, reason } = protection;
+  return { tone: toneFor(health), word: labelFor(state), detail: reason && `${index} ${reason}` };
+}
+
+/**
+ * @param {DataLoss} [loss]
+ * @returns {{tone: Tone, text: string, detail?: string}}
+ */
+export function lossLabel(loss) {
+  if (!loss) return { tone: "muted", text: "Unknown" };
+  const detail = loss.description.replace(/^(none|unknown|everything): /, "");
+  return { tone: LOSS_TONES[loss.extent] ?? "muted", text: labelFor(loss.extent), detail };
+}
+
+/**
+ * @param {PairStatus["failover"]} failover
+ * @returns {{tone: Tone, text: string, detail: string}}
+ */
+export function failoverLabel({ automatic, would_happen: wouldHappen, reason, maintenance_until: until }) {
+  if (until) return { tone: "warn", text: "Suspended", detail: `for maintenance, until ${utcTime(until)}` };
+  if (!automatic) return { tone: "muted", text: "Not set up", detail: reason };
+  if (wouldHappen) return { tone: "ok", text: "The standby would take over", detail: reason };
+  if (wouldHappen === false) return { tone: "warn", text: "Would not happen", detail: reason };
+  return { tone: "muted", text: "Unknown", detail: reason };
+}

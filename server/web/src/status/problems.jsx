@@ -1,0 +1,58 @@
+// @ts-check
+// The problems that the server reports, each with its remedy.
+
+import { Badge, Button, copy, Note, Panel } from "../ui/index.js";
+import { toneFor } from "./labels.js";
+
+/** @import { Problem, Remedy } from "./types.js" */
+
+/** @param {{problems: Problem[]}} props */
+export function Problems({ problems }) {
+  if (!problems.length) return null;
+  return (
+    <Panel title="Problems">
+      <ul class="entries">
+        {problems.map(({ kind, cluster, severity, message, remedy }) => (
+          <li key={`${cluster} ${kind} ${message}`}>
+            <div class="grow remedy">
+              <p>
+                <Badge tone={toneFor(severity)}>{severity}</Badge> <strong>{message}</strong>
+              </p>
+              <Advice remedy={remedy} />
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Panel>
+  );
+}
+
+/** @param {{remedy: Remedy}} props */
+export function Advice({ remedy }) {
+  return (
+    <div class="remedy">
+      <p>
+        <Sentence text={remedy.advice} />
+      </p>
+      {remedy.commands.map(({ command, cluster, cost }) => (
+        <div key={`${cluster} ${command}`} class="remedy">
+          <div class="command">
+            <small>At {cluster ?? "either cluster"}</small>
+            <code class="grow">{command}</code>
+            <Button small kind="quiet" icon="copy" label="Copy the command" onClick={() => copy(command)} />
+          </div>
+          {cost && <Note tone="warn">{cost}</Note>}
+        </div>
+      ))}
+    </div>
+  );
+}
+
+/**
+ * Shows a sentence of the server, which puts commands between backticks.
+ *
+ * @param {{text: string}} props
+ */
+export function Sentence({ text }) {
+  return text.split(/`(tandem [^`]+)`/).map((part, position) => (position % 2 ? <code key={part}>{part}</code> : part));
+}

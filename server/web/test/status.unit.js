@@ -1,0 +1,36 @@
+// @ts-check
+// The labels of the assessment, and the requests that operate a pair.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { failoverLabel, toneFor } from "../src/status/labels.js";
+import { isSamePlan, runOperation } from "../src/status/requests.js";
+
+/** @type {import("../src/status/types.js").PairOperation} */
+const PLAN = { state: "planned", summary: "", steps: [], warnings: [], must_accept: [], follow_up: [], to: "west" };
+
+test("a note, and what is unknown, missing or new, are neutral", () => {
+  for (const word of ["note", "unknown", "of_a_later_release", undefined]) assert.equal(toneFor(word), "muted");
+  assert.equal(failoverLabel({ automatic: true, would_happen: null, reason: "" }).text, "Unknown");
+});
+
+test("a switchover sends the planned leader, and then its operation until it is done", async () => {
+  /** @type {string[]} */
+  const sent = [];
+  /** @type {(target: string, body: unknown) => Promise<object>} */
+  const post = async (_, body) => ({ ...PLAN, operation: "7", state: sent.push(JSON.stringify(body)) < 2 ? "running" : "done" });
+  await runOperation(
+    { post, delete: post },
+    { method: "post", route: "_switchover", body: {} },
+    PLAN,
+    () => {},
+    new AbortController().signal,
+  );
+  assert.deepEqual(sent, ['{"to":"west"}', '{"to":"west","operation":"7"}']);
+});
+
+test("a new risk or loss needs new consent", () => {
+  assert.equal(isSamePlan(PLAN, { ...PLAN, summary: "a second later" }), true);
+  assert.equal(isSamePlan(PLAN, { ...PLAN, must_accept: ["accept_data_loss"] }), false);
+  assert.equal(isSamePlan(PLAN, { ...PLAN, data_loss: { extent: "unknown", description: "" } }), false);
+});
