@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Checks format, lints, tests and documentation. It changes no file.
+# Runs the CI tier: format, lints, `cargo test`, the tests marked "ci", the guide's commands, and a fixed share of chaos and power cuts.
 #
-#   scripts/check.sh            `cargo test`, and then the rest
-#   scripts/check.sh --rest     only what comes after `cargo test`
+#   scripts/check.sh            everything; it changes no file
+#   scripts/check.sh --rest     everything but `cargo test`
 #   scripts/check.sh --fix      formats the code
 #
-# Of the longest tests it runs a share, which scripts/check/share.sh selects. TANDEM_ROUNDS=full runs all of them.
+# With TANDEM_ROUNDS=full it runs scripts/nightly.sh instead.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 source scripts/lib/lib.sh
@@ -15,6 +15,7 @@ case $* in
   --fix) exec cargo fmt --all ;;
   *) usage scripts/check.sh ;;
 esac
+[[ ${TANDEM_ROUNDS:-} != full ]] || exec scripts/nightly.sh "$@"
 
 # step NAME COMMAND...: runs the command and reports its time.
 step() {
@@ -30,49 +31,20 @@ build() {
   export CHAOS_PROGRAM REPLICATION_PROGRAM
 }
 
-# The tests of clusters mostly wait, so these steps run beside them at the lowest priority. They have a build directory of their own,
-# because Cargo locks it.
-lint() {
-  renice -n 19 -p "$BASHPID" > /dev/null
-  export CARGO_TARGET_DIR=$target/lints
-  step lints cargo clippy --workspace --all-targets --locked --quiet -- -Dwarnings
-  # With the two variables that `cargo clippy` sets, Cargo reuses what that has checked, and does not check every crate once more.
-  step documentation env RUSTC_WORKSPACE_WRAPPER="$(rustc --print sysroot)/bin/clippy-driver" \
-    CLIPPY_ARGS=-Dwarnings__CLIPPY_HACKERY__ RUSTDOCFLAGS=-Dwarnings cargo doc --workspace --no-deps --locked --quiet
-}
-
-target=${CARGO_TARGET_DIR:-target}
-binary=$target/debug/tandem
+part=$(scripts/check/share.sh power-cuts 4)
 scripts/check/requirements.sh
 trap wait EXIT
 step format cargo fmt --all --check
+step tiers scripts/check/lint-tiers.sh
 step scripts scripts/check/lint-scripts.sh
 step console scripts/check/console-check.sh
 step build build
-lint &
-beside=$!
+# The cluster tests mostly wait, so the lints run beside them at the lowest priority.
+step "Clippy and rustdoc" nice -n 19 scripts/check/lint-rust.sh &
+lints=$!
 [[ $* == --rest ]] || step tests cargo test --locked
-step "ignored tests" scripts/check/ignored-tests.sh
-step manual scripts/check/manual-check.py "$binary"
+step "ignored tests" scripts/check/ignored-tests.sh ci
+step manual scripts/check/manual-check.py "${CARGO_TARGET_DIR:-target}/debug/tandem"
 step chaos scripts/check/chaos.sh --share
-wait "$beside" || die "the lints or the documentation failed, see above"
-part=$(scripts/check/share.sh power-cuts 4)
-if [[ $part == all ]]; then cuts=(100); else cuts=(25 $((20 + part))); fi
-step "power cuts" scripts/check/power-cuts.sh "${cuts[@]}"
-if [[ ${TANDEM_ROUNDS:-} == full ]]; then built=(); else built=(--if-kept); fi
-step upgrade scripts/check/upgrade-check.sh "${built[@]}"
-if [[ ${TANDEM_ROUNDS:-} == full ]]; then
-  step dependencies cargo deny --locked check licenses bans
-  step browser scripts/check/console-check.sh --browser "$binary"
-  step "runbook of groups" scripts/demo/failover-demo.sh --binary "$binary" --groups
-  step "clients through a failover" scripts/check/clients-failover.sh "$binary"
-  step "model of migrations" scripts/check/migration-model.sh
-  step "model of the archive" scripts/check/archive.sh
-  step "wide cluster" scripts/check/wide.sh --small
-  step age scripts/check/soak.sh --age --small "$binary"
-  step "larger than memory" scripts/check/large.sh --small "$binary"
-  step OpenAPI scripts/check/openapi-check.sh "$binary"
-  step packages scripts/check/package-check.sh
-  step Kubernetes scripts/check/kubernetes.sh --small "$binary"
-  step ARM scripts/check/arm.sh --small
-fi
+wait "$lints" || die "Clippy or rustdoc failed, see above"
+step "power cuts" scripts/check/power-cuts.sh 25 $((20 + part))

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    #[ignore = "needs root, for a small disk"]
+    #[ignore = "ci: needs root, for a small disk"]
     fn a_filled_disk_rejects_writes_until_it_is_freed() {
         let parent = tempfile::tempdir().unwrap();
         let disk = SmallDisk::create(parent.path().join("disk"), 1).unwrap();

@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "needs root and iptables, for network namespaces"]
+    #[ignore = "ci: needs root and iptables, for network namespaces"]
     fn packets_arrive_twice_only_while_duplication_is_on() {
         let network = Network::create(2).unwrap();
         let heard = || {
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "needs root and iptables, for network namespaces"]
+    #[ignore = "ci: needs root and iptables, for network namespaces"]
     fn a_cut_is_one_way_or_both_and_heals() {
         let network = Network::create(3).unwrap();
         assert!(hears(&network, 0, 1) && hears(&network, 1, 0));

@@ -6,7 +6,7 @@
 #   scripts/check/chaos.sh [--rounds | --share] [--cluster | --replication] [filter]
 #
 #   --rounds        only the rounds, without planted bugs: ten minutes
-#   --share         one test of each module, for one cluster or for two, selected by scripts/check/share.sh: two minutes
+#   --share         what CI runs, the first test of each module for two clusters: two minutes. TANDEM_ROUNDS=N selects other tests.
 #   --cluster       only the one cluster
 #   --replication   only the two clusters
 #
@@ -17,7 +17,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
 
-targets=(chaos replication)
+targets=(replication chaos)
 rounds=
 share=
 while [[ ${1:-} == --* ]]; do
@@ -52,7 +52,7 @@ if [[ ${#missing[@]} -gt 0 ]]; then
 fi
 
 turn=all
-# One number decides everything. With a draw for each choice, TANDEM_ROUNDS=N would give each target only the even or the odd tests.
+# One number decides everything. With a part for each choice, TANDEM_ROUNDS=N would give each target only the even or the odd tests.
 [[ -z $share ]] || turn=$(scripts/check/share.sh chaos 1000000)
 if [[ $turn != all ]]; then
   count=${#targets[@]}

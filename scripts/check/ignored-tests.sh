@@ -1,15 +1,20 @@
 #!/usr/bin/env bash
-# Runs the tests that plain `cargo test` ignores. The reason in a test's #[ignore] says when it runs:
+# Runs the ignored tests of one tier: those marked #[ignore = "TIER"] or #[ignore = "TIER: note"].
 #
-#   "... runs a share"                if it is drawn, see scripts/check/share.sh
-#   "... TANDEM_ROUNDS=full"          in the full round
-#   "the other tests run it ..."      never by itself
-#   any other                         always
+#   scripts/check/ignored-tests.sh [ci | nightly]      default: ci, or both with TANDEM_ROUNDS=full
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
-[[ $# -eq 0 ]] || usage scripts/check/ignored-tests.sh
+case $* in
+  '') if [[ ${TANDEM_ROUNDS:-} == full ]]; then tiers='ci|nightly'; else tiers=ci; fi ;;
+  ci) tiers=ci ;;
+  nightly)
+    tiers=nightly
+    export TANDEM_ROUNDS=full
+    ;;
+  *) usage scripts/check/ignored-tests.sh ;;
+esac
 
 cargo_test() { cargo test --locked "$@"; }
 
@@ -23,22 +28,10 @@ reasons() {
   ! grep ' \.\.\. ignored$' <<< "$run" >&2 || die "these tests are ignored without a reason"
   sed -n 's/^test \([^ ]*\) \(- should panic \)\?\.\.\. ignored, /\1 /p' <<< "$run"
 }
-names() { cut -d' ' -f1; }
 
-turn=$(scripts/check/share.sh tests 1000000)
-all=$(reasons | grep -v ' the other tests run it')
-if [[ $turn == all ]]; then
-  chosen=$(names <<< "$all")
-else
-  chosen=$(
-    grep -Ev 'runs a share$|TANDEM_ROUNDS=full$' <<< "$all" | names
-    awk '/runs a share$/ { print $1 }' <<< "$all" | in_turn "$turn" 3
-  )
-  names <<< "$all" | { grep -vxF -- "$chosen" || true; } | sed 's/^/check: leaves out /'
-  # Tests that divide their cases take the first part in `cargo test`, and this one here.
-  export TANDEM_ROUNDS=$turn
-  cargo_test --test sim
-fi
+all=$(reasons)
+! grep -Ev '^[^ ]+ (ci|nightly|subprocess)(: |$)' <<< "$all" >&2 || die "these tests name no tier"
+chosen=$(grep -E "^[^ ]+ ($tiers)(: |\$)" <<< "$all" | cut -d' ' -f1) || die "no test is marked [$tiers]"
 mapfile -t names <<< "$chosen"
 output=$(mktemp)
 trap 'rm -f "$output"' EXIT

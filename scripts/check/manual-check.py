@@ -4,8 +4,8 @@
     scripts/check/manual-check.py BINARY [PAGE...]
 
 Each page runs in one bash, in an empty folder and in namespaces of its own, so it has the usual ports, reaches no other host and leaves no
-process behind. cluster-tests/manual/pages.sh prepares what a page takes for granted. Without PAGE a third of the pages run, as
-scripts/check/share.sh draws them, and the README.
+process behind. cluster-tests/manual/pages.sh prepares what a page takes for granted. Without PAGE the README and docs/guide run, and with
+TANDEM_ROUNDS=full every page.
 """
 
 import os
@@ -22,7 +22,6 @@ FENCE = re.compile(r"^( *)```(\w*)\n(.*?)^\1```", re.S | re.M)
 REQUEST = re.compile(r"^(GET|HEAD|PUT|POST|PATCH|DELETE) +(\S+).*\n", re.M)
 NAMESPACES = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 PAGE_SECONDS = 180
-PARTS = 3
 # Their commands need a container engine or a build. These scripts do the same, but not word for word.
 LEFT_OUT = {
     "docs/start/containers.md": "scripts/check/compose-check.sh",
@@ -68,10 +67,9 @@ def run(binary, page, blocks):
         return None
 
 
-def drawn_pages():
-    pages = sorted(str(path.relative_to(ROOT)) for path in ROOT.glob("docs/**/*.md"))
-    part = subprocess.check_output([ROOT / "scripts/check/share.sh", "manual", str(PARTS)], text=True).strip()
-    return ["README.md", *(pages if part == "all" else pages[int(part) :: PARTS])]
+def tier_pages():
+    pattern = "docs/**/*.md" if os.environ.get("TANDEM_ROUNDS") == "full" else "docs/guide/*.md"
+    return ["README.md", *sorted(str(path.relative_to(ROOT)) for path in ROOT.glob(pattern))]
 
 
 def main():
@@ -80,7 +78,7 @@ def main():
     if subprocess.run([*NAMESPACES, "ip", "link", "set", "lo", "up"], capture_output=True, check=False).returncode:
         sys.exit("manual: this needs user namespaces and `ip`; install the package iproute2")
     binary = str(Path(sys.argv[1]).resolve())
-    names = sys.argv[2:] or drawn_pages()
+    names = sys.argv[2:] or tier_pages()
     for page in filter(LEFT_OUT.get, names):
         print(f"manual: {page} is not run; see {LEFT_OUT[page]}")
     pages = {page: blocks for page in names if page not in LEFT_OUT and (blocks := list(commands(page)))}

@@ -5,6 +5,8 @@
 #
 #   --install      installs Debian's packages instead of naming them
 #   --containers   also what scripts/check/compose-check.sh needs
+#
+# With TANDEM_ROUNDS=full it covers scripts/nightly.sh.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
@@ -37,6 +39,7 @@ package iptables iptables
 package e2fsprogs mkfs.ext4
 package mount mount losetup
 package util-linux unshare prlimit
+package bsdutils script
 package openssl openssl
 package curl curl
 package nodejs node
@@ -49,6 +52,8 @@ if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   package debootstrap debootstrap
   package systemd systemd-analyze
   package zstd zstd
+  [[ -n ${LIBFUZZER:-} ]] || compgen -G '/usr/lib/llvm-*/lib/libFuzzer.a' > /dev/null || packages+=(libfuzzer-19-dev)
+  containers=yes
   choose_target aarch64-unknown-linux-gnu
   [[ -z $cross_target ]] || package qemu-user "${runner[0]}"
   mapfile -t -O "${#packages[@]}" packages < <(missing_target_packages)
@@ -93,15 +98,15 @@ fi
 if has git && ! git rev-parse --git-dir > /dev/null 2>&1; then
   missing+=("a git checkout that this user owns, to list the files: git clone")
 fi
-if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has cargo-deny; then
-  missing+=("cargo-deny: cargo install --locked cargo-deny")
-fi
-# Not installed here, because Debian 12's package starts a server.
-if [[ ${TANDEM_ROUNDS:-} == full ]] && ! has promtool; then
-  missing+=("promtool on the PATH: the package prometheus, or promtool from Debian 13 on")
-fi
-if [[ ${TANDEM_ROUNDS:-} == full ]] && ! { has helm && has kubectl && has kube-apiserver && has etcd; }; then
-  missing+=("Helm 4, kubectl, kube-apiserver and etcd on the PATH: conda-forge has kubernetes-helm, kubernetes-client, kubernetes-server and etcd")
+if [[ ${TANDEM_ROUNDS:-} == full ]]; then
+  has cargo-deny || missing+=("cargo-deny: cargo install --locked cargo-deny")
+  # These two are not installed here, because Debian's packages start a server.
+  has promtool || missing+=("promtool on the PATH: the package prometheus, or promtool from Debian 13 on")
+  has slapd || missing+=("OpenLDAP: sudo apt-get install slapd")
+  has weed || missing+=("weed on the PATH: conda-forge has seaweedfs")
+  if ! { has helm && has kubectl && has kube-apiserver && has etcd; }; then
+    missing+=("Helm 4, kubectl, kube-apiserver and etcd on the PATH: conda-forge has kubernetes-helm, kubernetes-client, kubernetes-server and etcd")
+  fi
 fi
 
 if [[ ${#missing[@]} -gt 0 ]]; then

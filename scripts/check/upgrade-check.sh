@@ -4,8 +4,6 @@
 # the field names that it cannot read. An older release must be refused, and go on once it is upgraded.
 #
 #   scripts/check/upgrade-check.sh [COMMIT]         without a commit: the previous release, and then those of formats 10, 9 and 5
-#   scripts/check/upgrade-check.sh --if-kept        the previous release, and only if it needs no build
-#   scripts/check/upgrade-check.sh --if-not-kept    the previous release, and only if --if-kept would leave it out
 #
 # An earlier release is built from the repository's history once. Its binary is kept in ~/.cache/tandem, for every checkout.
 set -euo pipefail
@@ -41,21 +39,8 @@ check() {
   PREVIOUS_TANDEM=$kept/$commit/tandem cargo test --locked --test upgrade -- "${tests[@]}"
 }
 
-is_kept() {
-  local commit
-  commit=$(git rev-parse --verify --quiet "$previous^{commit}") && [[ -x $kept/$commit/tandem ]]
-}
-
 case $* in
   '') for commit in "$previous" "${earlier[@]}"; do check "$commit"; done ;;
-  --if-not-kept) is_kept || check "$previous" ;;
-  --if-kept)
-    if is_kept; then
-      check "$previous"
-    else
-      echo "upgrade: NOT TESTED. Every check tests it once this, run by the same user, has built the previous release: scripts/check/upgrade-check.sh $previous"
-    fi
-    ;;
   -* | *' '*) usage scripts/check/upgrade-check.sh ;;
   *) check "$1" ;;
 esac

@@ -10,7 +10,7 @@ const SMALL: Size = Size { nodes: 6, zones: 3, shards: 120 };
 const SEED: u64 = 1;
 
 #[test]
-#[ignore = "long: scripts/check/wide.sh runs it"]
+#[ignore = "nightly"]
 fn a_wide_cluster_keeps_every_write_and_pays_only_for_what_changes() {
     let problems = processes::run(NODE, SMALL.or_given(), SEED);
     assert!(problems.is_empty(), "{problems:#?}");

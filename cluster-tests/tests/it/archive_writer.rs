@@ -186,7 +186,7 @@ fn follow_administration(bug: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_archive_follows_writes_administration_and_a_restart() {
     follow_administration("");
 }
@@ -212,7 +212,7 @@ fn a_restorable_time_has_the_writes_of_an_index_that_seldom_syncs() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_deletion_a_stop_and_a_shutdown_do_not_wait_for_the_interval_to_keep_the_last_writes() {
     let folder = Folder::new();
     let mut node = TestNode::start_with(NODE, "flush", &[&folder.setting()]);
@@ -314,7 +314,7 @@ fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
     let folder = Folder::new();
     let node = TestNode::start_with(NODE, "away", &[&folder.setting()]);
@@ -351,7 +351,7 @@ fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn timelines_that_are_each_shorter_than_the_retention_expire_and_none_before_its_time() {
     let folder = Folder::new();
     let node = TestNode::start_with(NODE, "renewals", &[&folder.setting()]);
@@ -380,7 +380,7 @@ fn timelines_that_are_each_shorter_than_the_retention_expire_and_none_before_its
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_next_cluster_manager_goes_on_in_the_same_timeline() {
     let folder = Folder::new();
     let mut cluster = TestCluster::start_with(NODE, "archive", 3, &[&folder.setting()]);
@@ -400,7 +400,7 @@ fn the_next_cluster_manager_goes_on_in_the_same_timeline() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_promoted_standby_goes_on_in_a_timeline_of_its_own() {
     let folder = Folder::new();
     let [mut east, west] = ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&folder.setting()]));

@@ -50,7 +50,7 @@ fn leases(node: &TestNode, index: &str) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn documents_written_while_the_copy_is_made_arrive_each_once_and_in_order() {
     let (leader, follower) = (TestNode::start(NODE, "boot-leader"), TestNode::start(NODE, "boot-follower"));
     leader.must(200, "PUT", "/b", Some(&index("b", 3)));
@@ -113,7 +113,7 @@ fn write_conflicting(node: &TestNode, index: &str, writer: usize, stop: &AtomicB
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time() {
     let (leader, follower) = (TestNode::start(NODE, "quarrel-leader"), TestNode::start(NODE, "quarrel-follower"));
     leader.must(200, "PUT", "/q", Some(&index("q", 2)));
@@ -145,7 +145,7 @@ fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time()
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_bootstrap_obeys_the_rate_limit() {
     const BYTES_PER_SECOND: f64 = 100_000.0;
     let (leader, follower) = (TestNode::start(NODE, "pace-leader"), TestNode::start(NODE, "pace-follower"));
@@ -166,7 +166,7 @@ fn a_bootstrap_obeys_the_rate_limit() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_document_larger_than_a_batch_is_sent_alone() {
     let (leader, follower) = (TestNode::start(NODE, "large-leader"), TestNode::start(NODE, "large-follower"));
     let settings = json!({"settings": {"number_of_replicas": 0}, "mappings": {"dynamic": false}});
@@ -295,7 +295,7 @@ fn a_deleted_and_recreated_leader_index_is_not_followed() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_leader_rolled_back_to_an_older_state_is_no_longer_followed() {
     let (mut leader, follower) = (TestNode::start(NODE, "older-leader"), TestNode::start(NODE, "older-follower"));
     // This holds whether or not the leader has reused the sequence numbers that its follower has seen.
@@ -338,7 +338,7 @@ fn silent_address() -> (String, TcpListener, Vec<TcpStream>) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_unreachable_leader_does_not_block_a_stop() {
     let (leader, follower) = (TestNode::start(NODE, "silent-leader"), TestNode::start(NODE, "silent-follower"));
     leader.must(200, "PUT", "/s", Some(&index("s", 3)));

@@ -63,7 +63,7 @@ fn write(urls: &[String], stop: &AtomicBool, written: &AtomicU64) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
     let mut leader = TestCluster::start(NODE, "east", 3);
     let mut follower = TestCluster::start(NODE, "west", 3);
@@ -115,7 +115,7 @@ fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_with_replicas_opens_for_writes_at_once_while_its_leader_goes_on_writing() {
     let leader = TestCluster::start(NODE, "opener-east", 1);
     let follower = TestCluster::start(NODE, "opener-west", 2);
@@ -226,7 +226,7 @@ fn proxy_mode_uses_only_the_proxy_and_sniff_mode_uses_the_current_nodes() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_primaries_of_both_sides_move_while_one_follows_the_other() {
     let leader = TestCluster::start(NODE, "moved-east", 2);
     let follower = TestCluster::start(NODE, "moved-west", 2);

@@ -33,7 +33,7 @@ fn a_closed_index_is_green_after_a_restart_and_leaves_nothing_when_it_is_deleted
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_copies_of_a_closed_index_are_replaced_and_moved() {
     let mut cluster = TestCluster::start(NODE, "closed", 3);
     cluster.any().must(200, "PUT", "/old", Some(&json!({"settings": {"index.unassigned.node_left.delayed_timeout": "0"}})));

@@ -137,7 +137,7 @@ fn while_searched<T>(node: &TestNode, index: &str, least: u64, work: impl FnOnce
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
     const DOCUMENTS: usize = 4_000;
     let (mut old, new) = (TestNode::start(NODE, "delta-old"), TestNode::start(NODE, "delta-new"));
@@ -208,7 +208,7 @@ fn the_old_leader_fails_back_by_delta_resync_and_saves_dropped_documents() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn followers_of_an_index_resync_when_it_fails_back() {
     const DOCUMENTS: usize = 600;
     let (mut old, new, third) = (TestNode::start(NODE, "fork-old"), TestNode::start(NODE, "fork-new"), TestNode::start(NODE, "fork-third"));
@@ -259,7 +259,7 @@ fn ever_saved(node: &TestNode, index: &str) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_stopped_failback_loses_nothing_and_a_paused_one_resumes() {
     let (old, new) = (TestNode::start(NODE, "halted-old"), TestNode::start(NODE, "halted-new"));
     old.must(200, "PUT", "/h", Some(&index("h", 2, json!({}))));
@@ -307,7 +307,7 @@ fn replication_onto_an_index_without_shared_history_is_refused() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
     const DOCUMENTS: usize = 3_000;
     let (leader, follower) = (TestNode::start(NODE, "gone-history-leader"), TestNode::start(NODE, "gone-history-follower"));
@@ -361,7 +361,7 @@ fn await_cluster_caught_up(leader: &TestCluster, follower: &TestCluster, index: 
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     const DOCUMENTS: usize = 2_000;
     let (leader, mut back) = (TestCluster::start(NODE, "delta-east", 3), TestCluster::start(NODE, "delta-west", 3));

@@ -22,7 +22,7 @@ fn fill(cluster: &TestCluster) {
 }
 
 #[test]
-#[ignore = "needs root, for a small disk"]
+#[ignore = "ci: needs root, for a small disk"]
 fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
     let plan = Plan { small_disks: 3, ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "full", 3, &plan);

@@ -107,7 +107,7 @@ async fn ask_everything(address: &str, uuid: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_leader_survives_arbitrary_transport_requests() {
     let (leader, follower) = (TestNode::start(NODE, "asked"), TestNode::start(NODE, "asking"));
     let mapping = json!({"properties": {"id": {"type": "keyword"}}});

@@ -108,7 +108,7 @@ fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_shrink_gathers_the_shards_and_spreads_them_again() {
     let cluster = TestCluster::start_with(NODE, "lifecycle-shrink", 3, &[OFTEN]);
     let node = cluster.any();
@@ -128,7 +128,7 @@ fn a_shrink_gathers_the_shards_and_spreads_them_again() {
 
 /// It waits for the next full minute.
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_cron_transition_is_taken_at_its_time() {
     let node = TestNode::start_with(NODE, "lifecycle-cron", &[OFTEN]);
     let conditions = json!({"cron": {"cron": {"expression": "* * * * *", "timezone": "Europe/Berlin"}}});

@@ -36,7 +36,7 @@ fn finds(node: &TestNode, query: &str, count: u64) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_field_that_a_rejoin_has_dropped_comes_back_with_another_type() {
     let (mut east, west) = forked("retyped");
     east.must(200, "PUT", "/m/_mapping", Some(&json!({"properties": {"sku": {"type": "keyword"}}})));

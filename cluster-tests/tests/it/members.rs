@@ -40,7 +40,7 @@ fn data_node(cluster: &str, seed: &TestNode) -> TestNode {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn nodes_obey_their_roles_and_may_change_their_address() {
     let mut cluster = TestCluster::start(NODE, "members", 5);
     wait_for_voters(&cluster, "all five vote", |voters| voters.len() == 5);
@@ -93,7 +93,7 @@ fn a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_removed_node_finds_the_manager_that_was_elected_while_it_hung() {
     let mut cluster = TestCluster::start(NODE, "missed", 3);
     wait_for_voters(&cluster, "all three vote", |voters| voters.len() == 3);

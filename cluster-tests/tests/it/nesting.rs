@@ -12,6 +12,7 @@ fn dotted(parts: usize) -> String {
 }
 
 #[test]
+#[ignore = "ci"]
 fn names_of_very_many_parts_are_refused() {
     let repositories = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "dotted", &[&format!("path.repo={}", repositories.path().display())]);
@@ -35,6 +36,7 @@ fn names_of_very_many_parts_are_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn long_chains_do_not_grow_the_stack() {
     let node = TestNode::start(NODE, "chains");
     let analysis = json!({"tokenizer": "keyword", "filter": vec!["lowercase"; LEVELS], "text": "A"});
@@ -49,6 +51,7 @@ fn long_chains_do_not_grow_the_stack() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_deeply_nested_ldap_filter_is_refused() {
     let node =
         TestNode::start_secured(NODE, "ldap-filter", &["plugins.security.unsupported.restapi.allow_securityconfig_modification=true"]);
@@ -61,6 +64,7 @@ fn a_deeply_nested_ldap_filter_is_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_deep_query_reaches_the_shards_of_other_nodes() {
     let cluster = TestCluster::start(NODE, "deep-query", 2);
     let node = cluster.any();

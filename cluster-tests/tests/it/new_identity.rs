@@ -35,7 +35,7 @@ fn three_nodes_with_a_document() -> TestCluster {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
     let (mut regions, backups) = (Regions::start(), tempfile::tempdir().unwrap());
     let repositories = format!("path.repo={}", backups.path().display());
@@ -97,7 +97,7 @@ fn a_copy_of_a_follower_takes_writes_and_has_nothing_that_acts_on_others() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node() {
     let mut original = three_nodes_with_a_document();
     let (uuid, mut nodes) = (uuid_of(original.any()), copies_of(&original.nodes, "east"));
@@ -132,7 +132,7 @@ fn a_copy_of_three_nodes_calls_no_address_of_its_original_and_takes_a_new_node()
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn copies_of_nodes_neither_join_nor_disturb_their_running_original() {
     let original = three_nodes_with_a_document();
     let mut copies = copies_of(&original.nodes, "east");

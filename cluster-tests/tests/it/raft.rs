@@ -32,7 +32,7 @@ fn wait_for_note(node: &TestNode, name: &str, bytes: usize) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_change_beyond_the_limits_is_refused_and_crashes_no_node() {
     let mut node = TestNode::start(NODE, "limits");
     let (status, error) = put_note(&node, "a", 70 << 20);
@@ -53,7 +53,7 @@ fn a_change_beyond_the_limits_is_refused_and_crashes_no_node() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn distant_nodes_form_a_cluster_and_replace_their_manager() {
     let mut cluster = three_nodes("far", FAR);
     cluster.any().must(201, "PUT", "/i/_doc/1", Some(&json!({"a": 1})));
@@ -68,7 +68,7 @@ fn distant_nodes_form_a_cluster_and_replace_their_manager() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_large_change_reaches_distant_nodes() {
     // A change at the size limit takes a minute in an unoptimised build.
     let bytes = if std::env::var("TANDEM_ROUNDS").is_ok_and(|rounds| rounds == "full") { LIMIT_BYTES - 100 } else { 10 << 20 };
@@ -86,7 +86,7 @@ fn newcomer(first: &TestNode, cluster: &str, name: &str, shape: Shape) -> (TestN
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn raft_snapshots_and_entries_cross_a_slow_link() {
     let first = TestNode::start(NODE, "narrow");
     assert_eq!(put_note(&first, "in_the_snapshot", 1 << 20).0, 200);
@@ -102,7 +102,7 @@ fn raft_snapshots_and_entries_cross_a_slow_link() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_node_whose_log_was_purged_for_a_snapshot_that_it_lacks_rejoins() {
     let mut cluster = TestCluster::start(NODE, "stranded", 3);
     let manager = cluster.manager();
@@ -155,7 +155,7 @@ fn a_change_of_voters_is_completed_by_the_next_manager() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_leader_without_a_quorum_sends_nothing_until_one_is_back() {
     let mut cluster = three_nodes("muted", NEAR);
     let manager = cluster.manager();

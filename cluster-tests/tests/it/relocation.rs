@@ -46,7 +46,7 @@ fn copies_on(cluster: &TestCluster, node: &str) -> usize {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_copies_of_an_excluded_node_move_away_under_writes() {
     let cluster = TestCluster::start(NODE, "move", 3);
     cluster.any().must(200, "PUT", "/r", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 1}})));
@@ -91,7 +91,7 @@ fn the_copies_of_an_excluded_node_move_away_under_writes() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_refresh_reaches_a_replica_that_is_being_moved() {
     const MOVES: usize = 30;
     let cluster = TestCluster::start(NODE, "refresh-move", 3);
@@ -148,7 +148,7 @@ fn a_started_copy_that_is_cancelled_starts_again() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_member_that_wakes_up_acknowledges_no_write_on_a_primary_that_was_replaced() {
     let cluster = TestCluster::start(NODE, "replaced", 3);
     let manager = cluster.manager();
@@ -201,7 +201,7 @@ fn has_shard_data(indices: &std::path::Path) -> bool {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_stale_copy_becomes_the_primary_only_by_hand() {
     let mut cluster = TestCluster::start(NODE, "stale", 3);
     // The index is excluded from the third node, which only votes.

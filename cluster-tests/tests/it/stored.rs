@@ -108,7 +108,6 @@ fn is_as_recorded(found: &Value, recorded: &Value) -> bool {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
 fn every_format_answers_as_before_and_goes_on_replicating() {
     for format in 1..=FEATURE_LEVEL {
         let sample = Sample::open(format);

@@ -25,7 +25,7 @@ fn work_on_every_shard(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn threads_do_not_grow_with_the_number_of_shards() {
     let node = TestNode::start(NODE, "threads");
     let (process, mut most) = (node.process_id().unwrap(), 0);

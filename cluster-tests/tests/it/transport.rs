@@ -25,7 +25,7 @@ fn a_large_error_of_another_node_reaches_the_client() {
 }
 
 #[test]
-#[ignore = "needs prlimit"]
+#[ignore = "ci: needs prlimit"]
 fn a_node_without_file_descriptors_waits_for_one() {
     const MEASURED: Duration = Duration::from_secs(2);
     let node = TestNode::start(NODE, "handles");

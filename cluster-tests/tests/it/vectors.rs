@@ -42,7 +42,7 @@ fn assert_recall(node: &TestNode, live: Range<u32>) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
     let (leader, mut follower) = (TestNode::start(NODE, "vectors-leader"), TestNode::start(NODE, "vectors-follower"));
     let settings = json!({
@@ -70,6 +70,7 @@ fn a_follower_finds_the_nearest_vectors_after_merges_and_a_crash() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn all_copies_of_a_vector_are_found_before_any_other() {
     let node = TestNode::start(NODE, "duplicates");
     let settings = json!({"index.knn": true, "index.knn.advanced.approximate_threshold": 0});

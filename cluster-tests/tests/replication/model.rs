@@ -32,31 +32,31 @@ fn a_promoted_region_is_the_one_that_was_lost() {
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn single_nodes_answer_as_a_plain_cluster() {
     run_each(1..10, |plan| plan);
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn a_delayed_third_region_goes_on_through_every_takeover() {
     run_each(10..14, |plan| Plan { south: true, ..plan });
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn secured_regions_keep_their_users_and_roles() {
     run_each(14..17, |plan| Plan { secured: true, ..plan });
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn clusters_of_three_answer_as_a_plain_cluster() {
     run_each(17..21, |plan| Plan { nodes: 3, south: plan.seed.is_multiple_of(2), lease_millis: 6_000, ..plan });
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn clones_and_old_copies_lose_nothing() {
     let faults = [&Fault::COPIES[..], &[Fault::LeaderKilled]].concat();
     answers_as_a_plain_cluster(&Plan { faults: faults.clone(), ..Plan::with_processes(seed(21), 0) });
@@ -64,7 +64,7 @@ fn clones_and_old_copies_lose_nothing() {
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn the_follower_survives_what_its_leader_does_not() {
     let faults = [&Fault::OBEYED[..], &[Fault::LostDuringCopy; 3]].concat();
     answers_as_a_plain_cluster(&Plan { faults, ..Plan::with_processes(seed(23), 0) });

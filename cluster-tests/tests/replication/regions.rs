@@ -30,37 +30,37 @@ fn a_lost_region_takes_nothing_along() {
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn a_strict_group_that_forwards_loses_nothing() {
     keeps_its_promises(&Plan { forwards: true, ..Plan::with_processes(seed(1), Mode::Strict, [1, 1], ROUNDS) });
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn a_strict_group_never_has_two_leaders() {
     keeps_its_promises(&Plan { forwards: false, ..Plan::with_processes(seed(2), Mode::Strict, [1, 1], ROUNDS) });
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn a_group_that_may_go_on_alone_loses_nothing() {
     keeps_its_promises(&Plan::with_processes(seed(3), Mode::Alone, [1, 1], ROUNDS));
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn an_asynchronous_group_never_has_two_leaders() {
     keeps_its_promises(&Plan { forwards: false, ..Plan::with_processes(seed(4), Mode::Lossy, [1, 1], ROUNDS) });
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn a_promotion_by_hand_fences_the_old_leader() {
     keeps_its_promises(&Plan::with_processes(seed(5), Mode::ByHand, [1, 1], ROUNDS));
 }
 
 #[test]
-#[ignore = "takes minutes: scripts/check/chaos.sh runs it, but not with --share"]
+#[ignore = "nightly"]
 fn clusters_of_three_lose_nothing_though_failover_is_switched_on_while_a_node_is_cut_off() {
     let mut plan = Plan::with_processes(seed(6), Mode::Strict, [3, 3], ROUNDS / 2);
     plan.faults.splice(0..0, [Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost]);

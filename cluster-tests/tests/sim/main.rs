@@ -42,7 +42,7 @@ fn seeds() -> Vec<u64> {
 
 /// Runs the seed from the environment. A process can run only one simulation.
 #[test]
-#[ignore = "the other tests run it, in one process for each seed"]
+#[ignore = "subprocess"]
 fn one_seed() {
     tandem_search::logging::start();
     let seed = children::given_seed();
@@ -62,7 +62,7 @@ fn one_seed() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_cluster_keeps_its_promises_whatever_the_seed() {
     let runs: Vec<&Child> = children::side_by_side(seeds().into_iter(), first_run);
     for child in &runs {
@@ -72,7 +72,7 @@ fn a_cluster_keeps_its_promises_whatever_the_seed() {
 }
 
 #[test]
-#[ignore = "needs every seed: scripts/check.sh runs it with TANDEM_ROUNDS=full"]
+#[ignore = "nightly: needs every seed"]
 fn every_fault_happens_under_some_seed() {
     let runs: Vec<&Child> = children::side_by_side(SEEDS, first_run);
     let happened: BTreeSet<&str> = runs.iter().flat_map(|child| child.faults.iter().map(String::as_str)).collect();
@@ -82,7 +82,7 @@ fn every_fault_happens_under_some_seed() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn two_runs_of_a_seed_are_identical() {
     let pairs = children::side_by_side(seeds().into_iter().step_by(TWICE), |seed| (first_run(seed), run_again(seed)));
     for (first, second) in pairs {
@@ -110,13 +110,13 @@ fn is_found(bug: &str, expected: &[&str]) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn acknowledging_before_the_copies_have_it_is_found() {
     is_found("AcknowledgedBeforeCopies", &["Lost", "OrderForked"]);
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn ignoring_a_condition_is_found() {
     is_found("ConditionIgnored", &["ConditionBroken"]);
 }

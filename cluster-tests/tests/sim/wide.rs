@@ -21,7 +21,7 @@ const STEPS_MAX: u32 = 20;
 const FILES_BESIDES: usize = 1_000;
 
 #[test]
-#[ignore = "the other tests run it through scripts/check/wide.sh, in a process of its own"]
+#[ignore = "subprocess"]
 fn a_wide_cluster_keeps_every_write_and_pays_only_for_what_changes() {
     let (seed, size) = (children::given_seed(), SMALL.or_given());
     if std::env::var_os("TANDEM_LOG").is_some() {

@@ -66,7 +66,7 @@ impl Clusters {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn only_a_user_with_both_roles_can_start_and_control_a_replication() {
     let clusters = Clusters::start("roles");
     let Clusters { leader, follower, one } = &clusters;

@@ -123,7 +123,7 @@ fn in_bodies(name: &str) -> Vec<(&'static str, String, Value)> {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn no_route_shows_or_changes_the_objects_of_another_tenant() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "tenants", &[&format!("path.repo={}", folder.path().display())]);

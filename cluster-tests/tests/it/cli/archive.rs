@@ -30,7 +30,6 @@ fn last_check(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
 fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let (node, key) = (with_vault(secured(folder.path(), "archived")), folder.path().join("the.key"));
@@ -85,7 +84,7 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_check_names_a_damaged_or_missing_object_until_the_advice_is_followed() {
     let folder = tempfile::tempdir().unwrap();
     let node = with_vault(TestNode::start_with(NODE, "checked", &[&format!("path.repo={}", folder.path().display())]));

@@ -53,7 +53,7 @@ fn count(cluster: &Client) -> u64 {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
     let (place, port) = (Place(tempfile::tempdir().unwrap()), free_block());
     let state = place.demo(&format!("--background --json --orders 100 --port {port}")).ends_with(0).json();
@@ -88,7 +88,7 @@ fn the_demo_replicates_fails_over_restarts_with_its_data_and_cleans_up() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn in_the_protected_demo_west_takes_over_by_itself() {
     let place = Place(tempfile::tempdir().unwrap());
     let state = place.demo(&format!("--protected --background --json --orders 100 --port {}", free_block())).ends_with(0).json();

@@ -67,7 +67,7 @@ fn a_group_is_made_checked_switched_over_and_tidied_by_commands() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn what_was_promoted_with_all_fails_back_with_all_and_a_group_stays_a_group() {
     const GROUPS: &str = "/_plugins/_replication/_group";
     let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));

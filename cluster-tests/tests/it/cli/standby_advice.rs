@@ -109,7 +109,7 @@ fn a_full_disk_is_freed_without_a_deletion_at_the_leader(Clusters { east, west, 
 }
 
 #[test]
-#[ignore = "needs script of util-linux for a terminal"]
+#[ignore = "ci: needs script of util-linux for a terminal"]
 fn a_destructive_remedy_states_its_cost_and_asks_only_on_a_terminal() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = ["east", "west"].map(|name| TestNode::start_with(NODE, name, &[&format!("path.repo={}", folder.path().display())]));

@@ -5,7 +5,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{assert_same, eventually, eventually_seen};
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncated() {
     let mut regions = Regions::start("1h", 3, "");
     write(&regions.east, "shop-orders", 0..200, "good");
@@ -54,7 +54,7 @@ fn new_primaries_and_rebuilt_replicas_keep_the_delay_and_all_copies_are_truncate
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
     let mut regions = Regions::start("1h", 3, "");
     write(&regions.east, "shop-orders", 0..20, "good");
@@ -72,7 +72,7 @@ fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_status_does_not_offer_the_moments_that_an_empty_primary_has_lost() {
     let mut regions = Regions::start("1h", 1, "");
     write(&regions.east, "shop-users", 0..5, "good");

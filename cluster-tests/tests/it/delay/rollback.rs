@@ -95,7 +95,7 @@ fn a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_followin
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_group_follows_an_index_again_whose_mistake_was_undone_from_its_promoted_follower() {
     let regions = Regions::start("1h", 1, "");
     let (east, west) = (&regions.east, regions.west());

@@ -6,7 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually, pair};
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_index_with_a_provisional_name_is_followed_under_a_role_for_its_real_name() {
     let (east, west) = (TestNode::start_secured(NODE, "east", &[]), TestNode::start_secured(NODE, "west", &[]));
     pair(&east, &west);

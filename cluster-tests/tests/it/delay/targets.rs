@@ -14,7 +14,7 @@ fn dry_run_at(follower: &TestNode, millis: u64) -> (u16, Value) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_time_at_which_the_leader_was_not_heard_is_refused_with_the_moment_before_it() {
     let mut regions = Regions::start("1h", 1, "");
     write(&regions.east, "shop-users", 0..5, "age");
@@ -87,7 +87,7 @@ fn delete_and_bring_back(rejoin: fn(&TestNode)) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_index() {
     delete_and_bring_back(|west| {
         let leader = json!({"leader_alias": "east", "leader_index": "shop-orders"});
@@ -96,7 +96,7 @@ fn a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_deletion_is_undone_again_after_the_promoted_copy_was_deleted() {
     delete_and_bring_back(|west| drop(west.must(200, "DELETE", "/shop-orders", None)));
 }

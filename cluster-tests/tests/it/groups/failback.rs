@@ -3,7 +3,6 @@
 use super::*;
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
 fn a_group_fails_over_and_back_with_its_write_alias_and_its_newest_index() {
     let [mut east, west] = clusters(["back-east", "back-west"]);
     east.must(

@@ -54,7 +54,7 @@ fn a_moment_with_a_write_contains_all_earlier_acknowledged_writes() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "nightly"]
 fn taking_a_moment_without_holding_writes_is_found() {
     assert_ne!(moments_with_gaps("planted", &[("PLANTED_BUG", "MomentWithoutHold")], 10), [], "the planted bug is found");
 }

@@ -17,6 +17,7 @@ fn simulated(node: &TestNode, file: &[u8]) -> Value {
 }
 
 #[test]
+#[ignore = "ci"]
 fn each_format_gives_its_text_and_a_damaged_file_keeps_its_document() {
     let (node, folder) = (TestNode::start(NODE, "attachment"), tempfile::tempdir().unwrap());
     let unpacked = Command::new("tar").arg("xzf").arg(crate_path("data/attachments.tar.gz")).arg("-C").arg(folder.path()).status();
@@ -45,6 +46,7 @@ fn each_format_gives_its_text_and_a_damaged_file_keeps_its_document() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_file_that_unpacks_without_end_is_left_unread() {
     let node = TestNode::start(NODE, "attachment-limit");
     let mut packer = ZlibEncoder::new(Vec::new(), Compression::fast());

@@ -40,7 +40,7 @@ fn plugins(node: &TestNode) -> String {
 }
 
 #[test]
-#[ignore = "downloads the dictionaries"]
+#[ignore = "ci: downloads the dictionaries"]
 fn the_scenarios_that_need_dictionaries_pass() {
     let node = node_with("dictionaries", VARIABLE, &DICTIONARIES);
     let runner = Runner { leader: node.client(), server: Server::Tandem, follower: None };
@@ -55,7 +55,7 @@ fn the_scenarios_that_need_dictionaries_pass() {
 }
 
 #[test]
-#[ignore = "downloads the dictionaries"]
+#[ignore = "ci: downloads the dictionaries"]
 fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary() {
     let empty = tempfile::tempdir().unwrap();
     let plan = Plan { variables: &[(VARIABLE, empty.path().to_str().unwrap())], ..Plan::default() };
@@ -90,7 +90,7 @@ fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary()
 }
 
 #[test]
-#[ignore = "downloads the dictionaries"]
+#[ignore = "ci: downloads the dictionaries"]
 fn an_index_that_began_with_jieba_keeps_its_tokens_and_the_cluster_state_says_so() {
     let folder = tempfile::tempdir().unwrap();
     let install = |name: &str| std::os::unix::fs::symlink(DICTIONARIES.join(name), folder.path().join(name)).unwrap();

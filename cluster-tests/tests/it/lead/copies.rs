@@ -77,7 +77,7 @@ fn assert_not_elected(node: &TestNode, witness: &TestNode) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[1], "west");
@@ -136,7 +136,7 @@ fn confirmed_by_a_clone() -> (Regions, TestNode) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
     let (mut regions, mut clone) = confirmed_by_a_clone();
     let [east, west] = &mut regions.sides;
@@ -154,7 +154,7 @@ fn a_follower_that_was_away_while_its_clone_confirmed_writes_is_no_heir() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_loss() {
     let (regions, mut clone) = confirmed_by_a_clone();
     let west = &regions.sides[1];
@@ -168,7 +168,7 @@ fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[0], "east");
@@ -187,7 +187,7 @@ fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
     let mut regions = protected();
     let copy = copy_of(&regions.sides[1], "west");
@@ -209,7 +209,7 @@ fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
     let mut regions = protected();
     let copy = copy_of(&regions.sides[1], "west");
@@ -228,7 +228,7 @@ fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() {
     let mut regions = protected();
     let copy = copy_of(&regions.witness, "witness");
@@ -249,7 +249,7 @@ fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() 
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn restarts_and_moved_folders_need_no_person() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;
@@ -280,7 +280,7 @@ fn warning_of_forced_promotion(node: &TestNode) -> String {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_a_warning() {
     let mut regions = protected();
     regions.witness.kill();
@@ -299,7 +299,7 @@ fn a_follower_that_no_other_voter_has_answered_since_its_start_is_promoted_with_
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_paused_follower_is_promoted_with_a_warning() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;
@@ -310,7 +310,7 @@ fn a_paused_follower_is_promoted_with_a_warning() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_follower_whose_leader_went_on_alone_is_promoted_with_a_warning() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;

@@ -19,7 +19,6 @@ fn assert_blocked(node: &TestNode, method: &str, target: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
 fn a_lost_leader_is_replaced_with_every_acknowledged_write_and_follows_when_it_is_back() {
     let mut regions = Regions::start();
     regions.put_group(true, json!({"lease": "2s"}));

@@ -24,6 +24,7 @@ fn outcomes<'a>(response: &'a Value, action: &str) -> Vec<&'a Value> {
 }
 
 #[test]
+#[ignore = "ci"]
 fn failures_are_cut_once_they_take_too_much_memory() {
     let long = "a".repeat(100_000);
     let set = |field: &str| json!({"set": {"field": field, "value": long}});
@@ -39,6 +40,7 @@ fn failures_are_cut_once_they_take_too_much_memory() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn what_update_scripts_throw_is_cut_too() {
     let node = node_with_index("thrown");
     node.must(201, "PUT", "/i/_doc/1", Some(&json!({})));
@@ -50,6 +52,7 @@ fn what_update_scripts_throw_is_cut_too() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_parameters_of_a_bulk_count_for_each_item() {
     let node = node_with_index("defaults");
     assert_eq!(bulk(&node, &format!("/i/_bulk?pipeline={}", "a".repeat(3_500)), "{\"index\":{}}\n{}\n", 30_000).0, 429);
@@ -58,6 +61,7 @@ fn the_parameters_of_a_bulk_count_for_each_item() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn updates_return_no_more_sources_than_a_response_can_hold() {
     let node = small_node("shown");
     index_big_document(&node);
@@ -67,6 +71,7 @@ fn updates_return_no_more_sources_than_a_response_can_hold() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_destination_of_a_reindex_counts_for_each_document() {
     for key in ["pipeline", "index"] {
         let node = node_with_index("destination");
@@ -82,6 +87,7 @@ fn the_destination_of_a_reindex_counts_for_each_document() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn many_parameters_and_ids_take_little_time() {
     let node = node_with_index("parameters");
     let before = node.cpu_time();
@@ -94,6 +100,7 @@ fn many_parameters_and_ids_take_little_time() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
     let node = node_with_index("clauses");
     let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
@@ -108,6 +115,7 @@ fn a_lenient_query_is_not_built_beyond_the_clause_limit() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
     let node = node_with_index("like");
     node.must(201, "PUT", "/i/_doc/1", Some(&json!({"t": format!("once {}", "ab cd ".repeat(10_000))})));
@@ -121,6 +129,7 @@ fn more_like_this_analyzes_a_repeated_document_once_and_counts_it_each_time() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_profile_does_not_repeat_a_long_description_on_every_level() {
     let node = TestNode::start(NODE, "profile");
     node.must(201, "POST", "/i/_doc?refresh", Some(&json!({"k": "a"})));
@@ -136,6 +145,7 @@ fn a_profile_does_not_repeat_a_long_description_on_every_level() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_last_of_many_highlight_patterns_decides() {
     let node = node_with_index("patterns");
     let document: Map<String, Value> = (0..400).map(|number| (format!("f{number}"), json!("a"))).collect();
@@ -149,7 +159,7 @@ fn the_last_of_many_highlight_patterns_decides() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_routing_of_an_alias_counts_for_each_item() {
     let node = node_with_index("routing");
     node.must(200, "PUT", "/i/_alias/a", Some(&json!({"index_routing": "r".repeat(200_000)})));
@@ -159,6 +169,7 @@ fn the_routing_of_an_alias_counts_for_each_item() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_mapping_that_multiplies_a_value_has_the_document_refused() {
     let node = small_node("multiplied");
     let fields: Map<String, Value> = (0..100).map(|number| (format!("f{number}"), json!({"type": "text", "store": true}))).collect();
@@ -174,6 +185,7 @@ fn a_mapping_that_multiplies_a_value_has_the_document_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn aliases_count_for_each_index() {
     let node = small_node("aliases");
     for number in 0..10 {
@@ -186,6 +198,7 @@ fn aliases_count_for_each_index() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn what_the_parts_of_a_read_share_counts_for_each() {
     let node = node_with_index("shared");
     let long = "a".repeat(1_000_000);
@@ -199,7 +212,7 @@ fn what_the_parts_of_a_read_share_counts_for_each() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_name_counts_for_each_hit_and_bucket() {
     let mut node = small_node("names");
     let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "d": {"type": "date"}, "n": {"type": "nested"}});
@@ -223,6 +236,7 @@ fn a_name_counts_for_each_hit_and_bucket() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn templates_that_multiply_are_refused() {
     let node = small_node("templates");
     let template = json!({"t": {"match": "*", "mapping": {"type": "keyword", "null_value": "{name}".repeat(3_000)}}});
@@ -237,7 +251,7 @@ fn templates_that_multiply_are_refused() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_value_counts_for_each_bucket_sort_and_clause() {
     let mut node = small_node("values");
     let properties = json!({"k": {"type": "keyword"}, "v": {"type": "long"}, "t": {"type": "text"}, "f": {"type": "flat_object"}});
@@ -263,6 +277,7 @@ fn a_value_counts_for_each_bucket_sort_and_clause() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn one_long_cell_counts_for_each_line_of_a_table() {
     let node = small_node("table");
     let mut aliases: Map<String, Value> = (0..1_000).map(|number| (format!("a{number}"), json!({}))).collect();
@@ -274,6 +289,7 @@ fn one_long_cell_counts_for_each_line_of_a_table() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_children_of_a_relation_share_the_name_of_their_parent() {
     let node = small_node("relations");
     let children: Vec<String> = (0..10_000).map(|number| format!("c{number}")).collect();
@@ -283,6 +299,7 @@ fn the_children_of_a_relation_share_the_name_of_their_parent() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_shard_keeps_no_long_names_of_search_groups() {
     let node = node_with_index("groups");
     node.must(200, "POST", "/i/_search", Some(&json!({"stats": ["a".repeat(100_000), "short"]})));

@@ -64,7 +64,7 @@ fn get_big_document(times: usize) -> Request {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn small_requests_for_huge_responses_are_refused() {
     let mut node = small_node("responses");
     index_big_document(&node);
@@ -100,6 +100,7 @@ fn small_requests_for_huge_responses_are_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn metadata_that_would_not_fit_once_it_is_stored_is_refused() {
     let node = small_node("metadata");
     let meta = |keys: usize| json!({"mappings": {"_meta": (0..keys).map(|n| (format!("k{n}"), json!(1))).collect::<Map<_, _>>()}});
@@ -111,6 +112,7 @@ fn metadata_that_would_not_fit_once_it_is_stored_is_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_batch_of_a_reindex_holds_no_more_than_a_request() {
     let node = small_node("batches");
     node.must(200, "PUT", "/copy", Some(&json!({"mappings": {"enabled": false}})));
@@ -125,6 +127,7 @@ fn a_batch_of_a_reindex_holds_no_more_than_a_request() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn small_bodies_that_unfold_are_refused() {
     let mut node = small_node("bodies");
     let numbers = format!("[{}1]", "1,".repeat(5_000_000));
@@ -143,7 +146,7 @@ fn small_bodies_that_unfold_are_refused() {
 
 /// Each of these texts has millions of parts, and a part takes many times its length once it is parsed.
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
     let mut node = small_node("texts");
     let fields = json!({"point": {"type": "geo_point"}, "shape": {"type": "geo_shape"}, "t": {"type": "text"}});
@@ -176,6 +179,7 @@ fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_change_that_unfolds_when_it_is_applied_is_not_committed() {
     let mut node = small_node("changes");
     node.must(200, "PUT", "/m", None);
@@ -186,6 +190,7 @@ fn a_change_that_unfolds_when_it_is_applied_is_not_committed() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_shards_of_an_index_share_their_analyzers() {
     let node = small_node("analyzers");
     let synonyms = json!({"type": "synonym", "synonyms": [(0..400).map(|n| format!("w{n}")).collect::<Vec<_>>().join(",")]});
@@ -195,7 +200,7 @@ fn the_shards_of_an_index_share_their_analyzers() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
     let cluster = two_small_nodes("responses");
     let node = &cluster.nodes[0];
@@ -214,6 +219,7 @@ fn the_shards_of_a_bulk_share_the_room_for_their_responses() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
     let cluster = two_small_nodes("tokens");
     let analysis = json!({"analyzer": {"paths": {"tokenizer": "path_hierarchy"}}});
@@ -239,6 +245,7 @@ fn a_document_whose_tokens_do_not_fit_fails_alone_and_on_every_copy() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn clients_that_do_not_read_leave_memory_for_others() {
     let node = small_node("unread");
     index_big_document(&node);
@@ -260,6 +267,7 @@ fn clients_that_do_not_read_leave_memory_for_others() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_node_that_is_short_of_memory_refuses_large_requests_but_not_background_work() {
     let cluster = TestCluster::start(NODE, "short", 2);
     index_big_document(&cluster.nodes[0]);

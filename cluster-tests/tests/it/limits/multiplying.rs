@@ -11,6 +11,7 @@ fn assert_refused(node: &TestNode, target: &str, body: &Value, reason: &str) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn tokens_that_multiply_are_refused_wherever_a_client_has_them_made() {
     let node = TestNode::start(NODE, "multiplied-tokens");
     let filters: Vec<&str> = std::iter::repeat_n("keyword_repeat", 40).chain(["unique"]).collect();
@@ -42,6 +43,7 @@ fn node_with_documents(name: &str, settings: &[&str]) -> TestNode {
 }
 
 #[test]
+#[ignore = "ci"]
 fn many_clauses_are_explained_for_few_hits_only() {
     let node = node_with_documents("multiplied-explain", &[]);
     let clauses: Vec<Value> = (0..1_000).map(|n| json!({"term": {"t": format!("w{n}")}})).collect();
@@ -52,6 +54,7 @@ fn many_clauses_are_explained_for_few_hits_only() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_step_is_refused_when_its_work_outgrows_its_data() {
     let node = node_with_documents("multiplied-steps", &["search.max_step_cpu_time=200ms"]);
     // Each run of it is far below the limits of a script.

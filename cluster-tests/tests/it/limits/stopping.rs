@@ -57,6 +57,7 @@ fn cpu_time_when_idle(node: &TestNode) -> Duration {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
     let node = node_with_documents("timeout");
     cpu_time_when_idle(&node);
@@ -74,7 +75,7 @@ fn a_search_stops_at_its_timeout_and_when_it_is_cancelled() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn work_stops_when_its_connection_is_closed() {
     let node = node_with_documents("closed");
     let mut requests: Vec<_> = slow_searches().into_iter().map(|(what, search)| (what, post_json("/s/_search", &search))).collect();
@@ -102,6 +103,7 @@ fn work_stops_when_its_connection_is_closed() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn every_hit_at_a_timeout_is_a_match() {
     let node = node_with_documents("partial");
     // The script excludes the odd numbers, and does not end for the tenth document.
@@ -121,6 +123,7 @@ fn every_hit_at_a_timeout_is_a_match() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn buckets_that_multiply_are_refused_before_they_are_collected() {
     let node = node_with_documents("multiplied");
     let two_filters = json!({"filters": {"filters": [{"match_all": {}}, {"match_all": {}}]}});
@@ -136,6 +139,7 @@ fn buckets_that_multiply_are_refused_before_they_are_collected() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_very_long_word_is_indexed_in_linear_time() {
     let node = TestNode::start(NODE, "word");
     let before = node.cpu_time();
@@ -145,6 +149,7 @@ fn a_very_long_word_is_indexed_in_linear_time() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
     let node = TestNode::start(NODE, "quadratic");
     let rule = (0..400).map(|n| format!("w{n}")).collect::<Vec<_>>().join(",");
@@ -161,6 +166,7 @@ fn work_that_grows_faster_than_its_request_is_quick_or_refused() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_validation_of_a_large_change_ends_at_its_limit() {
     let node = TestNode::start_with(NODE, "validation", &["http.max_validation_time=500ms"]);
     let grok = json!({"grok": {"field": "a", "patterns": ["%{IPV4:address} %{NUMBER:status}"]}});
@@ -170,6 +176,7 @@ fn the_validation_of_a_large_change_ends_at_its_limit() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_largest_numbers_overflow_no_aggregation() {
     let node = node_with_documents("numbers");
     let percentiles = json!({"percentiles": {"field": "n", "tdigest": {"compression": i64::MAX}}});

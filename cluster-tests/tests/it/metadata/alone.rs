@@ -12,7 +12,7 @@ fn option_of(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_its_return_and_a_takeover() {
     let mut regions = protected(|east, _| create_behind(east, "shop-logs-000001", "logs"));
     regions.sides[WEST].kill();
@@ -39,7 +39,7 @@ fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_i
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failback() {
     let mut regions = Regions::start();
     let [east, west] = &regions.sides;
@@ -86,7 +86,7 @@ fn a_group_without_indices_acknowledges_metadata_alone() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_group_whose_indices_all_have_their_own_setting_is_not_weakened_without_its_follower() {
     let mut regions = protected(|_, _| {});
     put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.plugins.replication.leader.alone_after": "-1"}));
@@ -133,7 +133,7 @@ fn assert_is_strict(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
     let mut regions = protected(|east, _| {
         create_behind(east, "shop-logs-000001", "logs");
@@ -154,7 +154,7 @@ fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_strict_index_does_not_make_the_clone_of_another_strict() {
     let mut regions = protected(|east, _| create_strict(east));
     put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.blocks.write": true}));

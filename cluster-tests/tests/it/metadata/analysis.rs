@@ -39,7 +39,7 @@ fn fail_over_and_back(east: &TestNode, west: &TestNode, index: &str, varied: &Va
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_index_with_a_custom_analyzer_fails_back() {
     let [east, west] = clusters(["east", "west"]);
     for seed in 0..4 {
@@ -48,7 +48,7 @@ fn an_index_with_a_custom_analyzer_fails_back() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_index_with_every_field_type_and_raised_limits_fails_back() {
     let [east, west] = clusters(["east", "west"]);
     fail_over_and_back(&east, &west, "full", &Varied::full(1));
@@ -66,7 +66,7 @@ fn every_definition_that_can_be_drawn_takes_its_documents() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_old_leader_of_a_group_with_a_custom_analyzer_becomes_an_heir_again() {
     let varied = Varied::named("shop-products");
     let mut regions = protected(|east, _| drop(put(east, "/shop-products", &varied.definition(1))));

@@ -71,7 +71,7 @@ fn a_single_follower_that_was_deleted_with_its_leader_is_restored() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_deletion_that_a_delay_has_released_is_restored() {
     let [east, mut west] = prepared();
     let mut group = definition(&east, &west);
@@ -81,7 +81,7 @@ fn a_deletion_that_a_delay_has_released_is_restored() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn deleted_indices_go_when_they_are_purged_expire_or_fill_the_disk_and_retired_ones_stay() {
     let [east, mut west] = prepared();
     set(&west, &json!({"cluster.info.update.interval": "10s", "cluster.routing.allocation.disk.threshold_enabled": true}));

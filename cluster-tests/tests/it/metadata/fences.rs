@@ -12,7 +12,7 @@ fn takes_write(node: &TestNode, index: &str) -> bool {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower() {
     let [east, west] = clusters(["east", "west"]);
     let is_written = |index: &str| takes_write(&east, index);
@@ -117,7 +117,7 @@ fn restore(east: &TestNode) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     let folder = tempfile::tempdir().unwrap();
     let [east, mut west] = with_snapshot(&folder);
@@ -133,7 +133,7 @@ fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after_alone_after_and_with_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let [east, mut west] = with_snapshot(&folder);
@@ -150,7 +150,7 @@ fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = with_snapshot(&folder);
@@ -172,7 +172,7 @@ fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = with_snapshot(&folder);
@@ -203,7 +203,7 @@ fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced()
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
@@ -221,7 +221,7 @@ fn a_clone_from_outside_a_strict_group_takes_no_write_after_a_promotion() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
@@ -241,7 +241,7 @@ fn a_group_with_a_promoted_member_is_deleted_only_with_accept_data_loss() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_deleted() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);
@@ -256,7 +256,7 @@ fn a_promoted_member_that_has_followed_again_does_not_keep_its_group_from_being_
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_followed_again() {
     let [east, west] = clusters(["east", "west"]);
     put(&east, "/_cluster/settings", &json!({"persistent": {"plugins.replication.leader.may_hold_writes": ["west"]}}));
@@ -290,7 +290,7 @@ fn a_change_of_the_old_leader_of_a_promoted_member_has_the_warning_until_it_is_f
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_member() {
     let [east, west] = clusters(["east", "west"]);
     follow_strictly(&east, &west);

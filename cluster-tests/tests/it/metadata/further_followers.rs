@@ -42,7 +42,7 @@ fn the_end_of_a_chain_sees_deletions_blocks_and_closing() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_delayed_follower_sees_deletions_blocks_and_closing() {
     let [east, south] = clusters(["east", "south"]);
     create_indices(&east);

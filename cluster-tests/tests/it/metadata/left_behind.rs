@@ -30,7 +30,7 @@ fn a_switchover_names_an_index_without_a_follower_and_is_refused_if_that_takes_t
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_promotion_waits_for_a_first_copy_while_the_leader_answers() {
     let [_east, west] = shrunk_under_a_rule();
     set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);

@@ -64,7 +64,7 @@ fn lose_a_week(east: &mut TestNode, west: &TestNode) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_protected_standby_keeps_what_it_has_until_it_is_promoted() {
     let mut regions = Regions::start();
     let [east, west] = &mut regions.sides;
@@ -156,7 +156,7 @@ fn a_single_follower_keeps_a_newer_alias_until_it_is_resumed_by_force() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a_field_of_another_type() {
     let [mut east, west] = clusters(["east", "west"]);
     create(&east, "orders");
@@ -186,7 +186,7 @@ fn a_follower_that_has_not_noticed_an_old_copy_neither_switches_over_nor_takes_a
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has_lost() {
     let [mut east, west] = clusters(["east", "west"]);
     create(&east, "shop-a");
@@ -207,7 +207,7 @@ fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_rule_goes_on_after_a_failback_to_the_old_copy() {
     let [mut east, west] = following_by_a_rule();
     let copy = copy_disks(&mut east);
@@ -272,7 +272,7 @@ fn an_index_that_the_old_copy_deletes_unseen_is_retired_with_its_newer_documents
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_synchronous_follower_is_complete_only_if_it_has_caught_up_since_it_started() {
     let [mut east, mut west] = clusters(["east", "west"]);
     set(&east, &json!({"plugins.replication.leader.may_hold_writes": ["west"]}));

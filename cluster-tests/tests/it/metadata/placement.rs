@@ -42,7 +42,7 @@ fn a_filter_that_names_a_node_stays_with_its_index_through_a_failback() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn each_cluster_of_a_group_keeps_its_own_node_filters_through_switchovers() {
     let regions = protected(|east, _| create_with(east, "shop-pinned", NAME, east.name()));
     let [east, west] = &regions.sides;
@@ -77,7 +77,7 @@ fn zoned_regions(zone: &str) -> Regions {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn an_overridden_zone_stays_with_its_cluster_through_switchovers() {
     for zone in ["b", ""] {
         let regions = zoned_regions(zone);
@@ -92,7 +92,7 @@ fn an_overridden_zone_stays_with_its_cluster_through_switchovers() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_former_leader_keeps_its_zone_when_it_rejoins() {
     let mut regions = zoned_regions("b");
     lose(&mut regions, EAST);

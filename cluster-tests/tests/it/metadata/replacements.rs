@@ -63,7 +63,7 @@ fn await_metadata(east: &TestNode, west: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_standby_takes_over_with_the_source_of_a_shrink_and_names_the_copy_as_missing() {
     let mut regions = protected(|east, _| create_source(east));
     throttle(&regions.sides[WEST]);
@@ -87,7 +87,7 @@ fn a_standby_takes_over_with_the_source_of_a_shrink_and_names_the_copy_as_missin
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_first_write_to_an_unfinished_copy_is_acknowledged_only_when_the_standby_is_no_heir() {
     let regions = protected(|east, _| create_source(east));
     let [east, west] = &regions.sides;
@@ -144,7 +144,7 @@ fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_promotion_that_catches_up_moves_the_alias() {
     let [_east, west] = reindexed();
     put(&west, "/shop-new/_settings", &json!({"index.blocks.read_only_allow_delete": null}));
@@ -225,7 +225,7 @@ fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn under_a_rule_a_promotion_opens_the_source_with_its_alias() {
     let [mut east, west] = shrunk_under_a_rule();
     east.kill();
@@ -269,7 +269,7 @@ fn following_without_a_group() -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy_is_stopped() {
     let [east, west] = following_without_a_group();
     put(&east, "/shop-other", &json!({"settings": {"number_of_replicas": 0}}));
@@ -288,7 +288,7 @@ fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn outside_a_group_an_index_does_not_expire_before_the_copy_that_was_under_way_at_its_deletion() {
     let [east, west] = following_without_a_group();
     throttle(&west);

@@ -54,7 +54,7 @@ fn a_group_follows_dated_backing_indices_as_one_stream() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_stream_with_dated_backing_indices_is_moved_over_and_back() {
     let old = elasticsearch();
     let node = node_beside(&old, "");

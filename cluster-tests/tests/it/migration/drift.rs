@@ -22,7 +22,7 @@ fn wait_until_named(node: &TestNode, text: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_finish() {
     let (old, node) = moved("", one_index);
     let settings = || old.node.must(200, "GET", "/a/_settings", None);
@@ -53,7 +53,7 @@ fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_fi
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_connection_that_is_turned_to_this_cluster_or_a_third_changes_nothing() {
     let (old, node) = moved("", one_index);
     let third = TestNode::start(crate::NODE, "third");
@@ -80,7 +80,7 @@ fn a_connection_that_is_turned_to_this_cluster_or_a_third_changes_nothing() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts_the_documents() {
     let (old, node) = moved("", one_index);
     old.intercept(|_| Some((503, Value::Null)));
@@ -102,7 +102,7 @@ fn the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
     let (old, node) = moved("", one_index);
     old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
@@ -116,7 +116,7 @@ fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_resume_does_not_accept_a_write_that_got_in_during_the_pause() {
     let (old, node) = moved("", one_index);
     node.must(200, "POST", "/_plugins/_replication/a/_push/_pause", None);
@@ -127,7 +127,7 @@ fn a_resume_does_not_accept_a_write_that_got_in_during_the_pause() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn finish_finds_a_write_that_no_push_counts() {
     let (old, node) = super::copied("", one_index);
     migrate(&node, 0, &["cutover", "--yes", "--no-push"]);
@@ -142,7 +142,7 @@ fn finish_finds_a_write_that_no_push_counts() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not_return() {
     let (old, node) = old_and_new("");
     let (document, rules) = (json!({}), || auto_create(&old.node, "persistent"));
@@ -174,7 +174,7 @@ fn a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_cluster_that_is_started_from_its_data_of_before_a_rollback_gives_way() {
     let (old, mut node) = moved("", one_index);
     let (folder, data) = (tempfile::tempdir().unwrap(), node.data());

@@ -35,7 +35,7 @@ fn rebuild(node: &TestNode, alias: &Value) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn only_the_cluster_that_leads_creates_tomorrows_index() {
     let (old, node) = copied("", |old| create(old, "logs-05.06", 1, 0));
     let cluster_settings = || old.node.must(200, "GET", "/_cluster/settings", None);
@@ -81,13 +81,13 @@ pub(super) fn delete_before_the_cutover(bug: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn what_the_old_cluster_deletes_does_not_come_back() {
     delete_before_the_cutover("");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() {
     let (old, node) = copied("", |old| {
         put_template(old, "before", 1);
@@ -121,7 +121,7 @@ fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() 
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_rebuild_behind_an_alias_goes_back_with_its_settings_and_definitions() {
     for alias in [json!({}), json!({"is_write_index": true})] {
         let (old, node) = moved("", |old| {

@@ -37,7 +37,7 @@ fn undo_a_pushed_write(old: &Old, node: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_restore_in_place_ends_a_push() {
     const PUSH: &str = "/_plugins/_replication/a/_push";
     let (old, node, _folder) = with_repository();
@@ -50,7 +50,7 @@ fn a_restore_in_place_ends_a_push() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn restored_indices_go_back_and_what_they_replace_is_kept() {
     let (old, node, _folder) = with_repository();
     for name in ["older", "own"] {
@@ -85,7 +85,7 @@ fn restored_indices_go_back_and_what_they_replace_is_kept() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn restores_blocks_and_stale_copies_leave_the_writes_with_one_cluster() {
     let (old, node, _folder) = with_repository();
     let document = json!({});

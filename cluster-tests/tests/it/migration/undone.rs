@@ -27,7 +27,7 @@ fn undo_meanwhile(old: &Old, node: &TestNode, (method, target, body): Call, undo
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent() {
     let (old, node) = moved("", |old| create(old, "moved", 1, 0));
     let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));
@@ -46,7 +46,7 @@ fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_while_it_is_sent(
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_old_cluster_keeps_no_setting_or_template_that_is_undone_after_a_kill() {
     let (old, mut node) = moved("", |old| create(old, "moved", 1, 0));
     let (set, reset) = (json!({"max_result_window": 20_000}), json!({"max_result_window": null}));

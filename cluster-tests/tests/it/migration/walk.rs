@@ -44,7 +44,7 @@ fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> So
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_application_is_moved_over_back_and_over_again() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -78,7 +78,7 @@ fn an_application_is_moved_over_back_and_over_again() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_request_that_meets_another_change_of_its_migration_decides_again() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -100,7 +100,7 @@ fn a_request_that_meets_another_change_of_its_migration_decides_again() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -144,7 +144,7 @@ fn the_old_cluster_carries_out_no_write_between_a_cutover_and_a_rollback() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_what_is_not_stopped() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -182,7 +182,7 @@ fn a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_filtered_source_is_moved_only_if_that_is_accepted() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -200,7 +200,7 @@ fn a_filtered_source_is_moved_only_if_that_is_accepted() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_plan_names_every_refusal_and_compare_every_difference() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -238,7 +238,7 @@ fn a_plan_names_every_refusal_and_compare_every_difference() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_on() {
     let old = Old::start();
     let mut node = node_beside(&old, "");

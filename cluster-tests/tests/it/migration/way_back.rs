@@ -19,7 +19,7 @@ fn is_closed(node: &TestNode, index: &str) -> bool {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_closed_index_goes_back_closed_and_with_its_last_writes() {
     let (old, node) = moved("", two_indices);
     old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
@@ -42,7 +42,7 @@ fn a_closed_index_goes_back_closed_and_with_its_last_writes() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_name_that_is_taken_again_goes_back_and_the_deleted_index_is_kept() {
     let (old, node) = moved("", two_indices);
     let deleted = sources(&node, "a");
@@ -69,7 +69,7 @@ fn a_name_that_is_taken_again_goes_back_and_the_deleted_index_is_kept() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
     let (old, node) = moved("", two_indices);
     let (noted, was_created) = mpsc::channel();
@@ -87,7 +87,7 @@ fn an_index_that_is_deleted_before_it_has_its_push_does_not_come_back() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
     const FOREIGN: &str = ".tandem-deleted-c-uuid-1";
     let (old, node) = moved("", two_indices);
@@ -107,7 +107,7 @@ fn finish_lists_a_clone_that_an_interrupted_step_has_not_noted() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
     let (old, node) = moved("", two_indices);
     node.must(200, "POST", "/_plugins/_replication/b/_push/_pause", None);
@@ -128,7 +128,7 @@ fn a_mapping_goes_back_without_a_document_and_a_paused_push_does_not() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn unmapped_fields_and_new_analyzers_go_back_and_an_empty_namesake_is_not_taken_for_the_index() {
     let (old, node) = moved("", two_indices);
     let put = |target: &str, status: u16, body: Value| drop(node.must(status, "PUT", target, Some(&body)));
@@ -163,7 +163,7 @@ fn unmapped_fields_and_new_analyzers_go_back_and_an_empty_namesake_is_not_taken_
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn policies_and_changed_fields_go_back_and_a_refusal_is_named_before_anything_is_blocked() {
     let path = |id: &str| format!("/_plugins/_ism/policies/{id}");
     let states = json!([{"name": "s", "actions": [], "transitions": []}]);

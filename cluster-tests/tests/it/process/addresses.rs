@@ -102,7 +102,7 @@ impl Drop for Machines {
 }
 
 #[test]
-#[ignore = "needs root and iproute2, for network namespaces"]
+#[ignore = "ci: needs root and iproute2, for network namespaces"]
 fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
     let settings = ["network.host: 0.0.0.0", "discovery.seed_hosts: [ash, birch, cedar]"];
     let mut machines = Machines::new(3);
@@ -128,7 +128,7 @@ fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
 }
 
 #[test]
-#[ignore = "needs root and iproute2, for network namespaces"]
+#[ignore = "ci: needs root and iproute2, for network namespaces"]
 fn initial_nodes_may_be_host_names() {
     let mut machines = Machines::new(3);
     machines.update_dns();
@@ -138,7 +138,7 @@ fn initial_nodes_may_be_host_names() {
 }
 
 #[test]
-#[ignore = "needs root and iproute2, for network namespaces"]
+#[ignore = "ci: needs root and iproute2, for network namespaces"]
 fn nodes_wait_for_dns_to_have_their_names_and_say_what_they_wait_for() {
     let mut machines = Machines::new(3);
     let initial = format!("cluster.initial_cluster_manager_nodes: [{}, '{}:9300', cedar]", machines.addresses[0], machines.addresses[1]);
@@ -156,7 +156,7 @@ fn nodes_wait_for_dns_to_have_their_names_and_say_what_they_wait_for() {
 }
 
 #[test]
-#[ignore = "needs root and iproute2, for network namespaces"]
+#[ignore = "ci: needs root and iproute2, for network namespaces"]
 fn a_node_that_may_use_plain_http_keeps_its_first_password() {
     let network = Network::create(1).unwrap_or_else(|error| panic!("network namespaces cannot be made here: {error}"));
     let mut node = TestNode::new(NODE, "plain", "plain-1", vec!["plugins.security.ssl.http.enabled=false".to_owned()]);

@@ -28,7 +28,7 @@ fn a_declared_body_holds_no_memory() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn stalled_connections_leave_descriptors_for_shards_and_clients() {
     let folder = tempfile::tempdir().unwrap();
     let limited = folder.path().join("limited");

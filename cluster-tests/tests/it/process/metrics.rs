@@ -67,7 +67,7 @@ fn the_counters_of_a_node_do_not_fall_when_an_index_goes() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_scrape_calls_no_other_cluster() {
     const SCRAPES: usize = 200;
     const LIMIT: Duration = Duration::from_secs(60);

@@ -12,7 +12,6 @@ const DELETED: &str = "/_plugins/_replication/_deleted";
 const PASSWORD: &str = "Of-1-long-passphrase!";
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
 fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeover() {
     let mut clusters = Clusters::start(TestNode::secure);
     let west = clusters.change_password_of_west("Another-Otter-52-lamp");
@@ -76,7 +75,7 @@ fn one_command_protects_three_secured_clusters_and_bears_repeating_after_a_takeo
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
     let clusters = Clusters::start(|_| ());
     let (east, west) = (&clusters.east, &clusters.west);
@@ -103,7 +102,7 @@ fn the_command_asks_before_it_retires_an_index_and_finishes_what_was_cut_off() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_failback_names_the_hidden_indices_that_stay_behind_and_so_do_both_doctors_afterwards() {
     let mut clusters = Clusters::start(|_| ());
     let protect = format!("protect {} {} --without-standby continue", clusters.east.url(), clusters.west.url());
@@ -139,7 +138,7 @@ fn the_dry_run_of_a_group_names_all_that_is_missing() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_archive_is_offered_and_started_beside_a_standby() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
@@ -155,7 +154,7 @@ fn the_archive_is_offered_and_started_beside_a_standby() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| {
@@ -193,7 +192,7 @@ fn the_dry_run_tries_the_transport_ports() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_asynchronous_pair_stays_so_until_it_is_told_otherwise() {
     let mut clusters = Clusters::start(|_| ());
     let max_loss = |node: &TestNode| node.must(200, "GET", &format!("{GROUP}/_failover"), None)["max_loss"].take();

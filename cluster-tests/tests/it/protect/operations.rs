@@ -13,7 +13,7 @@ fn has_window(node: &TestNode) -> bool {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
     let clusters = Clusters::start(TestNode::secure);
     let Clusters { east, west, witness, .. } = &clusters;
@@ -65,7 +65,7 @@ fn a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_standby_that_was_down_respects_the_maintenance_window_until_it_ends() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");
@@ -92,7 +92,7 @@ fn a_standby_that_was_down_respects_the_maintenance_window_until_it_ends() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn without_a_witness_a_failover_says_how_the_former_leader_rejoins() {
     let Clusters { mut east, west, .. } = Clusters::start(|_| ());
     write(&east, 201, "/orders/_doc/1");

@@ -40,7 +40,7 @@ fn wait_for_document(node: &TestNode, target: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_remedies_for_a_running_pair_work_from_either_cluster() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| {
@@ -87,7 +87,7 @@ fn the_remedies_for_a_running_pair_work_from_either_cluster() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);
@@ -108,7 +108,7 @@ fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history()
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--async");
@@ -139,7 +139,7 @@ fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
@@ -181,7 +181,7 @@ fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);
@@ -202,7 +202,7 @@ fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
 }
 
 #[test]
-#[ignore = "needs openssl"]
+#[ignore = "ci: needs openssl"]
 fn the_remedy_for_an_expiring_certificate_loads_the_new_one() {
     let mut clusters = Clusters::start(TestNode::secure);
     let operator = Operator::protecting(&clusters, STRICT);

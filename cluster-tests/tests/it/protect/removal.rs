@@ -29,7 +29,7 @@ fn assert_removed(clusters: &Clusters) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| {
@@ -80,7 +80,7 @@ fn a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn without_the_other_cluster_a_removal_needs_its_flags() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");

@@ -107,7 +107,7 @@ fn two_clusters_of_one_name_agree_and_a_remedy_reaches_the_right_one() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--witness witness --without-standby stop");
@@ -168,7 +168,7 @@ fn the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
     for options in ["--async", "--without-standby stop"] {
         let mut clusters = Clusters::start(|_| ());
@@ -189,7 +189,7 @@ fn without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn writes_rollovers_and_deletions_do_not_change_the_status() {
     let mut flaps = Vec::new();
     for options in ["--without-standby stop", "--without-standby continue --archive ./vault", "--async"] {
@@ -231,7 +231,7 @@ fn writes_rollovers_and_deletions_do_not_change_the_status() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_built_in_roles_read_the_verdict_and_no_index_name() {
     const PASSWORD: &str = "Of-1-long-passphrase!";
     const READERS: [&str; 3] =

@@ -6,7 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually, replication_status};
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
     let leader = TestNode::start(NODE, "rest-group-leader");
     let follower = follower_of(&leader, "rest-group", "");

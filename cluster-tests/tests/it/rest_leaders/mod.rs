@@ -70,7 +70,7 @@ fn await_equal(leader: &TestNode, follower: &TestNode, index: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn an_index_is_followed_through_a_crash_and_a_pause_and_is_promoted_without_loss() {
     let leader = TestNode::start(NODE, "rest-leader");
     create(&leader, "shop", 2);
@@ -109,7 +109,7 @@ fn an_index_is_followed_through_a_crash_and_a_pause_and_is_promoted_without_loss
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_replica_of_the_follower_goes_on_where_its_primary_was() {
     let leader = TestNode::start(NODE, "rest-replicas-leader");
     create(&leader, "shop", 1);
@@ -161,7 +161,7 @@ fn documents_are_not_ordered_by_their_versions() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_lost_leader_only_adds_lag_and_an_index_that_is_made_anew_pauses() {
     let mut leader = TestNode::start(NODE, "rest-lost-leader");
     create(&leader, "shop", 1);

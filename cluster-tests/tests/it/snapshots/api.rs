@@ -12,7 +12,7 @@ use tandem_common::blocking;
 use tandem_common::env::fs;
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn the_scenarios_that_need_a_repository_pass() {
     let store = Store::folder();
     let node = store.node("snapshot-scenarios");

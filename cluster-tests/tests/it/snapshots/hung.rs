@@ -30,6 +30,7 @@ fn write_while_listing(node: &TestNode, repositories: &[&str]) -> Vec<TcpStream>
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_hung_mount_holds_up_only_its_own_repository() {
     let store = Store::folder();
     let mut node = store.node("hung-mount");
@@ -56,6 +57,7 @@ fn a_hung_mount_holds_up_only_its_own_repository() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_hung_file_of_credentials_holds_up_no_write() {
     for setting in ["credentials_file", "identity_token_file"] {
         let (bucket, folder) = (Bucket::start(), tempfile::tempdir().unwrap());
@@ -71,6 +73,7 @@ fn a_hung_file_of_credentials_holds_up_no_write() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_scrape_calls_no_repository() {
     const SCRAPES: usize = 10;
     let bucket = Bucket::start();

@@ -26,7 +26,7 @@ fn explained(node: &TestNode) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_policy_takes_snapshots_and_deletes_only_its_own_old_ones() {
     let store = Store::new();
     let mut node = store.node("snapshot-policy");

@@ -12,7 +12,7 @@ fn tokens(node: &TestNode, index: &str) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is_too_large() {
     let folder = tempfile::tempdir().unwrap();
     let write = |path: &str, text: &str| std::fs::write(folder.path().join(path), text).unwrap();
@@ -63,7 +63,7 @@ fn a_standby_opens_indices_with_the_files_of_its_leader_and_names_a_file_that_is
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_standby_reloads_updateable_synonyms_when_their_copy_changes() {
     let folder = tempfile::tempdir().unwrap();
     let write = |path: &str, text: &str| std::fs::write(folder.path().join(path), text).unwrap();

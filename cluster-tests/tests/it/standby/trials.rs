@@ -222,7 +222,7 @@ impl World {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_trial_names_each_thing_that_a_standby_lacks_and_leaves_no_trace() {
     let mut world = World::start();
     for (loss, trial) in LOSSES {
@@ -290,7 +290,6 @@ fn a_document_of_an_index_reaches_a_processor_that_an_empty_one_does_not() {
 
 /// `TRIALS_SEED` chooses the losses, and `TRIALS_LOSSES` says how many harmful ones there are. A harmless one comes last.
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
 fn the_application_works_after_a_takeover_whenever_readiness_said_ready() {
     let number = |name: &str, default: u64| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let round = std::env::var("TANDEM_ROUNDS").unwrap_or_default();

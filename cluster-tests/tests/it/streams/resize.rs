@@ -44,7 +44,7 @@ fn set_copy_rate(node: &TestNode, rate: Option<&str>) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_split_and_a_shrink_finish_although_a_node_dies() {
     let mut cluster = TestCluster::start(NODE, "resize", 3);
     let mapping = json!({"properties": {"id": {"type": "keyword"}, "parts": {"type": "nested"}}});

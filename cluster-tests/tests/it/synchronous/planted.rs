@@ -20,7 +20,7 @@ fn with_replicas(bug: &str) -> Shape<'_> {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "nightly"]
 fn confirming_what_is_not_on_enough_disks_is_found() {
     is_found("ConfirmedOnReceipt", plain, |pair| {
         pair.withhold_confirmations();
@@ -30,7 +30,7 @@ fn confirming_what_is_not_on_enough_disks_is_found() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "nightly"]
 fn a_conflict_with_an_unconfirmed_write_is_found() {
     is_found("ConflictNotConfirmed", plain, |pair| {
         pair.withhold_confirmations();
@@ -40,7 +40,7 @@ fn a_conflict_with_an_unconfirmed_write_is_found() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "nightly"]
 fn answering_a_retry_after_a_failover_alone_is_found() {
     is_found("ReplayAnsweredAlone", with_replicas, |pair| {
         pair.withhold_confirmations();
@@ -56,7 +56,7 @@ fn answering_a_retry_after_a_failover_alone_is_found() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "nightly"]
 fn confirming_after_a_promotion_is_found() {
     is_found("ConfirmedAfterPromotion", plain, |pair| {
         pair.promote();

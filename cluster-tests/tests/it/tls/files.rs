@@ -31,7 +31,7 @@ fn node(folder: &Path, name: &str, more: &[String]) -> TestNode {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn certificate_files_identify_nodes_and_are_reloaded_on_change() {
     let (folder, authority) = (tempfile::tempdir().unwrap(), Authority::generate().unwrap());
     let folder = folder.path();

@@ -93,7 +93,7 @@ fn serial_numbers(node: &TestNode) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn certificates_renew_themselves_under_load() {
     let cluster = TestCluster::start_secured(NODE, "renewed", 2, &["plugins.security.ssl.generated.lifetime=9s"]);
     let node = cluster.any();

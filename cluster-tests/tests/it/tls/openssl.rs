@@ -103,7 +103,7 @@ impl Pki {
 }
 
 #[test]
-#[ignore = "needs OpenSSL 3"]
+#[ignore = "ci: needs OpenSSL 3"]
 fn a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further() {
     let (pki, host) = (Pki::new(), "-subj /CN=store -addext subjectAltName=DNS:store.test");
     pki.self_signed("own", host);
@@ -133,7 +133,7 @@ fn a_server_is_trusted_by_its_own_certificate_or_by_a_wildcard_and_no_further() 
 }
 
 #[test]
-#[ignore = "needs OpenSSL 3"]
+#[ignore = "ci: needs OpenSSL 3"]
 fn an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
     let pki = Pki::new();
     pki.self_signed("namesake", "-subj /CN=root");
@@ -178,7 +178,7 @@ fn an_admin_of_version_1_signs_in_only_from_a_trusted_authority() {
 }
 
 #[test]
-#[ignore = "needs OpenSSL 3"]
+#[ignore = "ci: needs OpenSSL 3"]
 fn nodes_without_a_subject_are_known_by_their_dns_names() {
     let pki = Pki::new();
     // Names that are numbers resolve without a name server.
@@ -209,7 +209,7 @@ fn nodes_without_a_subject_are_known_by_their_dns_names() {
 }
 
 #[test]
-#[ignore = "needs OpenSSL 3"]
+#[ignore = "ci: needs OpenSSL 3"]
 fn nodes_share_a_self_signed_certificate_and_a_bad_one_is_explained() {
     let (pki, host) = (Pki::new(), "-subj /CN=search -addext subjectAltName=IP:127.0.0.1");
     pki.self_signed("shared", host);

@@ -61,7 +61,7 @@ fn verify(follower: &Side, scans: u32) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_verification_keeps_its_pin_while_the_follower_reads() {
     simulate(|leader, follower| {
         follow_logs(leader, follower);
@@ -80,7 +80,7 @@ fn a_verification_keeps_its_pin_while_the_follower_reads() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_verification_waits_while_the_leader_reads() {
     simulate(|leader, follower| {
         follow_logs(leader, follower);
@@ -91,7 +91,7 @@ fn a_verification_waits_while_the_leader_reads() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_delta_resync_waits_while_its_source_visits_every_document() {
     simulate(|old, new| {
         follow_logs(old, new);
@@ -110,7 +110,7 @@ fn a_delta_resync_waits_while_its_source_visits_every_document() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_bootstrap_waits_while_the_leader_verifies_its_files() {
     simulate(|leader, follower| {
         create_logs(leader);

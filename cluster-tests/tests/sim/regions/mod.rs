@@ -57,7 +57,7 @@ fn plan_of(seed: u64) -> Plan {
 
 /// Runs the seed from the environment. A process can run only one simulation.
 #[test]
-#[ignore = "the other tests run it, in one process for each seed"]
+#[ignore = "subprocess"]
 fn a_single_seed() {
     let seed = children::given_seed();
     let outcome = std::env::var(OUTCOME_VARIABLE).ok();
@@ -95,7 +95,7 @@ fn regions_keep_their_promises_whatever_the_seed() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn two_runs_of_a_seed_are_identical() {
     let seed = seeds()[0];
     let [first, second]: [Child; 2] = [seed; 2].map(|seed| children::run_test(ONE_SEED, seed, &[]));
@@ -121,65 +121,65 @@ fn is_found(bug: &str, changes: &Value, expected: &str) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn confirming_before_the_disk_has_it_is_found() {
     is_found("ConfirmedOnReceipt", &json!({"mode": "Strict", "faults": ["BothLost"], "pause_millis": 50}), "Lost");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn answering_a_replay_without_the_follower_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["RetriesThenBothLost"], "forwards": true, "lease_millis": 1_000, "pause_millis": 50});
     is_found("ReplayAnsweredAlone", &plan, "Lost");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn answering_a_conflict_without_the_follower_is_found() {
     is_found("ConflictNotConfirmed", &json!({"mode": "Strict", "faults": ["LinkCutThenLeaderLost"]}), "Lost");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn going_on_alone_before_the_voters_know_is_found() {
     is_found("AloneBeforeHeirs", &json!({"mode": "Alone", "faults": ["LeaderCutOff"], "lease_millis": 3_000}), "Lost");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn counting_the_lead_from_the_answer_is_found() {
     let plan = json!({"mode": "Lossy", "faults": ["LeaderSlowThenCutOff"], "lease_millis": 4_000, "distance_millis": 0});
     is_found("LeadCountedFromAnswer", &plan, "TwoLeaders");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn voting_while_a_granted_lead_runs_is_found() {
     let plan = json!({"mode": "Lossy", "faults": ["LinkCutThenWitnessRestarts"], "lease_millis": 3_000});
     is_found("VoterForgetsItsWait", &plan, "TwoLeaders");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn checking_the_lead_only_before_a_wait_is_found() {
     is_found("LeadCheckedBeforeWait", &json!({"mode": "Lossy", "faults": ["LeaderCutOffWhileWritesWait"]}), "TwoLeaders");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn confirming_after_a_promotion_is_found() {
     is_found("ConfirmedAfterPromotion", &json!({"mode": "ByHand", "faults": ["Switch"], "pause_millis": 50}), "Lost");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn forwarding_again_under_new_ids_is_found() {
     let plan = json!({"mode": "Strict", "faults": ["LeaderLost"], "forwards": true, "distance_millis": 30, "pause_millis": 50});
     is_found("ForwardedUnderNewId", &plan, "AppliedTwice");
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_status_that_trusts_the_cached_sync_state_is_found() {
     is_found(
         "CachedSyncStateTrusted",

@@ -24,7 +24,7 @@ const PARTS: u64 = 60;
 
 /// Runs the seed from the environment. A process can run only one simulation.
 #[test]
-#[ignore = "the other tests run it, in one process for each seed"]
+#[ignore = "subprocess"]
 fn one_model_seed() {
     let seed = children::given_seed();
     let outcome = std::env::var(OUTCOME_VARIABLE).ok();
@@ -67,7 +67,7 @@ fn the_leading_region_answers_as_a_plain_cluster_whatever_the_seed() {
 
 /// The clone makes followers of its own for the indices that it lacks. In about half of the seeds the leader comes to wait for those.
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn a_follower_that_is_kept_becomes_an_heir_after_its_clone_has_copied_an_index() {
     let plan = json!({"nodes": 1, "south": false, "faults": ["FollowerCloned"], "changes": ["Create"]}).to_string();
     for seed in 1..=6 {
@@ -102,31 +102,31 @@ fn is_found_under(bug: &str, fault: &str, changes: &Value) {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn acknowledging_metadata_without_the_follower_is_found() {
     is_found("AliasesOneByOne", &json!(["SwapAlias"]));
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn keeping_an_index_that_the_leader_lacks_is_found() {
     is_found("StrayIndexKept", &json!(["Create", "Delete"]));
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn keeping_a_deleted_definition_on_the_standby_is_found() {
     is_found("StandbyKeepsDeleted", &json!(["Define", "Undefine"]));
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn taking_an_old_copy_for_the_heir_is_found() {
     is_found_under("CopiesTrusted", "FollowerFromOldCopy", &json!(["Write"]));
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs a share"]
+#[ignore = "nightly"]
 fn the_vote_of_a_witness_from_the_past_is_found() {
     is_found_under("CopyVotesAtOnce", "WitnessFromOldCopy", &json!(["Write"]));
 }

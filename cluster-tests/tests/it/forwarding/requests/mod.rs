@@ -63,7 +63,7 @@ fn next_page(page: &Value) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
     let (east, west) = open_pair();
     let refused = west.must(403, "PUT", "/shop-a", None);
@@ -125,7 +125,7 @@ fn a_change_at_the_standby_is_made_in_the_leader_and_shown_at_both_addresses() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
     let (east, west) = open_pair();
     allow_requests(&east, &west);
@@ -170,7 +170,7 @@ fn a_refresh_a_scroll_and_a_point_in_time_hold_at_the_other_address() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
     let (east, west) = open_pair();
     allow_requests(&east, &west);
@@ -187,7 +187,7 @@ fn a_standby_that_is_behind_lets_the_leader_answer_reads() {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn without_a_leader_a_client_gets_a_status_that_it_repeats_and_the_promoted_standby_answers_itself() {
     let (mut east, west) = open_pair();
     allow_requests(&east, &west);

@@ -517,7 +517,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "long: scripts/check.sh runs it"]
+    #[ignore = "ci"]
     fn the_vote_survives_any_single_bit_flip() {
         let folder = tempfile::tempdir().unwrap();
         written(folder.path());

@@ -235,7 +235,7 @@ fn aggregate(shard: &ShardSearcher, body: &Value, bytes_max: u64) -> tandem_comm
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn random_aggregations_give_what_the_model_does() {
     for seed in 0..4 {
         let random = &mut Random(seed);

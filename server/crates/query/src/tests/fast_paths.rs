@@ -157,7 +157,7 @@ pub(crate) fn with(body: &Value, more: Value) -> Value {
 }
 
 #[test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 fn every_fast_path_gives_the_same_result_as_a_plain_scan() {
     for seed in 0..12 {
         let random = &mut Random(seed);

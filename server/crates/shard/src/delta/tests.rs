@@ -108,7 +108,7 @@ async fn a_second_attempt_sets_aside_the_document_that_failed_the_first() {
 }
 
 #[tokio::test]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     const DOCUMENTS: usize = 4000;
     let (here, there) = (TestStore::new(), TestStore::new());

@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "long: scripts/check.sh runs it"]
+#[ignore = "ci"]
 async fn a_commit_that_is_taken_under_load_holds_each_document_once() {
     let here = TestStore::new();
     let leader = here.primary().await;

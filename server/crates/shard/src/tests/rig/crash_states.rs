@@ -121,7 +121,7 @@ macro_rules! crash_tests {
     ($($test:ident: $script:literal,)*) => {
         $(
             #[tokio::test]
-            #[ignore = "long: scripts/check.sh runs it"]
+            #[ignore = "ci"]
             async fn $test() {
                 let started = clock::now();
                 let tally = enumerate(script($script), cases_max(STATES_MAX)).await.unwrap_or_else(|difference| panic!("{difference}"));
