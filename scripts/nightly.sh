@@ -27,6 +27,7 @@ define() {
 define format cargo fmt --all --check
 define tiers scripts/check/lint-tiers.sh
 define scripts scripts/check/lint-scripts.sh
+define workflows actionlint
 define lints scripts/check/lint-rust.sh
 define dependencies cargo deny --locked check licenses bans
 define advisories cargo deny --locked check advisories

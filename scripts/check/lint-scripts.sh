@@ -30,4 +30,4 @@ mapfile -t python < <(files '*.py')
 mapfile -t shell < <(files '*.sh')
 "$venv/bin/ruff" check --no-cache --quiet "${python[@]}"
 "$venv/bin/mypy" --strict --no-error-summary "${python[@]}"
-shellcheck --external-sources .ci/run "${shell[@]}"
+shellcheck --external-sources .ci/{run,setup,nightly-matrix} "${shell[@]}"

@@ -103,6 +103,7 @@ if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   # These two are not installed here, because Debian's packages start a server.
   has promtool || missing+=("promtool on the PATH: the package prometheus, or promtool from Debian 13 on")
   has slapd || missing+=("OpenLDAP: sudo apt-get install slapd")
+  has actionlint || missing+=("actionlint on the PATH: conda-forge has it")
   has weed || missing+=("weed on the PATH: conda-forge has seaweedfs")
   if ! { has helm && has kubectl && has kube-apiserver && has etcd; }; then
     missing+=("Helm 4, kubectl, kube-apiserver and etcd on the PATH: conda-forge has kubernetes-helm, kubernetes-client, kubernetes-server and etcd")

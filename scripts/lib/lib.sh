@@ -32,6 +32,9 @@ rust_constant() {
   tr '\n' ' ' < "$1" | grep -oP "\bconst $2: [^=]+= \K[^;]+" || die "$1 has no constant $2"
 }
 
+# workspace_version: prints the version in Cargo.toml.
+workspace_version() { grep -m1 -oP '^version = "\K[^"]+' Cargo.toml; }
+
 # callers_path PATH: prints the absolute path of an argument, which must exist. For a script whose only `cd` so far was to the root.
 callers_path() { (cd "$OLDPWD" && realpath -e -- "$1"); }
 

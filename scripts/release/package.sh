@@ -6,6 +6,7 @@
 # TARGET is aarch64-unknown-linux-gnu or x86_64-unknown-linux-gnu. A program for another machine writes its manual pages under qemu.
 # They carry the dictionaries that scripts/release/dictionaries.sh has put into dist/dictionaries.
 # $STATIC_TANDEM names a binary to use instead of building one. $DEBFULLNAME and $DEBEMAIL name the package's maintainer.
+# $LICENSE_NOTICES names a file from scripts/release/notices.sh to include.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 source scripts/lib/lib.sh
@@ -37,6 +38,8 @@ install_into() {
   mkdir -p "$1/share/doc/tandem" "$1/share/tandem"
   cp -r --no-preserve=mode README.md docs "$1/share/doc/tandem"
   install -m 644 server/web/dist/LICENSES.txt "$1/share/doc/tandem/console-licenses.txt"
+  [[ ! -f NOTICE ]] || install -m 644 NOTICE "$1/share/doc/tandem"
+  [[ -z ${LICENSE_NOTICES:-} ]] || install -m 644 "$LICENSE_NOTICES" "$1/share/doc/tandem"
   gzip -9n < CHANGELOG.md > "$1/share/doc/tandem/changelog.gz"
   cp --no-preserve=mode "$packaging"/monitoring/{alerts.yml,dashboard.json} "$packaging/statefulset.yaml" "$1/share/tandem"
   cp -r --no-preserve=mode "$packaging/helm" "$1/share/tandem"
