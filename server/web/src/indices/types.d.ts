@@ -5,7 +5,7 @@ import type { IndexProtection, PairStatus } from "../status/types.js";
 import type { Tone } from "../ui/index.js";
 
 /** A `Member` of shell/fleet.js. */
-export type Member = Client & { title: string; url: string; health?: { status: string } };
+export type Member = Client & { title: string; url: string };
 
 /** A row of `_cat/indices`. Numbers are strings, and `null` where no copy has answered. */
 export type Index = {

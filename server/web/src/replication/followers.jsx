@@ -26,6 +26,7 @@ export function Followers({ model, history, open, onChanged }) {
   );
   // Rows stay in place while all fit. Otherwise a problem must not hide on a later page.
   if (matching.length > limit) matching.sort((a, b) => (a.state.tone === "ok") - (b.state.tone === "ok"));
+  const elsewhere = model.groups.find(({ isFollowed, peer }) => !isFollowed && !peer.isLive)?.peer;
   const actions = (
     <>
       {(model.followers.length > 5 || filter) && (
@@ -68,8 +69,16 @@ export function Followers({ model, history, open, onChanged }) {
           </tbody>
         </table>
       ) : (
-        <Empty title={filter ? "No follower matches" : "No follower indices here"}>
-          {!filter && "A follower is a read-only copy of an index of another cluster. The cluster that holds it lists it."}
+        <Empty
+          title={
+            filter
+              ? "No follower matches"
+              : elsewhere
+                ? `Followers are listed in the console of ${elsewhere.name}`
+                : "No follower indices here"
+          }
+        >
+          {!filter && "A follower is a read-only copy of an index of another cluster."}
         </Empty>
       )}
       {matching.length > limit && (

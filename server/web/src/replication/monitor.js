@@ -3,7 +3,7 @@
 import { path } from "../lib/api.js";
 import { withPlainReasons } from "../lib/format.js";
 import { Observable, repeat } from "../lib/live.js";
-import { STALE_MILLIS, STATUS_PATH } from "../status/requests.js";
+import { readStatus, STALE_MILLIS } from "../status/requests.js";
 import { History } from "./history.js";
 import { API, overview } from "./model.js";
 
@@ -11,7 +11,7 @@ const TICK_MILLIS = 1000;
 const PATIENCE = { timeout: 15_000 };
 /** The name of each answer, its target or the function that loads it, and the milliseconds between two requests. */
 const SOURCES = [
-  ["pair", STATUS_PATH, 2000],
+  ["pair", readStatus, 2000],
   ["status", `${API}/_status`, 1000],
   ["groups", loadGroups, 1500],
   ["operations", `${API}/_operations`, 1000],

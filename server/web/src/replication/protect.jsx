@@ -3,7 +3,7 @@
 
 import { useState } from "preact/hooks";
 import { useLoad } from "../lib/hooks.js";
-import { STATUS_PATH } from "../status/requests.js";
+import { readStatus } from "../status/requests.js";
 import { ErrorNote, Field, FormDialog, Note } from "../ui/index.js";
 import { applyProtection, linesOf, planProtection } from "./protection.js";
 
@@ -136,8 +136,7 @@ function Plan({ protection }) {
 function ProtectedDialog({ sites, protection, onClose }) {
   const [leader, standby] = protection.shares.slice(-2);
   const look = async () => {
-    /** @type {import("../status/types.js").PairStatus} */
-    const status = await standby.site.cluster.get(STATUS_PATH);
+    const status = await readStatus(standby.site.cluster);
     if (status.state !== "protected") return [status.headline];
     // The status does not check everything that a failback needs.
     const left = await planProtection(sites, "");
@@ -154,7 +153,7 @@ function ProtectedDialog({ sites, protection, onClose }) {
         </Note>
       ) : (
         <>
-          <Waiting text={`${standby.site.name} is not ready yet. Replication goes on if this page is closed.`} />
+          <Waiting text={`${standby.site.name} is not reported as ready yet. Replication goes on if this page is closed.`} />
           <Notes tone="warn" lines={problems ?? []} />
         </>
       )}

@@ -2,6 +2,7 @@
 // The first line of the Replication page: the worst of what the servers report, and the next steps to offer. Pure.
 
 import { plural } from "../lib/format.js";
+import { conditionOf } from "../shell/fleet.js";
 import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
 import { missingOf, outlookOf, some, timeOf } from "./missing.js";
 import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
@@ -77,7 +78,7 @@ function pairReports({ pairs }) {
   return pairs.map(({ status }) => ({
     tone: toneFor(status.state),
     title: status.headline,
-    text: `Data loss: ${status.data_loss.description}`,
+    text: `Reported by ${status.answered_by}`,
   }));
 }
 
@@ -103,8 +104,11 @@ function outageReports({ sites, links, splits }) {
     });
   }
   for (const { id, name, cluster, isLive, errors, answers } of sites) {
+    const condition = conditionOf({ state: cluster?.state, health: cluster?.health });
     if (cluster?.state === "down" && !splits.some(({ leader }) => leader.id === id))
       reports.push({ tone: "bad", title: `${name} does not answer`, text: "The console keeps trying." });
+    if (cluster?.state === "up" && condition.tone === "bad")
+      reports.push({ tone: "bad", title: `Health of ${name}: ${condition.word}`, text: "Its Cluster page shows which nodes are missing." });
     if (cluster?.state === "up" && (!isLive || !answers.groups || errors.groups))
       reports.push({
         tone: "muted",

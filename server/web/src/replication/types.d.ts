@@ -92,6 +92,7 @@ type Json = any;
 export type Client = {
   state: "connecting" | "up" | "down" | "locked";
   secured: boolean;
+  health?: { status: string };
   get(target: string, options?: object): Promise<Json>;
   post(target: string, body?: unknown, options?: object): Promise<Json>;
   put(target: string, body?: unknown, options?: object): Promise<Json>;

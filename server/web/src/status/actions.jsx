@@ -20,7 +20,7 @@ import { Button, Panel } from "../ui/index.js";
 const ACTIONS = [
   {
     title: "Switch over",
-    hint: "Leader and standby change places, without loss.",
+    hint: "Swaps leader and standby, without data loss.",
     request: { method: "post", route: "_switchover", body: {} },
   },
   {
@@ -45,7 +45,7 @@ const ACTIONS = [
   },
   {
     title: "Remove the pair",
-    hint: "Leaves the leader alone, and the standby read-only.",
+    hint: "Ends replication, and makes the standby read-only.",
     request: { method: "post", route: "_remove", body: {} },
     isDangerous: true,
   },

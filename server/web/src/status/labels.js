@@ -63,7 +63,7 @@ export function lossLabel(loss) {
 export function failoverLabel({ automatic, would_happen: wouldHappen, reason, maintenance_until: until }) {
   if (until) return { tone: "warn", text: "Suspended", detail: `for maintenance, until ${utcTime(until)}` };
   if (!automatic) return { tone: "muted", text: "Not set up", detail: reason };
-  if (wouldHappen) return { tone: "ok", text: "The standby would take over", detail: reason };
+  if (wouldHappen) return { tone: "ok", text: "Standby would take over", detail: reason };
   if (wouldHappen === false) return { tone: "warn", text: "Would not happen", detail: reason };
   return { tone: "muted", text: "Unknown", detail: reason };
 }

@@ -49,7 +49,7 @@ export function OperationDialog({ cluster, action, onChanged, onClose }) {
     if (!shown) return;
     if (!progress && !isSamePlan(shown, await planOperation(cluster, requestWith([])))) {
       setRound(round + 1);
-      throw new Error("The clusters have changed, and nothing was done. Read the plan again.");
+      throw new Error("The clusters have changed. Read the plan again.");
     }
     await runOperation(cluster, requestWith(accepted), shown, setProgress, closed.signal).finally(onChanged);
   });
@@ -111,7 +111,9 @@ function OperationView({ operation: { state, summary, steps, warnings, data_loss
   return (
     <section class="stack" aria-label={state === "planned" ? "The plan" : "The outcome"}>
       <p role="status">
-        <strong>{summary}</strong>
+        <strong>
+          <Sentence text={summary} />
+        </strong>
       </p>
       {state === "running" && <p class="muted">It goes on if you close this dialog. The Replication page shows it, and can cancel it.</p>}
       {steps.length > 0 && (

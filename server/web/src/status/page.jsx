@@ -53,7 +53,7 @@ function Page({ cluster, fleet, onPairKnown }) {
             </div>
           )}
         </div>
-        {!isAlone && (
+        {!isAlone && (status || failure || round > 0) && (
           <div class="side-column">
             <Actions status={status} onChoose={setAction} />
             {fleet.config.demo_url && <Demo url={fleet.config.demo_url} leader={status?.leader.name} />}

@@ -1,6 +1,7 @@
 // @ts-check
 // The problems that the server reports, each with its remedy.
 
+import { failure as inWords } from "../lib/format.js";
 import { Badge, Button, copy, Note, Panel } from "../ui/index.js";
 import { toneFor } from "./labels.js";
 
@@ -54,5 +55,7 @@ export function Advice({ remedy }) {
  * @param {{text: string}} props
  */
 export function Sentence({ text }) {
-  return text.split(/`(tandem [^`]+)`/).map((part, position) => (position % 2 ? <code key={part}>{part}</code> : part));
+  return String(inWords(text))
+    .split(/`(tandem [^`]+)`/)
+    .map((part, position) => (position % 2 ? <code key={part}>{part}</code> : part));
 }

@@ -2,9 +2,10 @@
 // The requests that read and operate a pair. Either cluster answers them.
 
 import { sleep } from "../lib/live.js";
+import { NO_ASSESSMENT } from "./labels.js";
 
 /** @import { Client } from "../replication/types.js" */
-/** @import { PairOperation } from "./types.js" */
+/** @import { PairOperation, PairStatus } from "./types.js" */
 
 /** @typedef {{method: "post" | "delete", route: string, body?: object}} PairRequest */
 
@@ -14,6 +15,18 @@ export const STATUS_PATH = `${PATH}/_status`;
 export const STALE_MILLIS = 15_000;
 const OPERATION_TIMEOUT_MILLIS = 300_000;
 const POLL_MILLIS = 300;
+
+/**
+ * @param {Pick<Client, "get">} cluster
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<PairStatus>}
+ */
+export async function readStatus(cluster, signal) {
+  const status = await cluster.get(STATUS_PATH, { signal });
+  // Release 0.11 takes `_protection` for the name of an index, and answers 200.
+  if (!status.headline) throw new Error(NO_ASSESSMENT);
+  return status;
+}
 
 /**
  * @param {Pick<Client, "post" | "delete">} cluster

@@ -11,6 +11,7 @@ import { toneFor } from "./labels.js";
 export function Sites({ status }) {
   const { leader, standby, witness, replication, state, answered_by: here } = status;
   if (!standby || !replication) return null;
+  const mode = replication.synchronous ? "Synchronous" : "Asynchronous";
   const isCut = leader.reachable === false || standby.reachable === false || state === "split_brain";
   return (
     <section class="sites" aria-label="Sites">
@@ -18,7 +19,7 @@ export function Sites({ status }) {
         <SiteCard title="Leader" site={leader} isHere={leader.name === here} text={describeWrites(leader, "Takes no writes")} />
         <div class="flows">
           <div class={`flow ${state === "unknown" ? "idle" : toneFor(state)} ${state === "protected" ? "moving" : ""}`}>
-            <strong>{replication.synchronous ? "Synchronous" : "Asynchronous"}</strong>
+            <strong>{isCut ? "Interrupted" : mode}</strong>
             <span class="wire">
               <Icon name="right" />
               {isCut && (
@@ -29,7 +30,9 @@ export function Sites({ status }) {
             </span>
             <small>
               {plural(replication.indices, "index", "indices")}
-              {replication.without_standby && `; writes ${replication.without_standby} without the standby`}
+              {!isCut && replication.without_standby && (
+                <span class="below">If the standby is lost, writes {replication.without_standby}</span>
+              )}
             </small>
           </div>
         </div>

@@ -3,7 +3,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { useCurrent } from "../lib/hooks.js";
-import { STALE_MILLIS, STATUS_PATH } from "./requests.js";
+import { readStatus, STALE_MILLIS } from "./requests.js";
 
 /** @import { Member } from "../indices/types.js" */
 /** @import { PairStatus } from "./types.js" */
@@ -20,7 +20,7 @@ const TICK_MILLIS = 1000;
  */
 export function usePairStatus(cluster, round = 0) {
   const { data, error } = useCurrent(
-    async (signal) => ({ status: await cluster.get(STATUS_PATH, { signal }), receivedAt: Date.now() }),
+    async (signal) => ({ status: await readStatus(cluster, signal), receivedAt: Date.now() }),
     [cluster, cluster.state, round],
     POLL_MILLIS,
   );
