@@ -309,6 +309,7 @@ fn readiness_names_an_alias_that_the_leader_has_moved_away_from_a_promoted_membe
     assert_eq!(named(), [true, false, false]);
 
     east.must(200, "DELETE", "/shop-b/_alias/read", None);
+    becomes(json!({"shop-a": {"aliases": {"read": {}}}}), || get(&west, "/_alias/read"));
     let actions = json!([{"add": {"index": "shop-b", "alias": "moved"}}, {"remove_index": {"index": "shop-a"}}]);
     east.must(200, "POST", "/_aliases", Some(&json!({"actions": actions})));
     assert_eq!([written_to(&east, "moved"), written_to(&west, "moved")], ["shop-b", "shop-a"]);

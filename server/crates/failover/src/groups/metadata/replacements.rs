@@ -176,6 +176,11 @@ impl<'a> View<'a> {
             return None;
         }
         let index = self.group.rule.follower_of(&listed.name)?;
+        // A member that was promoted alone is no unfinished copy, and keeps its aliases.
+        let was_promoted = self.state.groups.get(&self.group.name).is_some_and(|stored| stored.has_promoted(&listed.uuid));
+        if was_promoted && self.state.indices.get(&index).is_some_and(|index| self.state.is_leader_index(index)) {
+            return None;
+        }
         let mut replacement = Replacement { index, aliases: self.aliases_of(listed), ..earlier.cloned().unwrap_or_default() };
         if let Some(copy) = self.whole.get(&listed.uuid).filter(|_| earlier.is_none()) {
             replacement.own_aliases = copy.aliases.keys().cloned().collect();
