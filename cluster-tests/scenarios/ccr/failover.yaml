@@ -20,7 +20,7 @@ scenarios:
       - {do: PUT /over-a/_doc/mine?refresh=true, on: follower, body: {n: 9}, status: 201}
       - {do: PUT /over-b/_doc/mine, on: follower, body: {n: 9}, status: 201}
       - {do: GET /over-a/_count, on: follower, status: 200, match: {count: 3}}
-      - {do: GET /_plugins/_replication/over-a/_status, on: follower, status: 200, match: {'': {status: REPLICATION NOT IN PROGRESS}}}
+      - {do: GET /_plugins/_replication/over-a/_status, on: follower, status: 200, match: {status: REPLICATION NOT IN PROGRESS}}
 
   - name: an index that cannot be promoted does not hold up the others
     steps:

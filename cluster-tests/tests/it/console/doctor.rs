@@ -25,7 +25,7 @@ fn the_console_gets_the_findings_of_the_command_as_far_as_the_caller_may_see() {
     assert!(red[0]["message"].as_str().unwrap().contains("index.routing.allocation.require"), "{report}");
     assert_eq!(red, findings(&node, "red_index"));
 
-    let role = json!({"cluster_permissions": ["cluster:monitor/main"]});
+    let role = json!({"cluster_permissions": ["cluster:monitor/nodes/info"]});
     node.must(201, "PUT", &format!("{SECURITY}/roles/visitor"), Some(&role));
     let user = json!({"password": PASSWORD, "opendistro_security_roles": ["visitor"]});
     node.must(201, "PUT", &format!("{SECURITY}/internalusers/visitor"), Some(&user));

@@ -130,9 +130,16 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, 
     let retired = find(services, context, &state, id)?;
     let name = request.index.unwrap_or_else(|| retired.index.clone());
     // Under another name it usually stands beside its successor, and an alias of both would find documents twice.
-    let with_aliases = request.include_aliases.unwrap_or(name == retired.index) && !retired.aliases.is_empty();
+    let mut with_aliases = request.include_aliases.unwrap_or(name == retired.index) && !retired.aliases.is_empty();
     if with_aliases {
-        roles::require_each(services, context, "indices:admin/aliases", &retired.aliases.keys().cloned().collect::<Vec<_>>())?;
+        let aliases: Vec<String> = retired.aliases.keys().cloned().collect();
+        match roles::require_each(services, context, "indices:admin/aliases", &aliases) {
+            Err(error) if request.include_aliases.is_none() => {
+                log::warn!(index = name, %error, "a retired index is restored without its aliases");
+                with_aliases = false;
+            }
+            permitted => permitted?,
+        }
     }
     reinstate(services, context, retired, RestoreRetired { uuid: id.clone(), name, with_aliases }).await
 }

@@ -16,10 +16,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_api::client::{Client, refusal};
 use tandem_api::doctor::{ANSWER_TIMEOUT, DoctorJson, total_timeout};
+use tandem_common::Action;
 use tandem_common::env::clock;
 use tandem_common::security::User;
 use tandem_common::{Error, Result, Subject};
 
+/// Any user may ask, because each check needs its own permission.
+pub(crate) const ACTION: Action = Action("console:doctor/get");
 /// The default of `max_lag`.
 const LAG_MAX: Duration = Duration::from_secs(60);
 

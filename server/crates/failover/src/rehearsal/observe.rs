@@ -5,7 +5,6 @@ use crate::readiness::trials::Trials;
 use crate::readiness::{self, LAG_MAX};
 use std::time::Duration;
 use tandem_action::monitor::stats::{self, IndexStats};
-use tandem_api::protection::LossExtent;
 use tandem_common::env::clock;
 use tandem_common::{Context, wording};
 use tandem_following::CcrServices;
@@ -44,7 +43,7 @@ async fn assess(services: &CcrServices, context: &Context, name: &str) -> Option
     let mut assessment = Assessment {
         at_millis: clock::wall_millis(),
         is_reachable: findings.is_reachable,
-        is_lag_known: findings.is_reachable && group.data_loss.extent <= LossExtent::Bounded,
+        is_lag_known: findings.is_reachable && findings.not_followed.is_empty(),
         lag_operations: findings.lag.operations,
         lag_millis: (findings.lag.seconds * 1000.0) as u64,
         synchronous: group.synchronous.clone(),

@@ -38,7 +38,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(READ, PAGE, main, &[], page),
         Route::new(READ, "/_console/{file}", main, &[], file),
         Route::new(&[Method::GET], CONFIG, main, &[], config),
-        Route::typed(&[Method::GET], "/_console/doctor", main, &[&["answer_timeout", "max_lag"]], crate::doctor::findings),
+        Route::typed(&[Method::GET], "/_console/doctor", crate::doctor::ACTION, &[&["answer_timeout", "max_lag"]], crate::doctor::findings),
         Route::new(&[Method::GET], "/_console/settings", Action("cluster:monitor/settings"), &[], settings),
         Route::new(&[Method::POST], "/_console/load", Action("console:load/execute"), &[], load::step),
     ]

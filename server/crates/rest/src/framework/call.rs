@@ -291,7 +291,7 @@ fn follower_waits(at: &RouteState, params: &Params) -> Result<FollowerWaits> {
 async fn wait_for_join(at: &RouteState, subject: &Subject, params: &Params, manager_timeout: Option<Duration>) -> Result<()> {
     const ABOUT_THIS_NODE: [&str; 5] = ["main", "nodes/", "prometheus/", "remote/", "task"];
     let monitors = at.action.0.strip_prefix("cluster:monitor/").is_some_and(|what| ABOUT_THIS_NODE.iter().any(|own| what.starts_with(own)));
-    if monitors || at.path.starts_with("/_health/") || params.bool("local", false)? {
+    if monitors || at.action == crate::doctor::ACTION || at.path.starts_with("/_health/") || params.bool("local", false)? {
         return Ok(());
     }
     let timeout = manager_timeout.or(params.time("timeout")?);

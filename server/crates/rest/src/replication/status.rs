@@ -38,6 +38,8 @@ async fn status(app: App, call: Call) -> Result<Json<StatusJson>> {
     let index = streams::shown(&app.services.cluster.state(), index);
     let status = api::status(&app.services, &call.context, &index).await?;
     let mut body = status_json(&status, verbose);
+    // The plain answer for a halted follower has exactly the keys of the plugin.
+    body.tandem.take_if(|own| !verbose && has_only_protection(own));
     if let Some(splits) = two_leaders_of_index(&app, &call, &index) {
         body.tandem.get_or_insert_default().two_leaders = Some(splits);
     }
@@ -72,7 +74,8 @@ pub(super) fn status_json(status: &ReplicationStatus, verbose: bool) -> StatusJs
             shard_replication_details: has_shards.then(|| details.shards.iter().map(shard_status_json).collect()),
         }
     });
-    let tandem = status.details.as_ref().map(|details| own_status_json(status.status, details)).filter(|own| !is_empty(own));
+    let tandem = status.details.as_ref().map(|details| own_status_json(status.status, details));
+    let tandem = tandem.filter(|own| own.protection.is_some() || !has_only_protection(own));
     StatusJson { status: follower_state(status.status), details, tandem }
 }
 
@@ -112,7 +115,7 @@ fn own_status_json(state: FollowerState, details: &StatusDetails) -> OwnStatusJs
     }
 }
 
-fn is_empty(own: &OwnStatusJson) -> bool {
+fn has_only_protection(own: &OwnStatusJson) -> bool {
     matches!(
         own,
         OwnStatusJson {
@@ -126,7 +129,7 @@ fn is_empty(own: &OwnStatusJson) -> bool {
             delay: None,
             rest_leader: None,
             two_leaders: None,
-            protection: None
+            protection: _
         }
     )
 }
