@@ -50,6 +50,7 @@ pub struct RuleRequest {
 #[tandem_common::boxed]
 pub async fn put(services: &CcrServices, context: &Context, request: RuleRequest) -> Result<()> {
     let (rule, _) = authorized(services, context, checked(request)?).await?;
+    resolve::refuse_read_only(&services.cluster.state())?;
     if rule.synchronous && !services.cluster.state().follow_rules.contains_key(&rule.key()) {
         services.failover.put_rule(services, context, &rule).await?;
     }
@@ -82,7 +83,6 @@ pub async fn authorized(
     source.check_rule(services, context, &rule)?;
     let request = wire::WatchIndicesRequest { user: roles::user_of(context)?, ..watch_request(&state, &rule) };
     let there = source.list(services, &rule.leader_alias, request, CALL_LIMIT).await?;
-    resolve::refuse_read_only(&state)?;
     overrides::check(&rule.settings)?;
     context.warnings.extend(warnings(&rule.settings));
     Ok((rule, there))

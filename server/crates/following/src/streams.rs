@@ -46,6 +46,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     }
     let (rule, _) = rules::authorized(services, context, rule_for(&request)?).await?;
     let state = services.cluster.state();
+    tandem_state::resolve::refuse_read_only(&state)?;
     let unfollowed = backing.into_iter().filter_map(|leader| {
         let follower_index = rule.follower_of(&leader).filter(|follower| !rules::is_followed(&state, &rule, &leader, follower))?;
         Some(StartRequest { follower_index, leader_index: Some(leader), ..request.clone() })

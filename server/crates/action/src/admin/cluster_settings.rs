@@ -47,6 +47,19 @@ pub async fn get(services: &Services, _context: &Context) -> Result<ClusterSetti
 /// Unknown settings, invalid values, a remote connection to a REST port, or an empty update.
 #[tandem_common::boxed]
 pub async fn update(services: &Services, context: &Context, body: Value) -> Result<ClusterSettingsResponse> {
+    change(services, context, body, true).await
+}
+
+/// As [`update`], also in a read-only cluster.
+///
+/// # Errors
+/// As [`update`].
+pub async fn update_despite_block(services: &Services, context: &Context, body: Value) -> Result<ClusterSettingsResponse> {
+    change(services, context, body, false).await
+}
+
+#[tandem_common::boxed]
+async fn change(services: &Services, context: &Context, body: Value, obeys_block: bool) -> Result<ClusterSettingsResponse> {
     let section = |name: &str| -> Result<Settings> {
         match body.get(name) {
             Some(value) => Settings::from_json(value),
@@ -60,7 +73,7 @@ pub async fn update(services: &Services, context: &Context, body: Value) -> Resu
     // A read-only cluster accepts only an update that changes a single read-only setting.
     let blocks = [CLUSTER_READ_ONLY.key, CLUSTER_READ_ONLY_ALLOW_DELETE.key];
     let lifts = persistent.len() + transient.len() == 1 && persistent.iter().chain(transient.iter()).all(|(key, _)| blocks.contains(&key));
-    if !lifts {
+    if obeys_block && !lifts {
         resolve::refuse_read_only(&services.cluster.state())?;
     }
     for (settings, name) in [(&persistent, "persistent"), (&transient, "transient")] {

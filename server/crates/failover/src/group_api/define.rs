@@ -5,14 +5,16 @@ use crate::groups::{UPDATE, alone_after, metadata, publish, require_whole, submi
 use crate::{lead, readiness, standby};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::admin::publish::await_applied;
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
+use tandem_common::settings::{SettingValue, Settings};
 use tandem_common::{Context, Error, Result, feature_level, log};
 use tandem_following::rules::{self, RuleRequest};
 use tandem_following::{CcrServices, Source, overrides, roles};
 use tandem_proto::region::TakeMomentResponse;
-use tandem_state::command::Command;
-use tandem_state::command::FenceRelease;
 use tandem_state::command::groups::{DeleteGroup, GroupCommand, PutGroup};
+use tandem_state::command::{Command, FenceRelease, UpdateClusterSettings};
 use tandem_state::groups::{Group, GroupOptions, Peer};
 use tandem_state::{FollowRule, resolve};
 
@@ -34,6 +36,8 @@ pub struct GroupRequest {
     pub keeps_failover: bool,
     /// Whether `alone_after` stays as it was last set in either cluster, whatever `options` says.
     pub keeps_alone_after: bool,
+    /// Whether `cluster.blocks.read_only` is lifted once the group is stored. A write that was acknowledged before that would be lost.
+    pub lifts_read_only: bool,
 }
 
 /// What has become of the existing indices that a group covers.
@@ -71,6 +75,7 @@ enum Extent {
 #[tandem_common::boxed]
 async fn define(services: &CcrServices, context: &Context, request: GroupRequest, extent: Extent) -> Result<Joined> {
     let (keeps_failover, keeps_alone_after) = (request.keeps_failover, request.keeps_alone_after);
+    let lifts_read_only = request.lifts_read_only;
     let mut group = checked(request)?;
     let state = services.cluster.state();
     let before = state.groups.get(&group.name).map(Arc::as_ref);
@@ -81,6 +86,9 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     let source = services.source(&group.rule.leader_alias);
     check_options(source, &group.options)?;
     let (rule, there) = rules::authorized(services, context, FollowRule::clone(&group.rule)).await?;
+    if !lifts_read_only {
+        resolve::refuse_read_only(&state)?;
+    }
     group.rule = Arc::new(rule);
     standby::check_request(services, context, &group)?;
     state.check_room_for(&group)?;
@@ -131,7 +139,12 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         return Ok(Joined::default());
     }
     let resynced = put.resynced().cloned().collect();
-    publish(services, context, GroupCommand::Put(put)).await?;
+    if lifts_read_only {
+        submit(services, context, GroupCommand::Put(put)).await?;
+        lift_read_only(services, context).await?;
+    } else {
+        publish(services, context, GroupCommand::Put(put)).await?;
+    }
     standby::log_replaced(&group, &replaced);
     let after = services.cluster.state();
     let retired = after.retired_indices().filter(|(uuid, retired)| retired.group == group.name && !state.retired.contains_key(*uuid));
@@ -143,6 +156,14 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         lead::configure(services, context, &group.name, group.options.failover.clone()).await?;
     }
     Ok(Joined { resynced, retired, replaced })
+}
+
+async fn lift_read_only(services: &CcrServices, context: &Context) -> Result<()> {
+    let reset = Settings::from_iter([(CLUSTER_READ_ONLY.key.to_owned(), SettingValue::Null)]);
+    let update = UpdateClusterSettings { persistent: reset.clone(), transient: reset };
+    let state = services.cluster.submit(context, Command::UpdateClusterSettings(update)).await?;
+    await_applied(services, context, &state).await;
+    Ok(())
 }
 
 /// Validates a request, and returns its group. Pure.

@@ -80,7 +80,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
         kept: rule.kept,
         ..RuleRequest::default()
     };
-    group_api::put(services, context, GroupRequest { rule, options, keeps_failover, keeps_alone_after }).await?;
+    group_api::put(services, context, GroupRequest { rule, options, keeps_failover, keeps_alone_after, lifts_read_only: false }).await?;
     Ok(Attempt::Done(None))
 }
 

@@ -5,6 +5,7 @@ use crate::group_api::{self, GroupRequest};
 use crate::peers::calls::{self, Credentials, Replace, Replacement};
 use std::time::Duration;
 use tandem_common::env::clock;
+use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
 use tandem_common::units::format_time;
 use tandem_common::{Backoff, Context, Error, Result, Subject, retry};
 use tandem_following::CcrServices;
@@ -111,7 +112,11 @@ impl Change {
             roles: roles.or_else(|| Some(UseRoles { leader: DEFAULT_REMOTE_ROLE.to_owned(), follower: FOLLOWER_ROLE.to_owned() })),
             ..RuleRequest::default()
         };
-        Some(Self { request: GroupRequest { rule, options, ..GroupRequest::default() }, replaces: request.replaced().is_some() })
+        let lifts_read_only = state.standby_group().is_none() && CLUSTER_READ_ONLY.get(state);
+        Some(Self {
+            request: GroupRequest { rule, options, lifts_read_only, ..GroupRequest::default() },
+            replaces: request.replaced().is_some(),
+        })
     }
 
     #[tandem_common::boxed]

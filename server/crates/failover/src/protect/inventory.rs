@@ -21,6 +21,8 @@ struct IndexSummary {
     bytes: Option<u64>,
     /// The history of its first shard, and the one that this has forked from.
     histories: Vec<HistoryId>,
+    /// How many operations its primaries have ever taken.
+    operations: i64,
 }
 
 impl Inventory {
@@ -40,7 +42,8 @@ impl Inventory {
             let bytes = sizes.sum::<Option<u64>>().or_else(|| closed_sizes.get(&index.uuid).copied());
             let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());
             let histories = index.shards.iter().take(1).map(|shard| shard.history.clone()).chain(parent).collect();
-            inventory.0.insert(index.name.clone(), IndexSummary { bytes, histories });
+            let operations = (0..index.number_of_shards()).filter_map(primary).map(|copy| copy.stats.max_seq_no + 1).sum();
+            inventory.0.insert(index.name.clone(), IndexSummary { bytes, histories, operations });
         }
         inventory
     }
@@ -78,9 +81,9 @@ impl Inventory {
             return;
         }
         share.warnings.push(format!("These indices of {here} take the state of those in {leader}, or are retired: {}.", self.list()));
-        // The same name is not enough for a delta resync.
+        // The same name is not enough for a delta resync, and an old copy, such as that of a former standby, would roll the index back.
         self.0.retain(|name, own| {
-            let namesake = theirs.and_then(|theirs| theirs.0.get(name));
+            let namesake = theirs.and_then(|theirs| theirs.0.get(name)).filter(|other| other.operations >= own.operations);
             !namesake.is_some_and(|other| other.histories.iter().any(|history| own.histories.contains(history)))
         });
         if self.has_unknown_size() || self.known_bytes() > theirs.map_or(0, Self::known_bytes) {

@@ -253,6 +253,7 @@ impl Links {
         let (state, mut transient) = (services.cluster.state(), self.settings.clone());
         transient.retain(|key, _| state.transient.get(key).is_some());
         let body = Value::from_iter([("persistent", self.settings), ("transient", transient)]);
-        cluster_settings::update(services, context, body).await.map(drop)
+        // A former standby stays read-only until it follows.
+        cluster_settings::update_despite_block(services, context, body).await.map(drop)
     }
 }

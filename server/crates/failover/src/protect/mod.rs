@@ -16,15 +16,12 @@ pub use request::{Request, WithoutStandby};
 use crate::groups;
 use inventory::Inventory;
 use links::Links;
-use tandem_action::admin::publish::await_applied;
 use tandem_action::security::caller::require_full_admin;
 use tandem_api::pair_setup::{PairRole as Role, ProtectionShareJson as Share};
-use tandem_common::settings::SettingValue;
 use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
-use tandem_common::{Context, Error, Result, Settings};
+use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::command::groups::{GroupCommand, RemovePair};
-use tandem_state::command::{Command, UpdateClusterSettings};
 
 /// The name of the group.
 const GROUP: &str = "standby";
@@ -36,8 +33,6 @@ struct Planned {
     share: Share,
     links: Links,
     group: Option<group::Change>,
-    /// Whether a read-only cluster, such as a former standby, becomes the standby.
-    lifts_block: bool,
 }
 
 /// Returns what is left to do in this cluster. Changes nothing.
@@ -56,7 +51,7 @@ pub async fn plan(services: &CcrServices, context: &Context, request: Request) -
 #[tandem_common::boxed]
 pub async fn apply(services: &CcrServices, context: &Context, request: Request) -> Result<Share> {
     let request = request.oriented();
-    let Planned { share, links, group, lifts_block } = planned(services, context, &request).await?;
+    let Planned { share, links, group } = planned(services, context, &request).await?;
     if !share.obstacles.is_empty() {
         return Err(Error::illegal_argument(share.obstacles.join(" ")));
     }
@@ -68,29 +63,11 @@ pub async fn apply(services: &CcrServices, context: &Context, request: Request) 
     if share.role != Role::Witness && services.cluster.state().pair_removal.is_some() {
         groups::submit(services, context, GroupCommand::RemovePair(RemovePair::Record(None))).await?;
     }
-    if lifts_block {
-        set_read_only(services, SettingValue::Null).await?;
+    links.apply(services, context).await?;
+    if let Some(group) = group {
+        group.apply(services, context, &request.leader.peer()).await?;
     }
-    let mut outcome = links.apply(services, context).await;
-    if outcome.is_ok()
-        && let Some(group) = group
-    {
-        outcome = group.apply(services, context, &request.leader.peer()).await;
-    }
-    if lifts_block && services.cluster.state().standby_group().is_none() {
-        set_read_only(services, SettingValue::One("true".to_owned())).await?;
-    }
-    outcome.map(|()| share)
-}
-
-/// It has a deadline of its own, because the block must return also after a step that has used up that of the request.
-async fn set_read_only(services: &CcrServices, value: SettingValue) -> Result<()> {
-    let context = Context::background(tandem_common::Action("internal:replication/protect"));
-    let change = |value| Settings::from_iter([(CLUSTER_READ_ONLY.key.to_owned(), value)]);
-    let update = UpdateClusterSettings { persistent: change(value), transient: change(SettingValue::Null) };
-    let state = services.cluster.submit(&context, Command::UpdateClusterSettings(update)).await?;
-    await_applied(services, &context, &state).await;
-    Ok(())
+    Ok(share)
 }
 
 #[tandem_common::boxed]
@@ -106,7 +83,7 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
     let is_new = role != Role::Witness && state.standby_group().is_none();
     let lifts_block = is_new && role == Role::Standby && CLUSTER_READ_ONLY.get(&*state);
     if lifts_block {
-        share.steps.push(format!("{here} lifts its {CLUSTER_READ_ONLY}."));
+        share.steps.push(format!("{here} lifts its {CLUSTER_READ_ONLY} once it follows."));
     } else if is_new && CLUSTER_READ_ONLY.get(&*state) {
         share.obstacles.push(format!(
             "{here} is read-only, as a former standby is. Name the cluster that takes the writes first, or lift {CLUSTER_READ_ONLY}."
@@ -122,5 +99,5 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
         Inventory::measure(services, context, &state, &group::whole_cluster()).await.add_to_plan(request, &mut share);
     }
     let group = if role == Role::Standby { group::Change::plan(&state, context, request, &links, &mut share) } else { None };
-    Ok(Planned { share, links, group, lifts_block })
+    Ok(Planned { share, links, group })
 }
