@@ -35,6 +35,7 @@ fn maintenance_waits_for_all_three_clusters_and_removal_for_both() {
     upgrade(&mut west);
     expect(&west, &protect, 0, "west sets plugins.replication.replicate.delete_index");
     expect(&west, "dr status", 3, "an earlier release");
+    expect(&west, "status", 0, "an earlier release");
     expect(&west, "dr remove --yes --accept-data-loss --accept-two-leaders", 1, NOT_YET);
     expect(&west, "dr switchover --yes", 0, "west leads");
     expect(&west, "dr maintenance on --for 1h", 1, NOT_YET);

@@ -30,6 +30,7 @@ tests:
       - {series: 'tandem_protection_state{job="tandem-east",state="unprotected"}', values: 0 1x15}
       - {series: 'tandem_protection_state{job="tandem-north",state="unknown"}', values: 0 1x15}
       - {series: 'tandem_protection_state{job="tandem-south",state="protected"}', values: 1x16}
+      - {series: 'tandem_replication_lead_heirs{job="tandem-south",group="standby"}', values: 1x16}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 12m

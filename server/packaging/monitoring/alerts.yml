@@ -178,7 +178,7 @@ groups:
           action: Losing the leader now loses writes. Run `tandem doctor` on the follower.
       - alert: TandemPairUnprotected
         expr: max by (job) (tandem_protection_state{state=~"unprotected|split_brain"}) == 1
-        for: 1m
+        for: 2m
         labels: {severity: critical}
         annotations:
           summary: "The pair of {{ $labels.job }} would lose data with one cluster, or refuses writes."
@@ -197,7 +197,8 @@ groups:
           summary: "{{ $labels.job }} and another cluster both take writes to the same indices."
           action: Point all writers at the promoted cluster. `tandem doctor` names it, and how the other rejoins.
       - alert: TandemGroupWithoutHeir
-        expr: max by (job, group) (tandem_replication_lead_heirs) < 2
+        # A pair has the alerts of its state instead. Its standby may be asynchronous on purpose.
+        expr: max by (job, group) (tandem_replication_lead_heirs) < 2 unless on (job) tandem_protection_state
         for: 5m
         labels: {severity: warning}
         annotations:

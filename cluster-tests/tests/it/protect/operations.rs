@@ -54,7 +54,10 @@ fn a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
             "west leads already."
         );
     }
-    at(east, "dr switchover --yes").ends_with(0).says(&["east leads"]);
+    at(east, "dr switchover --to east --yes").ends_with(0).says(&["east leads,"]);
+    for verb in ["switchover", "failover"] {
+        at(west, &format!("dr {verb} --to east --yes")).ends_with(0).says(&["east leads already"]);
+    }
     at(east, "dr failover").ends_with(4).says(&["Data loss: ", "east answers"]);
     at(east, "dr failover --yes").ends_with(0).says(&["west took over"]);
     write(west, 200, "/orders/_doc/1");

@@ -53,7 +53,6 @@ impl Operator {
             lines.filter_map(|line| line.strip_prefix("    ")).map(str::to_owned).collect()
         };
         let printed = self.wait_for_output(report, finding, |text| !commands(text).is_empty());
-        println!("$ tandem {report}\n{printed}");
         let found = commands(&printed);
         assert!(found.iter().all(|line| line.contains(" --context ")), "{printed}");
         found

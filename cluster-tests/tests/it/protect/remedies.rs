@@ -52,6 +52,12 @@ fn the_remedies_for_a_running_pair_work_from_either_cluster() {
 
     at(east, "dr maintenance on --for 1h").ends_with(0);
     operator.cure(STATUS_WEST, "suspended for maintenance");
+    for node in [east, west] {
+        set(node, &json!({"cluster.blocks.read_only": true}));
+        operator.cure(STATUS_WEST, "because cluster.blocks.read_only is set");
+    }
+    operator.shell("tandem protect east wset").ends_with(1).says(&["one of the contexts east, west, witness"]);
+    operator.shell("tandem context use east && tandem context set west && tandem dr status --context west").says(&["west (this cluster)"]);
     at(west, "replication pause --group standby").ends_with(0);
     operator.cure(STATUS_EAST, "the group standby is paused");
     operator.wait_until_protected();
@@ -97,7 +103,8 @@ fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history()
     write(east, 201, "/it's/_doc/1");
     west.kill();
     let commands = operator.commands(STATUS_EAST, "[it's], [orders]");
-    operator.shell(&commands[0]).ends_with(0).says(&["are lost if the leader is lost"]);
+    operator.shell(&commands[0]).ends_with(4).says(&["are lost if east is lost"]);
+    operator.shell(&format!("{} --yes", commands[0])).ends_with(0);
     write(east, 201, "/orders/_doc/2");
     operator.cure_at_a_cost(STATUS_EAST, "writes are refused", "are lost if east is lost");
     write(east, 201, "/it's/_doc/2");
@@ -126,6 +133,7 @@ fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
     operator.cure_at_a_cost(STATUS_EAST, "The leader has lost writes", "are dropped here");
     operator.wait_until_protected();
     operator.paste(DOCTOR_WEST, "1 lost write");
+    operator.paste(STATUS_EAST, "1 lost write");
 
     let copy = copy_node(east);
     write(east, 201, "/newer/_doc/1");

@@ -58,7 +58,20 @@ fn a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
     at(east, "dr remove").ends_with(0);
 
     write(east, 201, "/orders/_doc/2");
-    clusters.protect("--without-standby stop --archive ./vault --yes").ends_with(0).says(&["west lifts its cluster.blocks.read_only"]);
+    // A client still has the address of the former standby.
+    let acknowledged: Vec<String> = std::thread::scope(|scope| {
+        let set_up = scope.spawn(|| {
+            clusters
+                .protect("--without-standby stop --archive ./vault --yes")
+                .ends_with(0)
+                .says(&["west lifts its cluster.blocks.read_only"]);
+        });
+        let targets = (0..).take_while(|_| !set_up.is_finished()).map(|id: u32| format!("/orders/_doc/late-{id}"));
+        targets.filter(|target| matches!(west.client().json("PUT", target, Some(&json!({}))), Ok((201, _)))).collect()
+    });
+    for target in acknowledged {
+        east.must(200, "GET", &target, None);
+    }
     write(west, 200, "/orders/_doc/2");
     assert_eq!(west.must(200, "GET", "/_plugins/_replication/_retired", None)["retired"], json!([]));
     assert_eq!(archive(west), "standby");
@@ -75,7 +88,7 @@ fn a_removal_undoes_the_set_up_and_is_finished_after_a_crash() {
     });
     clusters.witness.resume();
     clusters.east.restart();
-    at(&clusters.east, "dr remove --yes").ends_with(0);
+    super::operator::Operator::new(&[&clusters.east]).cure_at_a_cost("dr status --context east", "has not finished", "no standby");
     assert_removed(&clusters);
 }
 
@@ -102,6 +115,10 @@ fn without_the_other_cluster_a_removal_needs_its_flags() {
     assert_removed(&clusters);
     let reversed = format!("protect {} {} --async --yes", clusters.west.url(), clusters.east.url());
     at(&clusters.east, &reversed).ends_with(1).says(&["west is read-only"]);
+    set(&clusters.west, &json!({"cluster.blocks.read_only": null}));
+    let words: Vec<String> = (0..5_000).map(|number| format!("word{number}")).collect();
+    clusters.east.must(201, "PUT", "/orders/_doc/large", Some(&json!({"words": words})));
+    at(&clusters.east, &reversed).ends_with(4).says(&["wrong way round"]);
 
     // An empty list would allow every cluster.
     let allowlist = json!({"plugins.replication.leader.allowed_followers": ["west"]});

@@ -62,6 +62,8 @@ pub struct RemedyCommand {
     pub command: String,
     /// The name of the cluster to run it at. Absent if either cluster of the pair will do.
     pub cluster: Option<String>,
+    /// Its UUID, in a response that does not list the clusters.
+    pub cluster_uuid: Option<String>,
     /// What it destroys or risks. Such a command asks before it acts.
     pub cost: Option<String>,
 }

@@ -44,7 +44,9 @@ impl Plan {
     fn page(&self) -> Page {
         let mut page = self.subject.clone();
         page.gap();
-        page.toned(Tone::Heading, "Plan");
+        if !self.steps.is_empty() {
+            page.toned(Tone::Heading, "Plan");
+        }
         for (at, step) in self.steps.iter().enumerate() {
             page.line(&format!("  {}. {step}", at + 1));
         }

@@ -109,8 +109,16 @@ impl LeaderTarget {
 impl Target {
     /// Returns the target for an argument that is the name of a context, or else an address.
     pub(crate) fn named(argument: &str) -> Result<Self> {
-        if !argument.contains(':') && Contexts::load()?.contexts.contains_key(argument) {
-            return Ok(Self { context: Some(argument.to_owned()), ..Self::default() });
+        if !argument.contains(':') {
+            let saved = Contexts::load()?.contexts;
+            if saved.contains_key(argument) {
+                return Ok(Self { context: Some(argument.to_owned()), ..Self::default() });
+            }
+            // A mistyped context must not become a host that gets credentials without TLS.
+            if !saved.is_empty() && !argument.contains('.') && argument != "localhost" {
+                let names = Vec::from_iter(saved.into_keys()).join(", ");
+                return Err(Error::illegal_argument(format!("[{argument}] is neither a URL nor one of the contexts {names}")));
+            }
         }
         Ok(Self { url: Some(argument.to_owned()), ..Self::default() })
     }

@@ -1,6 +1,7 @@
 //! Prints the server's assessment of a pair and of other groups.
 //!
 //! Scripts rely on the check names and severities of release 0.11, so a problem keeps those that its situation had there.
+//! Only what leaves a pair unprotected is always a problem.
 
 use super::Severity::{Note, Problem as Failure, Warning};
 use super::report::finding_severity;
@@ -23,8 +24,8 @@ pub(super) fn check(facts: &Facts, lag_max: Duration, report: &mut Report) {
         report.add(Warning, "no_evidence", "it is not known whether the pair is protected".to_owned()).advise("Ask again.");
     }
     for group in facts.replication.groups.iter().filter(|group| !facts.replication.is_pair_group(&group.name)) {
-        // `--max-lag` decides about the lag.
-        for problem in group.problems().iter().filter(|problem| problem.kind != "follower_lag") {
+        // `--max-lag` decides about the lag, and blocks have their own check.
+        for problem in group.problems().iter().filter(|problem| !matches!(problem.kind.as_str(), "follower_lag" | "read_only")) {
             let (severity, check) = classify(problem, &group.followers);
             report.add_problem_as(severity, check, problem, &problem.cluster);
         }
@@ -38,6 +39,8 @@ fn pair_problems(facts: &Facts, pair: &ProtectionStatus, lag_max: Duration, repo
         let is_local = problem.cluster == pair.answered_by;
         // Other checks tell the same of this cluster, for each node, index or follower.
         let is_told = match problem.kind.as_str() {
+            "lost_writes" => is_local,
+            "read_only" => is_local && report.has("block"),
             "disk_full" => is_local && report.has("disk"),
             "leader_unavailable" => is_local && report.has("red_index"),
             "follower_lag" => members.iter().any(|member| followers::lag_beyond(member, lag_max).is_some()),
@@ -47,6 +50,7 @@ fn pair_problems(facts: &Facts, pair: &ProtectionStatus, lag_max: Duration, repo
             continue;
         }
         let (severity, check) = if is_local { classify(problem, members) } else { classify_remote(problem, pair) };
+        let severity = if problem.severity == problem::Severity::Critical { Failure } else { severity };
         report.add_problem_as(severity, check, with_details(problem, group), &pair.answered_by);
     }
 }
@@ -73,7 +77,7 @@ fn classify<'a>(problem: &'a Problem, members: &[Follower]) -> (Severity, &'a st
         "follower_paused" if !members.iter().any(is_paused_by_error) => (Warning, kind),
         "witness_lost" if problem.severity != problem::Severity::Unknown => (Failure, kind),
         "follower_interrupted" => (Failure, kind),
-        "group_paused" | "synchronous_joining" | "retired_index" | "only_in_standby" => (Warning, kind),
+        "follower_lag" | "group_paused" | "synchronous_joining" | "retired_index" | "only_in_standby" => (Warning, kind),
         // Release 0.11 had no check for these, and exited with 0.
         "leader_changing" | "follower_disconnected" | "follower_replaced" => (Warning, kind),
         "follower_blocked" | "copying" | "follower_silent" | "partly_promoted" | "not_covered" | "metadata_differs"
@@ -82,7 +86,7 @@ fn classify<'a>(problem: &'a Problem, members: &[Follower]) -> (Severity, &'a st
     }
 }
 
-/// The same for one that the other cluster of the pair has found. The exit code is about this cluster, so most are warnings.
+/// The same for one that the other cluster of the pair has found.
 fn classify_remote<'a>(problem: &'a Problem, pair: &ProtectionStatus) -> (Severity, &'a str) {
     match problem.kind.as_str() {
         "witness_lost" | "synchronous_alone" | "synchronous_joining" | "maintenance" | "leader_changing" | "only_in_standby" => {

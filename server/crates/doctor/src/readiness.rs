@@ -33,7 +33,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         match facts.replication.pair.as_ref().filter(|pair| pair.is_about(&standby.group)) {
             Some(pair) if is_pair_told || pair.state == ProtectionState::Protected => {}
             // A standby of release 0.11 gives no report, so its readiness is all that is known.
-            Some(_) if !report.has("no_report") => {
+            Some(pair) if !report.has("no_report") && !pair.awaits_upgrade() => {
                 let message = format!("{} is not ready to take over; the other findings say why", standby.cluster_name);
                 report.add(Warning, "standby_not_ready", message);
             }

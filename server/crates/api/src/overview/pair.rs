@@ -30,6 +30,11 @@ impl ProtectionStatus {
         Ok(Self::fetch(client).await?.filter(|status| status.group.is_some()))
     }
 
+    /// Whether the state is unknown because the other cluster still runs release 0.11.
+    pub fn awaits_upgrade(&self) -> bool {
+        self.problems.first().is_some_and(|worst| worst.kind == "upgrade_pending")
+    }
+
     /// Whether this is the name of the pair's group.
     pub fn is_about(&self, group: &str) -> bool {
         self.group.as_deref() == Some(group)

@@ -25,7 +25,12 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
         remedy: Remedy { advice: advice.to_owned(), commands },
     };
     let writer = status.leader.as_deref().unwrap_or(cluster_name);
-    let command = |words: &str| RemedyCommand { command: format!("tandem archive {words}"), cluster: Some(writer.to_owned()), cost: None };
+    let command = |words: &str| RemedyCommand {
+        command: format!("tandem archive {words}"),
+        cluster: Some(writer.to_owned()),
+        cluster_uuid: None,
+        cost: None,
+    };
     let start = format!("start {}", quoted(&config.repository));
     let new_timeline = || RemedyCommand { cost: Some(NEW_TIMELINE_COST.to_owned()), ..command(&format!("{start} --new-timeline")) };
     match status.phase {
@@ -43,7 +48,11 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
     if !reasons.is_empty() {
         // An index that has just appeared is lacking until its base is stored.
         let is_catching_up = status.phase == Phase::Starting || (status.phase == Phase::Incomplete && progress.bases_running > 0);
-        let severity = if is_catching_up { Severity::Warning } else { Severity::Critical };
+        let severity = if is_catching_up && excessive_lag(status, config.interval, now_millis).is_none() {
+            Severity::Warning
+        } else {
+            Severity::Critical
+        };
         let advice = "Writes go on. The archive catches up by itself once its repository and all primaries work.";
         found.push(problem(ARCHIVE_BEHIND, severity, listed(&reasons), advice, Vec::new()));
     }
@@ -81,14 +90,19 @@ fn reasons_for_lag(status: &Status, interval: Duration, now_millis: i64) -> Vec<
     let progress = &status.progress;
     let mut reasons: Vec<String> = progress.error.iter().map(|error| format!("the archive is not written: {error}")).collect();
     reasons.extend(progress.lacking.iter().map(|(index, reason)| format!("the archive lacks {index}: {reason}")));
-    let lag = progress.restorable_to_millis.map(|then| age(then, now_millis));
-    if let Some(lag) = lag.filter(|lag| *lag > interval.saturating_mul(2).saturating_add(DELAY_MAX)) {
+    if let Some(lag) = excessive_lag(status, interval, now_millis) {
         reasons.push(format!("the newest time to which the whole cluster can be restored is {} ago", format_time(lag)));
     }
     if reasons.is_empty() && status.phase != Phase::Running {
         reasons.push(format!("the archive is {}", status.phase));
     }
     reasons
+}
+
+/// Returns the age of the newest restore point, if that is too old.
+fn excessive_lag(status: &Status, interval: Duration, now_millis: i64) -> Option<Duration> {
+    let lag = age(status.progress.restorable_to_millis?, now_millis);
+    (lag > interval.saturating_mul(2).saturating_add(DELAY_MAX)).then_some(lag)
 }
 
 fn age(then_millis: i64, now_millis: i64) -> Duration {

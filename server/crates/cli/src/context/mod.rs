@@ -23,7 +23,7 @@ pub struct Arguments {
 enum Verb {
     /// Tries the connection options, and saves them under a name; asks for a password that they lack
     Set {
-        /// The name; a context of that name is replaced
+        /// The name; a context of that name is replaced, or without --url changed
         #[arg(value_parser = parse_context_name)]
         name: String,
         #[command(flatten)]
@@ -60,12 +60,7 @@ struct ListedContext<'a> {
     user: Option<&'a str>,
 }
 
-/// Returns the name of the saved context that reaches the cluster of this name, for a command that is printed.
-pub(crate) fn find_for_cluster(cluster_name: &str) -> Option<String> {
-    Contexts::load().ok()?.find_for_cluster(cluster_name).cloned()
-}
-
-/// The same for a cluster whose UUID is known. A context for another cluster of its name, such as one for tests, is never chosen.
+/// Returns the name of the saved context that reaches a cluster, for a command that is printed. Names of clusters need not be unique.
 pub(crate) fn find_for_uuid(uuid: &str) -> Option<String> {
     let mut all = Contexts::load().ok()?;
     all.contexts.retain(|_, saved| saved.cluster.as_ref().is_some_and(|cluster| cluster.cluster_uuid == uuid));
@@ -78,7 +73,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let contexts = match &arguments.verb {
         None | Some(Verb::List) => Contexts::load()?,
         Some(Verb::Set { name, target }) => {
-            let saved = sign_in(target).await?;
+            let saved = sign_in(&with_base_context(name, target)?).await?;
             Contexts::update(|all| {
                 all.contexts.insert(name.clone(), saved);
                 Ok(())
@@ -120,6 +115,20 @@ fn parse_context_name(text: &str) -> Result<String, String> {
         return Ok(text.to_owned());
     }
     Err("expected a letter or digit, followed by letters, digits and -_.@".to_owned())
+}
+
+/// Options that name no node change the context `name`. They never start from the current one, which may be that of another cluster.
+fn with_base_context(name: &str, target: &Target) -> Result<Target> {
+    let mut target = target.clone();
+    if target.context.is_none() && target.url.is_none() && target.data.is_none() {
+        let all = Contexts::load()?;
+        if all.contexts.contains_key(name) {
+            target.context = Some(name.to_owned());
+        } else if all.current.is_some() {
+            return Err(Error::illegal_argument("a new context needs --url, or --context to copy another one"));
+        }
+    }
+    Ok(target)
 }
 
 /// Returns the context for these options, once the node has accepted them.

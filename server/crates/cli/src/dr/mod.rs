@@ -31,6 +31,9 @@ enum Verb {
     Status,
     /// Lets the standby take over from a leader that is lost; states the possible data loss, and asks
     Failover {
+        /// The name of the cluster that is to lead; default: the standby. With it, a repeated command changes nothing
+        #[arg(long, value_name = "CLUSTER")]
+        to: Option<String>,
         /// Take over without a quorum, when the witness is lost too. If the leader runs, both clusters take writes
         #[arg(long)]
         accept_two_leaders: bool,
@@ -39,6 +42,9 @@ enum Verb {
     },
     /// Lets leader and standby change places, without losing a write
     Switchover {
+        /// The name of the cluster that is to lead; default: the standby. With it, a repeated command changes nothing
+        #[arg(long, value_name = "CLUSTER")]
+        to: Option<String>,
         #[command(flatten)]
         consent: Consent,
     },
@@ -81,8 +87,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let operator = Operator::new(&api, output);
     match &arguments.verb {
         Verb::Status => status::run(&api, output).await,
-        Verb::Failover { accept_two_leaders, consent } => operator.failover(*accept_two_leaders, consent).await,
-        Verb::Switchover { consent } => operator.switchover(consent).await,
+        Verb::Failover { to, accept_two_leaders, consent } => operator.failover(to.clone(), *accept_two_leaders, consent).await,
+        Verb::Switchover { to, consent } => operator.switchover(to.clone(), consent).await,
         Verb::Maintenance { window, dry_run } => {
             let duration = if let Window::On { duration } = window { Some(*duration) } else { None };
             operator.maintenance(duration, &Consent { dry_run: *dry_run, yes: true }).await

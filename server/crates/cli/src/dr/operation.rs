@@ -29,8 +29,8 @@ impl Operator {
         Self { api: api.within(RESPONSE_TIMEOUT), output }
     }
 
-    pub(super) async fn failover(&self, accept_two_leaders: bool, consent: &Consent) -> Result<ExitCode> {
-        let mut request = FailoverRequest { to: None, accept_two_leaders };
+    pub(super) async fn failover(&self, to: Option<String>, accept_two_leaders: bool, consent: &Consent) -> Result<ExitCode> {
+        let mut request = FailoverRequest { to, accept_two_leaders };
         let plan = self.plan("POST", "_failover", Some(to_json(&request))).await?;
         if self.confirm(&plan, consent)? {
             request.to = plan.to;
@@ -39,8 +39,8 @@ impl Operator {
         Ok(ExitCode::SUCCESS)
     }
 
-    pub(super) async fn switchover(&self, consent: &Consent) -> Result<ExitCode> {
-        let mut latest = self.plan("POST", "_switchover", None).await?;
+    pub(super) async fn switchover(&self, to: Option<String>, consent: &Consent) -> Result<ExitCode> {
+        let mut latest = self.plan("POST", "_switchover", Some(to_json(&SwitchoverRequest { to, operation: None }))).await?;
         if self.confirm(&latest, consent)? {
             // Each request waits for a while, and the switchover has timeouts of its own.
             while latest.state != PairOperationState::Done {
@@ -78,10 +78,14 @@ impl Operator {
 
     async fn send(&self, label: &str, method: &str, route: &str, body: Option<Value>) -> Result<PairOperation> {
         match progress::during(label, Box::pin(self.api.request(method, &format!("{API}/{route}"), body.as_ref()))).await {
-            Err(error) if error.is(ErrorKind::UnknownRoute) || error.status() == 405 => Err(Error::illegal_argument(format!(
-                "{} is not Tandem 0.12 or newer. Until it is, run `tandem replication promote` or `switchover` with --group standby at the standby",
-                self.api.url()
-            ))),
+            Err(error) if error.is(ErrorKind::UnknownRoute) || error.status() == 405 => {
+                let advice = match route.split('?').next() {
+                    Some("_failover") => "Until it is, run `tandem replication promote --group standby` at the standby",
+                    Some("_switchover") => "Until it is, run `tandem replication switchover --group standby` at the standby",
+                    _ => "Upgrade the pair first",
+                };
+                Err(Error::illegal_argument(format!("{} is not Tandem 0.12 or newer. {advice}", self.api.url())))
+            }
             outcome => outcome,
         }
     }
@@ -120,7 +124,7 @@ impl Operator {
             page.line(&remedy.advice);
             for step in &remedy.commands {
                 let cluster = step.cluster.as_deref().unwrap_or("either cluster");
-                page.line(&match context::find_for_cluster(cluster) {
+                page.line(&match step.cluster_uuid.as_deref().and_then(context::find_for_uuid) {
                     Some(name) => format!("  {} --context {}", step.command, quoted(&name)),
                     None => format!("  at {cluster}: {}", step.command),
                 });

@@ -74,8 +74,8 @@ fn add_summary(page: &mut Page, status: &ProtectionStatus) {
     let none = || "none".to_owned();
     let mut row = |label: &str, text: String| page.line(&format!("{label:<13}{text}"));
     row("Leader", describe_site(&status.leader, "takes no writes", status));
-    row("Standby", status.standby.as_ref().map_or_else(none, |site| describe_site(site, "answers", status)));
-    row("Witness", status.witness.as_ref().map_or_else(none, |site| describe_site(site, "answers", status)));
+    row("Standby", status.standby.as_ref().map_or_else(none, |site| describe_site(site, "is reachable", status)));
+    row("Witness", status.witness.as_ref().map_or_else(none, |site| describe_site(site, "is reachable", status)));
     if let Some(replication) = &status.replication {
         row("Replication", describe_replication(replication));
     }
@@ -93,7 +93,7 @@ fn describe_site(site: &Site, without_writes: &str, status: &ProtectionStatus) -
     let condition = match (site.reachable, site.takes_writes) {
         (None, _) => "has not answered yet",
         (Some(false), _) => "does not answer",
-        (Some(true), None) => "answers",
+        (Some(true), None) => "is reachable",
         (Some(true), Some(true)) => "takes writes",
         (Some(true), Some(false)) => without_writes,
     };
@@ -119,7 +119,7 @@ fn describe_failover(failover: &FailoverOutlook) -> String {
 
 fn describe_archive(archive: &ArchiveSummary) -> String {
     let reach = archive.restorable_to.as_ref().map(|time| format!("; restorable to {time}"));
-    format!("{}, in {}{}", archive.state, archive.repository, reach.unwrap_or_default())
+    format!("{}, in the repository {}{}", archive.state, archive.repository, reach.unwrap_or_default())
 }
 
 fn add_problem(page: &mut Page, problem: &Problem, status: &ProtectionStatus, api: &Api) {

@@ -3,6 +3,7 @@
 use crate::api::Api;
 use crate::target::Target;
 use std::path::PathBuf;
+use tandem_common::Error;
 use tandem_common::Result;
 
 const ALL: &str = "Connection to all clusters";
@@ -121,7 +122,15 @@ impl Clusters {
                 data: data.clone(),
                 ..Target::named(url)?
             };
-            clusters.push(Cluster { api: target.api()?, seeds: seeds.clone() });
+            let api = target.api()?;
+            let (http_address, _) = crate::client::split_url(api.url())?;
+            // A proxy on the port of HTTPS may serve both protocols.
+            if seeds.contains(&http_address) && !http_address.ends_with(":443") {
+                return Err(Error::illegal_argument(format!(
+                    "the seed {http_address} is an HTTP port; give the transport port, by default 9300"
+                )));
+            }
+            clusters.push(Cluster { api, seeds: seeds.clone() });
         }
         Ok(clusters)
     }

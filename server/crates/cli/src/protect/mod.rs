@@ -28,7 +28,7 @@ const CHOICES: [&str; 2] = ["stop", "continue"];
 const QUESTION: &str = "\
 If the standby is away, do writes stop or go on?
   stop      The leader acknowledges only what the standby has.
-  continue  The leader goes on alone. If it is lost before the standby is back, so are those writes.
+  continue  Replication falls back to asynchronous. If the leader is lost meanwhile, so are those writes.
 stop or continue? ";
 
 #[derive(Debug, clap::Args)]
@@ -146,6 +146,9 @@ async fn set_up_pair(
     plan.warnings.extend(large_loss.clone());
     if large_loss.is_some() && arguments.consent.dry_run && !arguments.accept_data_loss {
         obstacles.push("The standby would retire more data than the leader has. If that is meant, add --accept-data-loss.".to_owned());
+    }
+    if let (Ok(leader), Ok(standby)) = (shares.with_role(PairRole::Leader), shares.with_role(PairRole::Standby)) {
+        plan.subject.line(&format!("Leader: {0}. Standby: {1}, which becomes a copy of {0}.", leader.name(), standby.name()));
     }
     if plan.steps.is_empty() {
         plan.subject.line("No step is left to do.");

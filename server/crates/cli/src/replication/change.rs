@@ -68,6 +68,12 @@ impl Pause {
             if group.is_paused() {
                 outcomes.unchanged(&key_of(group), "was paused already");
             } else {
+                if group.status.tandem.synchronous.is_some() {
+                    crate::complain(&format!(
+                        "the group {} is synchronous: until it is resumed, its leader refuses writes, or falls back to asynchronous replication if it may",
+                        group.name
+                    ));
+                }
                 outcomes.call_group::<IgnoredAny>(api, group, "_pause", &body, "is paused").await;
             }
         }

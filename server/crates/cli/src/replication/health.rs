@@ -14,17 +14,21 @@ const FOLLOWING: &str = "following";
 pub(crate) fn is_healthy(overview: &Overview) -> bool {
     // Release 0.11 calls a follower paused that a group keeps on purpose.
     let followers = overview.followers.iter().filter(|follower| follower.own.protection.is_some() || !overview.is_held_deletion(follower));
-    // The status of a pair is the one verdict on its group.
-    let followers = followers.filter(|follower| !follower.group().is_some_and(|name| overview.is_pair_group(name)));
-    let groups = overview.groups.iter().filter(|group| !overview.is_pair_group(&group.name));
+    let followers = followers.filter(|follower| !follower.group().is_some_and(|name| is_decided_by_pair(overview, name)));
+    let groups = overview.groups.iter().filter(|group| !is_decided_by_pair(overview, &group.name));
     let remote_followers = overview
         .leases()
-        .filter(|(index, follower)| !overview.group_leading(index, follower).is_some_and(|group| overview.is_pair_group(&group.name)))
+        .filter(|(index, follower)| !overview.group_leading(index, follower).is_some_and(|group| is_decided_by_pair(overview, &group.name)))
         .map(|(_, follower)| remote_follower_health(follower));
     let mut all = followers.map(follower_health).chain(groups.map(group_health)).chain(remote_followers);
-    overview.pair.as_ref().is_none_or(|pair| pair.state == ProtectionState::Protected)
+    overview.pair.as_ref().is_none_or(|pair| pair.state == ProtectionState::Protected || pair.awaits_upgrade())
         && overview.two_leaders.is_empty()
         && all.all(|health| matches!(health, Health::Ok | Health::Pending))
+}
+
+/// The status of a pair is the one verdict on its group, once both clusters can give it.
+fn is_decided_by_pair(overview: &Overview, group: &str) -> bool {
+    overview.pair.as_ref().is_some_and(|pair| pair.is_about(group) && !pair.awaits_upgrade())
 }
 
 /// Whether the server calls every standby ready. A group that is neither a standby nor fails over may lack things on purpose.
@@ -34,7 +38,7 @@ pub(crate) fn are_standbys_ready(overview: &Overview, readiness: &ReadinessJson)
     let led = readiness.standbys.iter().flatten().map(|standby| (&standby.group, standby.ready));
     followed
         .chain(led)
-        .filter(|(name, _)| !overview.is_pair_group(name))
+        .filter(|(name, _)| !is_decided_by_pair(overview, name))
         .all(|(name, is_ready)| is_ready || overview.definitions.iter().any(|group| group.head.name == *name && is_plain(group)))
 }
 

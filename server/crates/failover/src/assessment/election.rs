@@ -173,7 +173,7 @@ pub(super) fn witness_failure(record: &Record, report: &Report) -> Option<String
     let why = match (report.voters.get(&witness.uuid), report.witness_answer_age) {
         (None, _) => "has not answered yet".to_owned(),
         (Some(Some(error)), _) => format!("does not answer: {error}"),
-        (Some(None), Some(age)) if age > record.terms.lease * 2 => format!("has not confirmed the record for {} s", age.as_secs()),
+        (Some(None), Some(age)) if age > record.terms.lease * 2 => format!("has not answered for {} s", age.as_secs()),
         (Some(None), _) => return None,
     };
     Some(format!("the witness [{}] {why}", witness.name))

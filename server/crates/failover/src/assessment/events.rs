@@ -10,7 +10,7 @@ use tandem_state::promotions::{Cause, Promotion};
 /// Returns the promotions of a group in this cluster, the oldest first.
 pub(super) fn leader_changes(state: &ClusterState, group: &Group) -> Vec<LeaderChange> {
     let records = state.promotions.history.iter().filter(|record| record.group.as_ref() == Some(&group.name) && !record.is_partial);
-    let here = ClusterLabels::new(state, group).here;
+    let here = ClusterLabels::new(state, &group.peer).here;
     records.map(|record| describe(&here, record)).collect()
 }
 

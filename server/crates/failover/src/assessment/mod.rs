@@ -13,7 +13,7 @@ pub(crate) mod election;
 mod events;
 pub(crate) mod findings;
 pub(crate) mod fitness;
-mod labels;
+pub(crate) mod labels;
 pub(crate) mod leadership;
 pub(crate) mod observations;
 pub(crate) mod pair;
@@ -40,6 +40,8 @@ use tandem_state::groups::Group;
 #[derive(Clone, Debug)]
 pub(crate) struct Assessment {
     pub(crate) leadership: Leadership,
+    /// Whether a block on the whole cluster refuses writes.
+    is_read_only: bool,
     /// On the follower: the state of each index.
     pub(crate) replicas: Replicas,
     pub(crate) sync: Option<GroupSynchronous>,
@@ -71,7 +73,9 @@ pub(crate) fn assess(state: &ClusterState, group: &Group, seen: &Observations<'_
     } else {
         data_loss::on_leader(state, group, leadership, &seen.links)
     };
-    let mut assessment = Assessment { leadership, replicas, sync, election, failover, data_loss, readiness, problems: Vec::new() };
+    let is_read_only = !state.global_blocks().is_empty();
+    let mut assessment =
+        Assessment { leadership, is_read_only, replicas, sync, election, failover, data_loss, readiness, problems: Vec::new() };
     assessment.problems = problems::find(state, group, seen, &assessment);
     assessment
 }
@@ -79,7 +83,7 @@ pub(crate) fn assess(state: &ClusterState, group: &Group, seen: &Observations<'_
 impl Assessment {
     /// Whether this cluster acknowledges writes itself.
     pub(crate) fn takes_writes(&self) -> bool {
-        self.leadership == Leadership::Leading && !self.sync.as_ref().is_some_and(|sync| sync.blocks_all_writes)
+        self.leadership == Leadership::Leading && !self.is_read_only && !self.sync.as_ref().is_some_and(|sync| sync.blocks_all_writes)
     }
 
     /// Returns `tandem.protection` of the group's status.

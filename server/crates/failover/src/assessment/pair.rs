@@ -39,7 +39,8 @@ const TRANSIENT_KINDS: [&str; 14] = [
     "no_evidence",
 ];
 /// The kinds whose messages name no index, user, file or setting, so that anybody who may ask for the status may read them.
-const PUBLIC_KINDS: [&str; 13] = [
+const PUBLIC_KINDS: [&str; 14] = [
+    "upgrade_pending",
     "no_standby",
     "two_leaders",
     "leader_unreachable",
@@ -72,6 +73,8 @@ pub(crate) enum PeerAnswer {
     NotPaired,
     /// It answers, but gives no report.
     NoReport(String),
+    /// It has nodes of a release that cannot report.
+    NotUpgraded,
 }
 
 /// One cluster of the pair.
@@ -97,13 +100,19 @@ pub(crate) fn without_pair(state: &ClusterState, archive: ArchiveReport) -> Prot
     let here = &state.cluster_name;
     let mut list = ProblemList::new(here);
     let witnessed = state.leads.votes.values().find(|vote| vote.record.is_automatic() && !vote.record.is_contender(&state.cluster_uuid));
+    let mut message = format!("{here} has no standby");
     let advice = match witnessed.map(|vote| &vote.record.contenders) {
         Some([one, other]) => {
-            format!("It is the witness of {} and {}. Ask one of those for the status of their pair.", one.name, other.name)
+            message = format!("{here} is the witness of {} and {}, and has no standby of its own", one.name, other.name);
+            "Ask one of those two for the status of their pair.".to_owned()
+        }
+        None if !state.global_blocks().is_empty() => {
+            "It is read-only, as a former standby is. `tandem protect`, with the leader first, makes it a standby again.".to_owned()
         }
         None => "Start a second cluster in another region, and pair the two with `tandem protect`.".to_owned(),
     };
-    list.add(Critical, "no_standby", &format!("{here} has no standby"), &advice);
+    list.add(Critical, "no_standby", &message, &advice);
+    super::site::add_unfinished_removal(&mut list, state);
     list.found.extend(archive.problems);
     let data_loss = match archive.summary.as_ref().and_then(|archive| archive.restorable_to.as_ref()) {
         Some(time) => data_loss::unknown(&format!("there is no standby, and the archive restores the state of {time}")),
@@ -133,7 +142,7 @@ pub(crate) fn without_pair(state: &ClusterState, archive: ArchiveReport) -> Prot
 
 /// Returns the status of the pair that `group` ties this cluster into.
 pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Reports>, now_millis: i64) -> ProtectionStatus {
-    let here = ClusterLabels::new(state, group).here;
+    let here = ClusterLabels::new(state, &group.peer).here;
     let mut list = ProblemList::new(&here);
     let (leader, standby) = orient(state, group, reports, &mut list);
     let is_split = add_split_brain(&mut list, state, group, &leader, &standby);
@@ -197,7 +206,7 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
 
 /// Returns the leader and the standby, and adds a problem if a report is missing.
 fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports>, list: &mut ProblemList<'_>) -> (Member<'a>, Member<'a>) {
-    let ClusterLabels { here, peer: other } = ClusterLabels::new(state, group);
+    let ClusterLabels { here, peer: other } = ClusterLabels::new(state, &group.peer);
     let identity = Peer { uuid: state.cluster_uuid.clone(), name: here.clone() };
     let mut own = Member { identity, report: None, is_reachable: Some(true) };
     let mut peer = Member { identity: Peer { uuid: group.peer.uuid.clone(), name: other.clone() }, report: None, is_reachable: None };
@@ -217,9 +226,14 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                 PeerAnswer::Unreachable(_) if reports.own.problems.iter().any(|problem| problem.kind == "leader_unreachable") => {}
                 PeerAnswer::Unreachable(error) => {
                     let role = if leads_here { "standby" } else { "leader" };
-                    let advice = format!(
+                    let mut advice = format!(
                         "Check that {other} runs, and the network to its transport port. If it is lost, replace it with `tandem protect`."
                     );
+                    if leads_here && group.promotions > 0 && !state.has_automatic_failover(group) {
+                        advice.push_str(
+                            " If it was lost as the leader, it still acts as one when it returns: keep clients away until it has rejoined.",
+                        );
+                    }
                     list.add(
                         Critical,
                         &format!("{role}_unreachable"),
@@ -231,10 +245,18 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                     let advice = "Run `tandem protect` again to pair them, or `tandem dr remove` to end the pair here too.";
                     list.add(Critical, "not_paired", &format!("{other} is no longer in a pair with {here}"), advice);
                 }
+                PeerAnswer::NotUpgraded => {
+                    let message = format!("{other} cannot report its status, because it has nodes of an earlier release");
+                    list.add(
+                        Unknown,
+                        "upgrade_pending",
+                        &message,
+                        "Finish the upgrade. Until then, go by `tandem replication readiness` at the standby.",
+                    );
+                }
                 PeerAnswer::NoReport(why) => {
-                    let advice =
-                        format!("The doctor at {other} says what is wrong there. During an upgrade, go by the readiness of the standby.");
-                    list.add(Unknown, "no_report", &format!("{other} does not say how it stands: {why}"), &advice);
+                    let advice = format!("Run `tandem doctor` at {other}.");
+                    list.add(Unknown, "no_report", &format!("{other} does not report its status: {why}"), &advice);
                 }
             }
         }
@@ -281,13 +303,33 @@ fn merge_problems(mut problems: Vec<Problem>, leader: &Member<'_>, standby: &Mem
     if has("lead_lost") || has("group_paused") {
         effects.push("follower_disconnected");
     }
+    if problems
+        .iter()
+        .any(|problem| problem.kind == "disk_full" && problem.severity == Critical && problem.cluster == standby.identity.name)
+    {
+        effects.extend(["follower_blocked", "preflight_failed"]);
+    }
+    // The checks of the failback call the witness.
+    if has("witness_lost") {
+        effects.push("setup_incomplete");
+    }
     // The remedy for a missing follower would lift the fence of a former leader.
     if has("two_leaders") {
         effects.extend(["synchronous_missing", "synchronous_joining", "synchronous_alone", "follower_disconnected"]);
     }
     problems.retain(|problem| !effects.contains(&problem.kind.as_str()));
     let is_cause = |problem: &Problem| {
-        matches!(problem.kind.as_str(), "two_leaders" | "lead_lost" | "leader_changing" | "leader_unavailable" | "disk_full")
+        matches!(
+            problem.kind.as_str(),
+            "two_leaders"
+                | "lead_lost"
+                | "leader_changing"
+                | "leader_unavailable"
+                | "disk_full"
+                | "read_only"
+                | "witness_lost"
+                | "archive_behind"
+        )
     };
     problems.sort_by_key(|problem| Reverse((problem.severity, is_cause(problem))));
     let mut listed = BTreeSet::new();
@@ -339,6 +381,9 @@ fn with_headline(mut status: ProtectionStatus) -> ProtectionStatus {
         ProtectionState::Protected => format!("Protected: {leader} takes the writes, and {standby} follows asynchronously"),
         ProtectionState::Degraded => format!("Degraded: {worst}"),
         ProtectionState::Unknown => format!("Unknown: {worst}"),
+        ProtectionState::Unprotected if status.leader.takes_writes == Some(false) && !worst.contains("writes") => {
+            format!("Unprotected: writes are refused; {worst}")
+        }
         ProtectionState::Unprotected => format!("Unprotected: {worst}"),
         ProtectionState::SplitBrain => format!("Split brain: {worst}"),
     };

@@ -15,11 +15,15 @@ use tandem_api::protection::ReplicaState;
 use tandem_api::text::{confirmed_request, quoted};
 use tandem_cluster::lead::Objection;
 use tandem_common::settings::catalogue::ALONE_AFTER;
+use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE};
 use tandem_common::wording;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::PauseCause;
 use tandem_state::synchronous::PartState;
+
+/// A standby that is further behind no longer counts as having the data.
+const CRITICAL_LAG_SECONDS: f64 = 300.0;
 
 /// Collects the problems that one cluster finds.
 pub(super) struct ProblemList<'a> {
@@ -46,8 +50,12 @@ impl<'a> ProblemList<'a> {
 
     /// Adds a command to the last problem. `words` is what follows `tandem`.
     pub(super) fn command(&mut self, cluster: &str, words: &str, cost: Option<&str>) -> &mut Self {
-        let command =
-            RemedyCommand { command: format!("tandem {words}"), cluster: Some(cluster.to_owned()), cost: cost.map(str::to_owned) };
+        let command = RemedyCommand {
+            command: format!("tandem {words}"),
+            cluster: Some(cluster.to_owned()),
+            cluster_uuid: None,
+            cost: cost.map(str::to_owned),
+        };
         if let Some(problem) = self.found.last_mut() {
             problem.remedy.commands.push(command);
         }
@@ -57,7 +65,12 @@ impl<'a> ProblemList<'a> {
     /// Adds a command that works at either cluster of a pair.
     fn command_at_either(&mut self, words: &str) {
         if let Some(problem) = self.found.last_mut() {
-            problem.remedy.commands.push(RemedyCommand { command: format!("tandem {words}"), cluster: None, cost: None });
+            problem.remedy.commands.push(RemedyCommand {
+                command: format!("tandem {words}"),
+                cluster: None,
+                cluster_uuid: None,
+                cost: None,
+            });
         }
     }
 
@@ -86,7 +99,7 @@ struct Finder<'a> {
 }
 
 pub(super) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>, assessment: &Assessment) -> Vec<Problem> {
-    let ClusterLabels { here, peer } = &ClusterLabels::new(state, group);
+    let ClusterLabels { here, peer } = &ClusterLabels::new(state, &group.peer);
     let mut finder = Finder { state, group, seen, assessment, here, peer, list: ProblemList::new(here) };
     finder.leadership();
     if group.is_followed() {
@@ -98,6 +111,7 @@ pub(super) fn find(state: &ClusterState, group: &Group, seen: &Observations<'_>,
     {
         finder.sync(sync);
     }
+    finder.cluster_blocks();
     if let Some(election) = &assessment.election {
         finder.voters(election);
     }
@@ -132,13 +146,41 @@ impl Finder<'_> {
         }
     }
 
+    fn cluster_blocks(&mut self) {
+        let Self { here, state, group, .. } = *self;
+        for setting in [&CLUSTER_READ_ONLY, &CLUSTER_READ_ONLY_ALLOW_DELETE].into_iter().filter(|setting| setting.get(state)) {
+            let effect = if group.is_followed() { "can neither replicate nor take over" } else { "refuses writes" };
+            let layer = if state.transient.get(setting.key).is_some() { "transient" } else { "persistent" };
+            self.list.add(
+                Critical,
+                "read_only",
+                &format!("{here} {effect}, because {setting} is set"),
+                "Lift the block if it is no longer wanted.",
+            );
+            self.list.command(here, &format!(r#"req PUT /_cluster/settings --body '{{"{layer}": {{"{setting}": null}}}}'"#), None);
+        }
+    }
+
+    fn reaches_no_voter(&self) -> bool {
+        let Some(LeadStatus { record, report, .. }) = &self.assessment.election else { return false };
+        record.is_automatic() && self.is_leader_silent() && matches!(report.voters.get(&record.terms.witness.uuid), Some(Some(_)))
+    }
+
+    fn is_leader_silent(&self) -> bool {
+        self.group.is_followed() && self.seen.group_survey(self.group).is_err()
+    }
+
     fn promote(&mut self) {
-        let words = if self.group.options.standby {
-            "dr failover".to_owned()
+        let mut words = if self.group.options.standby {
+            format!("dr failover --to {}", quoted(self.here))
         } else {
             format!("replication promote --group {}", quoted(&self.group.name))
         };
-        let cost = format!("{} becomes the leader. Data loss: {}.", self.here, self.assessment.data_loss.description);
+        let mut cost = format!("{} becomes the leader. Data loss: {}.", self.here, self.assessment.data_loss.description);
+        if self.reaches_no_voter() {
+            words.push_str(" --accept-two-leaders");
+            cost.push_str(&format!(" The witness is unreachable too, so if {} still runs, both clusters take writes.", self.peer));
+        }
         self.list.command(self.here, &words, Some(&cost));
     }
 
@@ -151,13 +193,19 @@ impl Finder<'_> {
         let Self { here, peer, group, .. } = *self;
         let survey = self.seen.group_survey(group);
         if let Err(error) = &survey {
-            let advice = if self.assessment.failover.would_happen {
+            // A leader that refuses this cluster is alive, so a failover would give two leaders.
+            let is_refused = error.status() == 403;
+            let advice = if is_refused {
+                format!(
+                    "{peer} runs, but refuses {here}. Restore its trust and permissions. If the pair was removed there, run `tandem dr remove` here too."
+                )
+            } else if self.assessment.failover.would_happen {
                 format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
             } else {
                 format!("Check that {peer} runs, and the network to its transport port. If it is lost, fail over.")
             };
             self.list.add(Critical, "leader_unreachable", &format!("{here} does not reach its leader {peer}: {error}"), &advice);
-            if !self.assessment.failover.would_happen {
+            if !self.assessment.failover.would_happen && !is_refused {
                 self.promote();
             }
         }
@@ -198,7 +246,8 @@ impl Finder<'_> {
             ReplicaState::Behind => {
                 let lag = self.assessment.replicas.lag();
                 message = format!("{here} is {:.0} s and at least {} operations behind {peer}", lag.seconds, lag.operations);
-                (Warning, "follower_lag", "If that does not shrink, its disks or processors, or the link, are too slow for the writes.")
+                let severity = if lag.seconds > CRITICAL_LAG_SECONDS { self.severity_by_loss() } else { Warning };
+                (severity, "follower_lag", "If that does not shrink, its disks or processors, or the link, are too slow for the writes.")
             }
             ReplicaState::Missing if indices.keys().any(|name| group.follow_errors().contains_key(name)) => {
                 (Critical, "group_incomplete", "A failover would lack these. The group tries again by itself once the cause is gone.")
@@ -211,7 +260,7 @@ impl Finder<'_> {
                 (self.severity_by_loss(), "follower_interrupted", "It tries again by itself. The leader's index may lack a primary.")
             }
             ReplicaState::Blocked => {
-                (Critical, "follower_blocked", "It goes on by itself once it has a node, room on the disk, and no block.")
+                (Critical, "follower_blocked", "Replication resumes by itself once each primary shard is allocated and has disk space.")
             }
             ReplicaState::Promoted => (Critical, "partly_promoted", "Promote the whole group, or let these indices follow again."),
             ReplicaState::Unknown => (Unknown, "follower_silent", "Ask again. If this stays, a node hangs or is overloaded."),
@@ -245,7 +294,7 @@ impl Finder<'_> {
         let incomplete: Vec<String> = sync.incomplete.iter().cloned().collect();
         let which = if incomplete.is_empty() { "the cluster metadata".to_owned() } else { named(&incomplete, incomplete.len()) };
         let is_away = links.connected.is_empty() && !links.disconnected.is_empty();
-        let advice = format!("Once {follower} runs and follows, it catches up by itself.");
+        let advice = format!("{follower} catches up by itself once it is reachable and has no other problem.");
         match sync.state {
             PartState::Alone => {
                 self.list.add(Critical, "synchronous_alone", &format!("writes are acknowledged without {follower}: {which}"), &advice);
@@ -265,16 +314,20 @@ impl Finder<'_> {
     fn refused_writes(&mut self, sync: &GroupSynchronous) {
         let Self { here, peer, group, state, .. } = *self;
         let message = format!("writes are refused, because {peer} does not confirm them: {}", named(&sync.blocked, sync.blocked.len()));
-        let advice = format!(
-            "Bring {peer} back, or resume it. If it runs on a copy of its data, and no other copy was promoted, run \
-             `tandem replication keep` there. To take writes without it, first make sure that it was not promoted."
+        let mut advice = format!(
+            "Bring {peer} back, or resume its replication. If it was restored from a disk backup, run `tandem replication keep` there. \
+             To take writes without it, first make sure that it was not promoted."
         );
+        if group.options.standby {
+            advice.push_str(" `tandem protect --without-standby stop` later restores the wait.");
+        }
         self.list.add(Critical, "synchronous_missing", &message, &advice);
         let cost = format!("From now on, writes continue whenever {peer} is away, and are lost if {here} is lost meanwhile.");
         let mut indices: Vec<&str> = sync.blocked.iter().map(String::as_str).collect();
         // The option of the group also holds for future indices, but the setting of an index overrides it.
         if sync.alone_after == Some(None) {
-            let words = format!("replication group edit {} --alone-after 1s --accept-data-loss", quoted(&group.name));
+            let path = format!("/_plugins/_replication/_group/{}/_alone_after?accept_data_loss=true", segment(&group.name));
+            let words = confirmed_request("PUT", &path, r#"{"alone_after": "1s"}"#, &cost);
             self.list.command(here, &words, Some(&cost));
             indices.retain(|name| state.indices.get(*name).is_some_and(|index| index.settings.get(ALONE_AFTER.key).is_some()));
         }
@@ -290,7 +343,11 @@ impl Finder<'_> {
         if let Some(until) = self.state.maintenance_until(&group.name, self.seen.now_millis) {
             let message = format!("automatic failover is suspended for maintenance until {}", super::events::clock_time(until));
             let advice = "It resumes by itself at that time. End the maintenance earlier when the work is done.";
-            self.list.add(Warning, "maintenance", &message, advice).command_at_either("dr maintenance off");
+            self.list.add(Warning, "maintenance", &message, advice);
+            // Only the leader changes the window.
+            if !self.is_leader_silent() {
+                self.list.command_at_either("dr maintenance off");
+            }
         }
         if let Some(failure) = election::witness_failure(record, report) {
             let severity = if report.voters.contains_key(&record.terms.witness.uuid) { Warning } else { Unknown };
@@ -306,14 +363,14 @@ impl Finder<'_> {
             self.list.add(Warning, "voter_objects", &message, advice_on_objection(*objection));
         }
         if election.is_forced {
-            let message = format!("{here} leads without a quorum, on an operator's word");
+            let message = format!("{here} leads without a quorum, because an operator forced it");
             self.list.add(Warning, "lead_forced", &message, "This ends when the witness or the other cluster is back.");
         }
         let failover = &self.assessment.failover;
         let is_explained = self.list.found.iter().any(|problem| problem.kind == "maintenance" || ends_by_itself(problem));
         if group.is_followed() && failover.is_automatic && !failover.would_happen && !is_explained {
             let message = format!("{here} would not take over the group {} by itself: {}", group.name, failover.reason);
-            self.list.add(Warning, "no_takeover", &message, "Until that is mended, a failover needs a person.");
+            self.list.add(Warning, "no_takeover", &message, "Until that is fixed, only a manual failover is possible.");
         }
     }
 }

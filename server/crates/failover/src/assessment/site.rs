@@ -10,9 +10,14 @@ use serde::{Deserialize, Serialize};
 use tandem_api::problem::Problem;
 use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
 use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
+use tandem_api::text::counted;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, DiskLevel};
+
+/// The patterns of a group cannot change while it has automatic failover.
+const NOT_COVERED_ADVICE: &str = "Unhide these indices, or copy them to names without a leading dot. To leave them unprotected instead, run \
+    `tandem replication group edit` at the standby, first with `--failover off` and then with `--exclude`, and run `tandem protect` again.";
 
 /// One cluster's half of the status of a pair. It travels between releases, so a new field needs a default.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -60,13 +65,14 @@ pub struct ArchiveReport {
 
 pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_>, archive: ArchiveReport) -> SiteReport {
     let assessment = assess(state, group, seen);
-    let labels = ClusterLabels::new(state, group);
+    let labels = ClusterLabels::new(state, &group.peer);
     let mut list = ProblemList::new(&labels.here);
     add_storage(&mut list, state, group);
     list.found.extend(assessment.problems.iter().cloned());
     if let Some(readiness) = &assessment.readiness {
         add_readiness(&mut list, readiness);
     }
+    add_unfinished_removal(&mut list, state);
     add_notes(&mut list, state, group, seen);
     add_archive(&mut list, archive.problems, if group.is_followed() { &labels.peer } else { &labels.here });
     let reported = assessment.election.as_ref().filter(|status| status.report.voters.contains_key(&status.record.terms.witness.uuid));
@@ -99,6 +105,29 @@ pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_
     }
 }
 
+pub(super) fn add_unfinished_removal(list: &mut ProblemList<'_>, state: &ClusterState) {
+    let Some(removal) = &state.pair_removal else { return };
+    let here = list.cluster;
+    let message = format!("{here} has begun to remove its pair with {}, and has not finished", removal.peer.name);
+    list.add(Warning, "removal_unfinished", &message, "Finish the removal, or run `tandem protect` to keep the pair.");
+    list.command(here, "dr remove", Some("The leader will have no standby."));
+}
+
+impl SiteReport {
+    /// Adds the number of writes that this cluster has set aside, and that nobody has replayed or discarded.
+    pub(crate) fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
+        if pending == 0 {
+            return;
+        }
+        let here = ClusterLabels::new(state, &group.peer).here;
+        let mut list = ProblemList::new(&here);
+        let message = format!("{here} has set aside {} that nobody has replayed or discarded", counted(pending, "lost write"));
+        list.add(Note, "lost_writes", &message, "Look at them, then replay them into the leader or discard them.");
+        list.command(&here, "replication lost", None);
+        self.problems.extend(list.found);
+    }
+}
+
 fn add_archive(list: &mut ProblemList<'_>, problems: Vec<Problem>, writer: &str) {
     for mut problem in problems {
         // The standby has the data whatever becomes of the archive.
@@ -114,11 +143,15 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
     if let Some(level) = state.disks.values().map(|disk| disk.level).max().filter(|level| *level >= DiskLevel::High) {
         let (severity, mark) = if level == DiskLevel::Flood { (Critical, "flood-stage") } else { (Warning, "high") };
         let advice = if group.is_followed() {
-            format!("Add disk space, or purge what {here} has retired. Do not delete indices at {here}: that deletes them on the leader.")
+            format!("Add disk space. Do not delete indices at {here}: that deletes them on the leader.")
         } else {
             "Add disk space, or shorten the retention.".to_owned()
         };
         list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
+        if state.deleted_indices().next().is_some() {
+            let cost = format!("The deleted indices that {here} still keeps can no longer be restored.");
+            list.command(here, "replication deleted purge '*'", Some(&cost));
+        }
     }
     let members = state.members_of(group).into_iter();
     let unavailable: Vec<String> =
@@ -142,9 +175,7 @@ fn add_readiness(list: &mut ProblemList<'_>, readiness: &Findings) {
             "definitions" | "trial" if finding.lacks_evidence => {
                 (Unknown, "preflight_missing", "Ask again. The checks repeat by themselves.")
             }
-            "not_covered" => {
-                (Critical, "not_covered", "Rename these indices or unhide them, or name them in the group's filters.exclude_index.")
-            }
+            "not_covered" => (Critical, "not_covered", NOT_COVERED_ADVICE),
             "definitions" => (
                 Warning,
                 "metadata_differs",

@@ -174,7 +174,11 @@ pub(crate) async fn drain_and_open(
     } else {
         // Only a leader that has lost a vote is known to have stopped before the drain.
         let is_stopped = !request.accept_two_leaders && services.cluster.state().seat(name).is_some_and(|seat| seat.is_holder());
-        let has_all = |index: &Promoted| index.leader_answered && index.shards.iter().all(|shard| shard.missing() == 0);
+        let state = services.cluster.state();
+        let has_all = |index: &Promoted| {
+            let caught_up = index.shards.iter().filter(|shard| shard.missing() == 0).count();
+            index.leader_answered && state.indices.get(&index.index).is_some_and(|metadata| metadata.shards.len() == caught_up)
+        };
         let is_drained = is_stopped && !is_silent && unfollowed.is_empty() && seen.iter().all(has_all);
         let began = if request.takes_up_claim {
             request.writes_stopped_at

@@ -24,13 +24,14 @@ use tandem_common::planted::{self, Bug};
 use world::{Acknowledgement, Setup, World};
 
 /// The pairs that `tandem protect` makes, and a strict one in which one index may fall back.
-const SETUPS: [Setup; 6] = [
+const SETUPS: [Setup; 7] = [
     Setup { acknowledgement: Acknowledgement::Strict, has_witness: false },
     Setup { acknowledgement: Acknowledgement::Mixed, has_witness: false },
     Setup { acknowledgement: Acknowledgement::FallsBack, has_witness: false },
     Setup { acknowledgement: Acknowledgement::Asynchronous, has_witness: false },
     Setup { acknowledgement: Acknowledgement::Strict, has_witness: true },
     Setup { acknowledgement: Acknowledgement::FallsBack, has_witness: true },
+    Setup { acknowledgement: Acknowledgement::Asynchronous, has_witness: true },
 ];
 /// A race stops the background tasks after at most this many changes.
 const RACE_CHANGES_MAX: usize = 3;

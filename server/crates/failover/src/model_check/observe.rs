@@ -61,7 +61,8 @@ impl World {
     fn election_report(&self, site: Site) -> Option<Report> {
         let state = &self.sites[site];
         let seat = state.seat(GROUP)?;
-        let standing = Standing::of(seat, &from_state(state, GROUP, NOW_MILLIS, Situation::default()));
+        let standing =
+            Standing::of(seat, &from_state(state, GROUP, NOW_MILLIS, Situation { lag: Some(Duration::ZERO), ..Situation::default() }));
         let mut report = Report { standing: Some(standing), ..Report::default() };
         for voter in 0..self.sites.len() {
             // Only without its leader does a follower wait for a new answer of the witness.

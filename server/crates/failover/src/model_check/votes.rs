@@ -2,6 +2,7 @@
 
 use super::world::{GROUP, NOW_MILLIS, PAIR, Site, WITNESS, World, identity, other};
 use crate::lead::situation::from_state;
+use crate::readiness::LAG_MAX;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::lead::{Ask, Contender, Decision, Held, Reply, Request, Situation, Step, Voter};
@@ -18,11 +19,12 @@ const POLLS: u32 = 5;
 
 impl World {
     pub(super) fn enable_failover(&mut self) {
+        let is_synchronous = self.group(1).unwrap().options.synchronous;
         let terms = Terms {
             mode: Mode::Automatic,
             witness: identity(WITNESS),
             lease: LEASE,
-            max_loss: Duration::ZERO,
+            max_loss: if is_synchronous { Duration::ZERO } else { LAG_MAX },
             rejoin: true,
             roles: None,
             maintenance_until_millis: None,
@@ -63,7 +65,8 @@ impl World {
         let mut now = if self.leases[other(site)].is_some() { began } else { began + LEASE * 2 };
         let mut candidate = Contender::default();
         let mut state = self.sites[site].clone();
-        let situation = from_state(&state, GROUP, NOW_MILLIS, Situation { fenced: u64::MAX, ..Situation::default() });
+        let situation =
+            from_state(&state, GROUP, NOW_MILLIS, Situation { fenced: u64::MAX, lag: Some(Duration::ZERO), ..Situation::default() });
         'round: for _ in 0..POLLS {
             now += Duration::from_secs(1);
             state.leads = Arc::clone(&self.sites[site].leads);
@@ -111,7 +114,8 @@ impl World {
     }
 
     fn fail_over(&mut self, site: Site) -> Option<()> {
-        if !self.is_forced && !self.missing_writes(site).is_empty() {
+        let may_lose = self.is_forced || !self.record(site)?.terms.max_loss.is_zero();
+        if !may_lose && !self.missing_writes(site).is_empty() {
             self.failure = Some("an automatic failover loses an acknowledged write".into());
         }
         self.promote(site, None)

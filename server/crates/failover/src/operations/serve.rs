@@ -84,7 +84,9 @@ async fn answer(
         }
         Call::RunTrials(role, asked) => calls::RunTrials::reply(&trials::run_for_follower(services, context, state, &role, &asked).await?),
         Call::GetReadiness(group) => calls::GetReadiness::reply(&readiness::answer_leader(services, caller, &group).await?),
-        Call::GetSiteReport(group) => calls::GetSiteReport::reply(&crate::pair_status::answer_peer(services, caller, &group).await?),
+        Call::GetSiteReport(group, purpose) => {
+            calls::GetSiteReport::reply(&crate::pair_status::answer_peer(services, caller, &group, purpose).await?)
+        }
         Call::RestoreOnLeader(role, command, user) => {
             standby_group(services, context, state, caller, &role)?;
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command, user).await?)

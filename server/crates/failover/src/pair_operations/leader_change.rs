@@ -2,6 +2,7 @@
 
 use super::peer::ReachedPeer;
 use super::{RunMode, current_state, follow_up, permitted_group};
+use crate::assessment::labels::ClusterLabels;
 use crate::groups::{GroupPromotion, PromotedGroup};
 use crate::operations::{self, OperationRequest, Selection};
 use crate::peers::calls::{self, CALL_LIMIT, Describe};
@@ -26,6 +27,8 @@ const FAILOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const SWITCHOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long any other step of a switchover may wait. It is short, so that the leader does not change hours after the request.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
+/// The kinds of problem that a standby still has as the leader.
+const OUTLAST_FAILOVER: [&str; 5] = ["disk_full", "read_only", "not_covered", "metadata_differs", "preflight_failed"];
 /// How long one request waits for a switchover.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -65,21 +68,20 @@ async fn remote_target<'a>(
     to: Option<&str>,
 ) -> Result<Option<ReachedPeer<'a>>> {
     let group = permitted_group(services, context, state)?;
-    let here = &state.cluster_name;
     let peer = &group.peer;
+    let ClusterLabels { here, peer: other } = &ClusterLabels::new(state, peer);
     let is_here = to.map_or(group.is_followed(), |to| to == state.cluster_uuid || to == here);
     if let Some(to) = to
-        && is_here == (to == peer.uuid || to == peer.name)
+        && is_here == (to == peer.uuid || to == other)
     {
-        return Err(Error::illegal_argument(format!("[{to}] does not name exactly one of the clusters [{here}] and [{}]", peer.name)));
+        return Err(Error::illegal_argument(format!("[{to}] does not name exactly one of the clusters [{here}] and [{other}]")));
     }
     if is_here {
         return Ok(None);
     }
     let role = if group.is_followed() { "the standby" } else { "the leader" };
-    let unreachable = |error| {
-        Error::unreachable(format!("cluster [{here}] is {role}, and does not reach [{}], which would take over: {error}", peer.name))
-    };
+    let unreachable =
+        |error| Error::unreachable(format!("cluster [{here}] is {role}, and does not reach [{other}], which would take over: {error}"));
     ReachedPeer::connect(services, peer).await.map(Some).map_err(unreachable)
 }
 
@@ -93,7 +95,7 @@ fn rejoin_command(group: &Group) -> String {
 
 /// Answers for a cluster that does not follow: it leads already, or is a former leader that has yet to rejoin.
 async fn without_following(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<PairOperation> {
-    let here = &state.cluster_name;
+    let here = ClusterLabels::new(state, &group.peer).here;
     if let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) {
         services.cluster.lead_left(seat).map_err(|blocked| Error::UnavailableShards { reason: seat.explain(blocked) })?;
     } else if let Ok(remote) = peers::connection_to(services, &group.peer, CALL_LIMIT).await
@@ -122,8 +124,7 @@ pub(super) async fn failover_here(
     if !group.is_followed() {
         return without_following(services, &state, group).await;
     }
-    let here = &state.cluster_name;
-    let former = &group.peer.name;
+    let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
     let promotion = GroupPromotion {
         drain_timeout: FAILOVER_DRAIN_TIMEOUT,
         dry_run: mode == RunMode::DryRun,
@@ -143,11 +144,13 @@ pub(super) async fn failover_here(
             response(&state, Done, event.map_or_else(|| format!("{here} took over."), |event| event.description))
         }
     };
-    outcome.warnings.extend(promoted.indices.iter().filter_map(|index| index.warning.clone()).collect::<BTreeSet<_>>());
+    outcome.warnings.extend(
+        promoted.indices.iter().filter_map(|index| Some(index.warning.as_ref()?.replace("this cluster", here))).collect::<BTreeSet<_>>(),
+    );
     outcome.warnings.extend(promoted.not_promoted.iter().map(|(index, why)| format!("{here} goes on without {index}: {why}.")));
     if !state.leads.record(&group.name).is_some_and(|record| record.is_automatic() && record.terms.rejoin) {
         let advice = format!("Keep clients away from {former}, and make it the standby as soon as it runs.");
-        outcome.follow_up.push(follow_up(advice, former, &[rejoin_command(group)]));
+        outcome.follow_up.push(follow_up(advice, former, &group.peer.uuid, &[rejoin_command(group)]));
     }
     Ok(outcome)
 }
@@ -160,12 +163,14 @@ async fn plan_failover(
     request: &FailoverRequest,
     promoted: &PromotedGroup,
 ) -> PairOperation {
-    let here = &state.cluster_name;
-    let former = &group.peer.name;
+    let ClusterLabels { here, peer: former } = &ClusterLabels::new(state, &group.peer);
     let status = pair_status::get(services, context).await;
     let mut plan = response(state, Planned, format!("{here} takes over from {former}."));
     if status.failover.automatic && !request.accept_two_leaders {
         plan.steps.push(format!("{here} wins the vote of {former} or of the witness, so that {former} takes no more writes."));
+        if status.leader.reachable == Some(false) && status.witness.as_ref().is_some_and(|witness| witness.reachable == Some(false)) {
+            plan.warnings.push(format!("Neither {former} nor the witness is reachable, so the vote will fail. See --accept-two-leaders."));
+        }
     } else {
         plan.warnings.push(format!("Nothing stops {former}. If it runs or returns, both clusters may take writes until it has rejoined."));
     }
@@ -174,6 +179,8 @@ async fn plan_failover(
         plan.warnings.push(format!("{former} answers. `tandem dr switchover` changes the leader without any loss."));
     }
     plan.steps.push(format!("{here} opens {} for writes.", counted(promoted.indices.len() as u64, "index")));
+    let lasting = status.problems.iter().filter(|problem| problem.cluster == *here && OUTLAST_FAILOVER.contains(&problem.kind.as_str()));
+    plan.warnings.extend(lasting.map(|problem| problem.message.clone()));
     PairOperation { data_loss: Some(status.data_loss), ..plan }
 }
 
@@ -207,8 +214,7 @@ pub(super) async fn switchover_here(
     if mode == RunMode::Apply {
         return await_switchover(services, context, group, operation.id.clone()).await;
     }
-    let here = &state.cluster_name;
-    let former = &group.peer.name;
+    let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
     let steps = vec![
         format!("{here} catches up with {former}."),
         format!("{former} stops writes until {here} has them all, for at most {}.", format_time(SWITCHOVER_DRAIN_TIMEOUT)),
@@ -225,9 +231,9 @@ async fn await_switchover(services: &CcrServices, context: &Context, group: &Gro
         return Err(Error::illegal_argument(format!("operation [{id}] is no switchover of the pair")));
     }
     let state = services.cluster.state();
-    let here = &state.cluster_name;
+    let ClusterLabels { here, peer: former } = &ClusterLabels::new(&state, &group.peer);
     let outcome = match &operation.outcome {
-        Some(Outcome::Done) => response(&state, Done, format!("{here} leads, and {} is its standby.", group.peer.name)),
+        Some(Outcome::Done) => response(&state, Done, format!("{here} leads, and {former} is its standby.")),
         Some(Outcome::Failed(error)) => return Err(Error::illegal_argument(format!("the switchover has failed: {error}"))),
         Some(Outcome::Cancelled) => return Err(Error::illegal_argument("the switchover was cancelled")),
         None if operation.detail.is_empty() => response(&state, Running, format!("{here} is taking over.")),

@@ -76,7 +76,12 @@ fn permitted_group<'a>(services: &CcrServices, context: &Context, state: &'a Clu
 }
 
 /// Returns advice with the commands to run at `cluster`, each without the leading `tandem`.
-fn follow_up(advice: String, cluster: &str, commands: &[String]) -> Remedy {
-    let command = |words: &String| RemedyCommand { command: format!("tandem {words}"), cluster: Some(cluster.to_owned()), cost: None };
+fn follow_up(advice: String, cluster: &str, uuid: &str, commands: &[String]) -> Remedy {
+    let command = |words: &String| RemedyCommand {
+        command: format!("tandem {words}"),
+        cluster: Some(cluster.to_owned()),
+        cluster_uuid: Some(uuid.to_owned()),
+        cost: None,
+    };
     Remedy { advice, commands: commands.iter().map(command).collect() }
 }

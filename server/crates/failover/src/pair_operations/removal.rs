@@ -6,6 +6,7 @@
 use super::peer::ReachedPeer;
 use super::removal_steps::{self, PRIVILEGE, RemovalPlan};
 use super::{RunMode, current_state, follow_up, unlink};
+use crate::assessment::labels::ClusterLabels;
 use crate::lead;
 use crate::peers::pair::{PairTask, RemovalStep};
 use tandem_action::security::caller::require_full_admin;
@@ -26,6 +27,7 @@ struct Removal<'a> {
     request: RemovalRequest,
     mode: RunMode,
     own: RemovalPlan,
+    labels: ClusterLabels,
 }
 
 /// Removes the pair, or finishes a removal that was interrupted.
@@ -38,7 +40,7 @@ pub(super) async fn remove(services: &CcrServices, context: &Context, request: R
     };
     let own = removal_steps::plan(services, context, false).await?;
     let keeps_link = own.record.keeps_link;
-    let removal = Removal { services, context, state, request, mode, own };
+    let removal = Removal { services, context, state, request, mode, own, labels: ClusterLabels::new(state, other) };
     let peer = match ReachedPeer::connect(services, other).await {
         Ok(peer) => peer,
         Err(error) => return removal.alone(&error.to_string()).await,
@@ -53,7 +55,7 @@ pub(super) async fn remove(services: &CcrServices, context: &Context, request: R
 
 fn interrupted(error: &Error) -> Error {
     Error::named(
-        &error.type_name(),
+        error.type_name(),
         error.status(),
         format!("the removal has stopped half way, and the same request goes on from there: {error}"),
     )
@@ -62,8 +64,8 @@ fn interrupted(error: &Error) -> Error {
 impl Removal<'_> {
     /// The names of the leader and the standby.
     fn names(&self) -> (&str, &str) {
-        let here = &self.state.cluster_name;
-        let other = &self.own.record.peer.name;
+        let here = &self.labels.here;
+        let other = &self.labels.peer;
         if self.own.record.is_standby { (other, here) } else { (here, other) }
     }
 
@@ -97,7 +99,8 @@ impl Removal<'_> {
         let body = quoted(&format!(r#"{{"persistent":{{"{CLUSTER_READ_ONLY}":null}}}}"#));
         let advice =
             format!("{standby} is read-only. `tandem protect` makes it a standby again. To use it for something else, lift the block.");
-        follow_up(advice, standby, &[format!("req PUT /_cluster/settings --body {body}")])
+        let uuid = if self.own.record.is_standby { &self.state.cluster_uuid } else { &self.own.record.peer.uuid };
+        follow_up(advice, standby, uuid, &[format!("req PUT /_cluster/settings --body {body}")])
     }
 
     /// Takes a step in the other cluster, or without one here.
@@ -151,8 +154,8 @@ impl Removal<'_> {
         if self.mode == RunMode::DryRun {
             return Ok(plan);
         }
-        let here = &self.state.cluster_name;
-        let other = &self.own.record.peer.name;
+        let here = &self.labels.here;
+        let other = &self.labels.peer;
         if !plan.must_accept.is_empty() {
             let fields: Vec<&str> = plan.must_accept.iter().map(|risk| risk.field()).collect();
             let fields = fields.join("] and [");
@@ -170,15 +173,15 @@ impl Removal<'_> {
         let advice = format!(
             "If {other} still has its half of the pair, remove that too. If it was lost as the leader, that opens its old data for writes."
         );
-        outcome.follow_up.push(follow_up(advice, other, &["dr remove".to_owned()]));
+        outcome.follow_up.push(follow_up(advice, other, &self.own.record.peer.uuid, &["dr remove".to_owned()]));
         outcome.follow_up.extend(self.own.record.is_standby.then(|| self.how_to_reuse_standby()));
         Ok(outcome)
     }
 
     fn plan_alone(&self, why: &str) -> PairOperation {
-        let here = &self.state.cluster_name;
+        let here = &self.labels.here;
         let record = &self.own.record;
-        let other = &record.peer.name;
+        let other = &self.labels.peer;
         let mut plan = self.new_plan(format!("{here} leaves the pair without {other}: {why}."));
         if !record.are_both_detached {
             plan.must_accept.extend((!self.request.accept_data_loss).then_some(Acceptance::DataLoss));

@@ -100,7 +100,7 @@ fn dismissal_by_hand(state: &ClusterState, lead: &Record, why: &Error) -> Option
     let command = |cluster: &Peer| format!("req DELETE {}", quoted(&format!("/_plugins/_security/api/remote_clusters/{}", cluster.uuid)));
     let advice =
         format!("{witness} may still trust the two clusters: {why}. Once both have left the pair, shut it down or remove that trust.");
-    state.security.is_some().then(|| follow_up(advice, witness, &lead.contenders.each_ref().map(command)))
+    state.security.is_some().then(|| follow_up(advice, witness, &lead.terms.witness.uuid, &lead.contenders.each_ref().map(command)))
 }
 
 /// Takes a step, and returns what it leaves for the operator.

@@ -30,8 +30,18 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(9);
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(4);
 /// The first pause before that, and by how much each is longer than the last.
 const SETTLE_PAUSE: Duration = Duration::from_millis(100);
+const LOST_WRITES_TIMEOUT: Duration = Duration::from_secs(1);
 /// No later report is waited for beyond this. `tandem status` and the doctor wait for 15 s.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(12);
+
+/// What a report is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(crate) enum ReportPurpose {
+    /// Somebody asks now, so every shard of the standby compares itself with its leader.
+    Request,
+    /// Every scraped node polls, so the calls between the clusters must not grow with the number of shards.
+    Metrics,
+}
 
 /// Asks for the verdict of the archive. Its crate builds on this one, so it hands the function in.
 pub type ArchiveReporter = fn(CcrServices) -> BoxFuture<'static, ArchiveReport>;
@@ -52,7 +62,7 @@ async fn archive_report(services: &CcrServices) -> ArchiveReport {
 /// Asks both clusters, and returns the status of the pair.
 #[tandem_common::boxed]
 pub async fn get(services: &CcrServices, context: &Context) -> ProtectionStatus {
-    let reports = Observed::just_now(collect(services).await);
+    let reports = Observed::just_now(collect(services, ReportPurpose::Request).await);
     let status = match combine(services, &reports) {
         Some(status) => status,
         None => pair::without_pair(&services.cluster.state(), archive_report(services).await),
@@ -67,9 +77,9 @@ fn combine(services: &CcrServices, reports: &Observed<Reports>) -> Option<Protec
 
 /// The two reports are not of one instant, so both clusters can seem to lead around a switchover, and every rollover looks like a
 /// fault for a moment. Such a verdict stands only if later reports repeat it. A good one always rests on the last reports alone.
-async fn collect(services: &CcrServices) -> Result<Reports> {
+async fn collect(services: &CcrServices, purpose: ReportPurpose) -> Result<Reports> {
     let deadline = clock::now() + TOTAL_TIMEOUT;
-    let mut reports = Observed::just_now(collect_once(services).await);
+    let mut reports = Observed::just_now(collect_once(services, purpose).await);
     let settled_at = clock::now() + SETTLE_TIMEOUT;
     let mut pause = SETTLE_PAUSE;
     let mut was_split = false;
@@ -84,7 +94,7 @@ async fn collect(services: &CcrServices) -> Result<Reports> {
         was_split |= is_split;
         clock::sleep(pause).await;
         pause += SETTLE_PAUSE;
-        match clock::timeout(deadline.saturating_duration_since(clock::now()), collect_once(services)).await {
+        match clock::timeout(deadline.saturating_duration_since(clock::now()), collect_once(services, purpose)).await {
             Some(later) => reports = Observed::just_now(later),
             None => return reports.outcome,
         }
@@ -92,23 +102,37 @@ async fn collect(services: &CcrServices) -> Result<Reports> {
 }
 
 #[tandem_common::boxed]
-async fn collect_once(services: &CcrServices) -> Result<Reports> {
+async fn collect_once(services: &CcrServices, purpose: ReportPurpose) -> Result<Reports> {
     let Some(group) = services.cluster.state().standby_group().cloned() else { return crate::assessment::observations::not_asked() };
-    let (own, peer) = tokio::join!(own_report(services, &group), ask_peer(services, &group));
+    let (own, peer) = tokio::join!(own_report(services, &group, purpose), ask_peer(services, &group, purpose));
     Ok(Reports { own: own?, peer })
 }
 
 #[tandem_common::boxed]
-async fn own_report(services: &CcrServices, group: &Group) -> Result<SiteReport> {
+async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpose) -> Result<SiteReport> {
     let context = Context::background(ACTION);
-    let archive = archive_report(services).await;
-    let seen = readiness::observe_now(services, &context, group).await;
+    let (archive, lost_writes) = tokio::join!(archive_report(services), pending_lost_writes(services, &context, purpose));
+    let seen = match purpose {
+        ReportPurpose::Request => readiness::observe_now(services, &context, group).await,
+        ReportPurpose::Metrics => readiness::observe_for_poll(services, &context, group).await,
+    };
     let state = services.cluster.state();
-    Ok(site::report(&state, state.group(&group.name)?, &seen, archive))
+    let mut report = site::report(&state, state.group(&group.name)?, &seen, archive);
+    report.add_lost_writes(&state, group, lost_writes.unwrap_or(0));
+    Ok(report)
+}
+
+/// Counting reads their files, and only gives a note. So the metrics skip it, and a request does not wait long.
+async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose: ReportPurpose) -> Option<u64> {
+    if purpose == ReportPurpose::Metrics {
+        return None;
+    }
+    let listing = clock::timeout(LOST_WRITES_TIMEOUT, crate::lost_writes::list(services, context)).await?.ok()?;
+    Some(listing.indices.values().map(|index| index.counts.pending).sum())
 }
 
 #[tandem_common::boxed]
-async fn ask_peer(services: &CcrServices, group: &Group) -> PeerAnswer {
+async fn ask_peer(services: &CcrServices, group: &Group, purpose: ReportPurpose) -> PeerAnswer {
     let remote = match peers::connection_to(services, &group.peer, CONNECT_TIMEOUT).await {
         Ok(remote) => remote,
         Err(error) => return PeerAnswer::Unreachable(error.to_string()),
@@ -119,11 +143,11 @@ async fn ask_peer(services: &CcrServices, group: &Group) -> PeerAnswer {
             return PeerAnswer::Unreachable("another cluster answers at its address".into());
         }
         Ok((_, level)) if level < feature_level::PROTECTION_STATUS => {
-            return PeerAnswer::NoReport("it has nodes of an earlier release".into());
+            return PeerAnswer::NotUpgraded;
         }
         Ok(_) => {}
     }
-    let call = calls::call(services, (remote.alias(), &group.peer), GetSiteReport(group.name.clone()), REPORT_TIMEOUT);
+    let call = calls::call(services, (remote.alias(), &group.peer), GetSiteReport(group.name.clone(), purpose), REPORT_TIMEOUT);
     match clock::timeout(REPORT_TIMEOUT, call).await {
         Some(Ok(Some(report))) => PeerAnswer::Report(report),
         Some(Ok(None)) => PeerAnswer::NotPaired,
@@ -134,8 +158,13 @@ async fn ask_peer(services: &CcrServices, group: &Group) -> PeerAnswer {
 
 /// Serves the question of `caller`. Only the other cluster of the pair gets a report.
 #[tandem_common::boxed]
-pub(crate) async fn answer_peer(services: &CcrServices, caller: &Peer, name: &str) -> Result<Option<Box<SiteReport>>> {
+pub(crate) async fn answer_peer(
+    services: &CcrServices,
+    caller: &Peer,
+    name: &str,
+    purpose: ReportPurpose,
+) -> Result<Option<Box<SiteReport>>> {
     let state = services.cluster.state();
     let Some(group) = state.standby_group().filter(|group| group.name == name && group.peer.uuid == caller.uuid) else { return Ok(None) };
-    Ok(Some(Box::new(own_report(services, group).await?)))
+    Ok(Some(Box::new(own_report(services, group, purpose).await?)))
 }

@@ -23,7 +23,7 @@ pub(crate) fn start(services: &CcrServices) {
         loop {
             readiness::until_scraped(&services, || drop(services.memory::<LastPoll>().0.send_replace(None))).await;
             let asked = clock::now();
-            let reports = super::collect(&services).await;
+            let reports = super::collect(&services, super::ReportPurpose::Metrics).await;
             services.memory::<LastPoll>().0.send_replace(Some((asked, reports)));
             let indices = services.cluster.state().indices.len();
             clock::sleep(readiness::poll_interval(indices)).await;

@@ -4,6 +4,7 @@ use super::pair::PairCall;
 use super::replay;
 use super::retry_once;
 use crate::assessment::site::SiteReport;
+use crate::pair_status::ReportPurpose;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -97,7 +98,7 @@ calls! {
     /// The readiness of the follower of a group, for its leader. Needs feature level 11.
     GetReadiness(group: String) -> Verdict, "Readiness";
     /// Its half of the status of the pair; `None` if it is in no such pair with the caller. Needs feature level 12.
-    GetSiteReport(group: String) -> Option<Box<SiteReport>>, "SiteReport";
+    GetSiteReport(group: String, purpose: ReportPurpose) -> Option<Box<SiteReport>>, "SiteReport";
     /// Restores a deleted definition, for the standby with this `leader_cluster_role`. One that forwards requests names its user.
     RestoreOnLeader(role: String, command: RestoreDefinition, user: Option<Arc<User>>) -> (), "RestoreDefinition";
     /// Compares lost writes with the documents of the leader, and writes them. Needs feature level 11.

@@ -21,7 +21,7 @@ pub(crate) use left_out::staying_behind;
 pub(crate) use members::{list_leader, refuse_halted, refuse_halted_index, refuse_lost_history};
 pub use missing::missing_after_promotion;
 pub(crate) use missing::{missing_after_switchover, withhold};
-pub(crate) use observe::{Source, observe_now, observe_peer, streams};
+pub(crate) use observe::{Source, observe_for_poll, observe_now, observe_peer, streams};
 pub(crate) use standby::answer_leader;
 pub use standby::{StandbyReadiness, of_standbys};
 
@@ -164,7 +164,7 @@ async fn check_leader(
     source: Source<'_>,
 ) -> LeaderReadiness {
     let leader = match source {
-        Source::Leader(_) => Observed::just_now(survey(services, context, alias, use_roles).await),
+        Source::Leader(_) | Source::Poll(..) => Observed::just_now(survey(services, context, alias, use_roles).await),
         Source::LastHeard(_) => last_seen::last_survey(services, context, alias),
     };
     let state = services.cluster.state();

@@ -18,6 +18,8 @@ const AT_ONCE: usize = 1_024;
 pub(crate) enum Source<'a> {
     /// Each shard asks its leader, for a request that arrived at this time.
     Leader(Instant),
+    /// The leader is asked once, at this time. The shards report what they have last heard, by index.
+    Poll(Instant, &'a BTreeMap<String, FollowerStats>),
     /// What the shards have last heard from their leaders, by index.
     LastHeard(&'a BTreeMap<String, FollowerStats>),
 }
@@ -31,6 +33,18 @@ pub(crate) async fn observe_now(services: &CcrServices, context: &Context, group
         return follower(services, context, group, Observed::just_now(leader), source).await;
     }
     observe_peer(services, context, group).await
+}
+
+/// As [`observe_now`], without a call to the leader for every shard.
+#[tandem_common::boxed]
+pub(crate) async fn observe_for_poll(services: &CcrServices, context: &Context, group: &Group) -> Observations<'static> {
+    if !group.is_followed() {
+        return observe_peer(services, context, group).await;
+    }
+    let began = clock::now();
+    let leader = survey(services, context, &group.rule.leader_alias, group.rule.roles.as_ref()).await;
+    let stats = super::stats::stats_by_follower(services, context).await;
+    follower(services, context, group, Observed::just_now(leader), Source::Poll(began, &stats)).await
 }
 
 /// Finds out whether the other cluster and the voters answer. That is enough to assess replication, but not readiness.
@@ -62,8 +76,8 @@ pub(super) async fn follower(
     let names: Vec<String> = services.cluster.state().followers_of(group).into_iter().map(|(name, _)| name.clone()).collect();
     let streams = streams(services, &names, source).await;
     let since = match source {
-        Source::Leader(arrived) if !is_reachable => Some(arrived),
-        Source::Leader(_) | Source::LastHeard(_) => None,
+        Source::Leader(arrived) | Source::Poll(arrived, _) if !is_reachable => Some(arrived),
+        Source::Leader(_) | Source::Poll(..) | Source::LastHeard(_) => None,
     };
     let election = lead::report(services, &group.name, since).await;
     Observations { leader, preflight, streams, election, ..Observations::new(clock::wall_millis(), lead::lease(services, &group.name)) }
@@ -72,7 +86,7 @@ pub(super) async fn follower(
 /// Returns what the primaries of these followers report.
 #[tandem_common::boxed]
 pub(crate) async fn streams(services: &CcrServices, names: &[String], source: Source<'_>) -> BTreeMap<String, Stream> {
-    if let Source::LastHeard(stats) = source {
+    if let Source::LastHeard(stats) | Source::Poll(_, stats) = source {
         return names.iter().filter_map(|name| Some((name.clone(), stats.get(name)?.into()))).collect();
     }
     let context = Context::background(ACTION);

@@ -62,7 +62,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     let (services, context) = (&app.services, &call.context);
     access::require_cluster(&services.access, context, &[ACTION.0])?;
     let (remotes, protection) = tokio::join!(readiness::remotes_as_last_seen(services), super::pair_status::metrics(services));
-    let (leaders, followers, rules, kept, ready, pushes, archive, general) = tokio::join!(
+    let (leaders, followers, rules, kept, ready, pushes, archive, general, retired) = tokio::join!(
         stats::leader_stats(services, context),
         stats::follower_stats(services, context),
         stats::rule_stats(services, context),
@@ -70,7 +70,8 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
         readiness::of_cluster_as_last_heard(services, context),
         push::overview(services, context),
         crate::monitor::archive_metrics::render(services, context),
-        crate::monitor::cluster_metrics::render(services, context)
+        crate::monitor::cluster_metrics::render(services, context),
+        super::retired_metrics::render(services, context)
     );
     let mut text = Text(general? + &archive + &protection);
     text.followers(&followers);
@@ -88,7 +89,7 @@ pub(crate) async fn metrics(app: App, call: Call) -> Result<Response> {
     text.series("two_leaders", "gauge", "Groups and indices that take writes both here and in another cluster.", [(String::new(), count)]);
     text.readiness(&ready);
     text.0.push_str(&crate::certificates::metrics(&app, &call).await);
-    text.0.push_str(&super::retired_metrics::render(services, context).await);
+    text.0.push_str(&retired);
     Ok(Response::text(text.0))
 }
 

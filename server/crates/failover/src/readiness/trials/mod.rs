@@ -34,9 +34,9 @@ pub(super) async fn last_result(
     leader_answers: bool,
 ) -> Result<Trials> {
     let want = match source {
-        Source::Leader(_) if leader_answers && matches!(context.subject, Subject::Node) => Want::Current,
+        Source::Leader(_) | Source::Poll(..) if leader_answers && matches!(context.subject, Subject::Node) => Want::Current,
         Source::Leader(_) if leader_answers => Want::Recent,
-        Source::Leader(_) | Source::LastHeard(_) => Want::Last,
+        Source::Leader(_) | Source::Poll(..) | Source::LastHeard(_) => Want::Last,
     };
     let scope = Scope { alias: alias.to_owned(), group: group.map(|group| group.name.clone()) };
     let mut trials = rounds::result(services, scope, want).await?;
