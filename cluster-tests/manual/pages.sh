@@ -23,32 +23,33 @@ examples() {
   request PUT '/people/_doc/7?refresh' '{"teams": ["a"]}'
 }
 
-# Simulates three hosts. The command that starts node b also starts c, each with a join token from the first node.
-three_hosts() {
-  hosts host-a host-b host-c
+# Simulates the hosts of the cluster east. Node a has the default data directory, and each other node one of its name.
+east_hosts() {
+  hosts host-a host-b host-c host-d
+  echo blue-Tulip-47-river > admin.password
   tandem() {
-    if [[ $* != *node.name=b* ]]; then
+    if [[ $* =~ node.name=([b-d]) ]]; then
+      start "$@" -E "path.data=${BASH_REMATCH[1]}"
+    else
       as_typed "$@"
-      return
     fi
-    local token
-    token=$("$BINARY" certs token)
-    start "${@/#TOKEN/$token}" -E path.data=b
-    token=$("$BINARY" certs token)
-    set -- "${@/%=b/=c}"
-    start "${@/#TOKEN/$token}" -E network.host=host-c -E path.data=c
   }
 }
 
-stop_nodes() {
-  # shellcheck disable=SC2046
-  kill $(jobs -p)
-  wait
-  rm -r data
+# sites NAME...: starts secured clusters with the hosts, the contexts and the document of docs/guide/protect.md.
+sites() {
+  local name
+  hosts "${@/%/-1}"
+  for name; do cluster "$name" 9200 -E "network.host=$name-1"; done
+  for name; do
+    "$BINARY" health --ready --data "$name" --url "https://$name-1:9200"
+    "$BINARY" context set "$name" --data "$name" --url "https://$name-1:9200"
+  done
+  "$BINARY" req PUT /orders/_doc/1 --body '{"total": 12}' --context east
 }
 
 case $PAGE in
-  README.md | docs/start/quickstart.md)
+  README.md | docs/guide/quickstart.md)
     # Skipped: scripts/check/package-check.sh tests the installation, scripts/check/compose-check.sh the containers, and scripts/check.sh is the
     # caller of this script.
     cargo() { [[ $1 != run ]] || tandem "${@:3}"; }
@@ -56,31 +57,66 @@ case $PAGE in
     values[scripts/compose.sh]=:
     values[scripts/check.sh]=:
     ;;
-  docs/replication/protect.md)
+  docs/guide/protect.md)
+    hosts east-1 west-1 witness-1
+    scp() { cp "${1#*:}" "$2"; }
     # The page starts its own clusters, and a reader is slower than their first election.
     before() {
-      local one
+      local name
       [[ $1 -eq 2 ]] || return 0
-      for one in east:9200 west:9210 witness:9220; do "$BINARY" health --ready --data "${one%:*}" --url "https://localhost:${one#*:}"; done
+      for name in east west witness; do "$BINARY" health --ready --data "$name" --url "https://$name-1:9200"; done
     }
     ;;
-  docs/start/configuration.md)
-    three_hosts
+  docs/guide/clients.md | docs/guide/drills.md)
+    sites east west
+    "$BINARY" protect east west --without-standby continue
     ;;
-  docs/start/coming-from-opensearch.md)
+  docs/guide/change-protection.md)
+    sites east west witness
+    "$BINARY" protect east west --witness witness --without-standby continue
+    ;;
+  docs/guide/failback.md)
+    # Without a witness, both clusters take writes after a failover.
+    sites east west
+    "$BINARY" protect east west --async
+    "$BINARY" replication promote --group standby --yes --context west
+    "$BINARY" req PUT /orders/_doc/1 --body '{"total": 13}' --context east
+    "$BINARY" req PUT /orders/_doc/2 --body '{"total": 30}' --context east
+    "$BINARY" req PUT /orders/_doc/1 --body '{"total": 14}' --context west
+    ;;
+  docs/guide/cluster.md)
+    east_hosts
+    ;;
+  docs/guide/scaling.md)
+    east_hosts
+    export TANDEM_URL=https://host-a:9200 TANDEM_CACERT=data/tls/ca.pem TANDEM_PASSWORD=blue-Tulip-47-river
+    for name in a b c; do
+      OPENSEARCH_INITIAL_ADMIN_PASSWORD=$TANDEM_PASSWORD tandem -E "node.name=$name" -E "network.host=host-$name" -E cluster.name=east \
+        -E discovery.seed_hosts=host-a,host-b,host-c -E cluster.initial_cluster_manager_nodes=a,b,c
+    done
+    "$BINARY" health --ready
+    before() {
+      case $1 in
+        2) request GET '/_cluster/health?wait_for_nodes=4' && request PUT '/orders?wait_for_active_shards=all' '{"settings": {"number_of_shards": 2}}' ;;
+        4) kill %% ;;
+      esac
+    }
+    ;;
+  docs/guide/from-opensearch.md)
     cluster old 9210
     "$BINARY" req PUT '/orders/_doc/1?refresh' --body '{"total": 5}' --url "$FOLLOWER"
     values[old.example.com:9200]=$FOLLOWER
+    # After the rollback, the reader repeats the copy and the cutover.
+    before() { [[ $block != *finish* ]] || { tandem migrate start --wait && tandem migrate cutover --yes; }; }
     ;;
   docs/replication/push.md | docs/replication/rest-leaders.md)
     cluster old 9210
     for index in logs orders; do "$BINARY" req PUT "/$index/_doc/1" --body '{}' --url "$FOLLOWER"; done
     start -E cluster.remote.old.mode=rest -E "cluster.remote.old.url=http://$FOLLOWER"
     ;;
-  docs/operate/operations.md)
-    values[/mnt/backups]=$PWD/backups
-    start -E path.repo="$PWD/backups"
-    request PUT /orders '{"settings": {"number_of_replicas": 0}}'
+  docs/guide/monitoring.md)
+    secured
+    request PUT /orders/_doc/1 '{}'
     ;;
   docs/data/analysis-files.md)
     mkdir -p config/analysis
@@ -102,30 +138,23 @@ case $PAGE in
       values[NODE:ID]=$(grep -Eo '[^"]+:[0-9]+' <<< "$task")
     }
     ;;
-  docs/operate/archive.md)
+  docs/guide/backup.md)
+    NEW=$FOLLOWER
     cluster east 9200 -E "path.repo=$PWD/repo"
     cluster west 9210 -E "path.repo=$PWD/repo"
     export TANDEM_URL=$LEADER
     ;;
-  docs/operate/snapshots.md)
+  docs/guide/snapshots.md)
     values[/mnt/backups]=$PWD/backups
-    tandem() {
-      as_typed "$@"
-      [[ $1 != -E ]] || request PUT /logs-1/_doc/1 '{}'
-    }
+    before() { [[ $1 -ne 2 ]] || request PUT /orders/_doc/1 '{}'; }
     ;;
-  docs/security/README.md | docs/security/first-start.md)
-    three_hosts
-    # curl asks for the password.
-    curl() {
-      local -A passwords=([ann]=blue-Tulip-47-river [admin]=$(< data/security/admin-password))
-      command curl --fail --silent --show-error "$1" "$2" -u "$4:${passwords[$4]}" "$5"
-    }
-    before() {
-      [[ $1 -ne 2 ]] || { stop_nodes && export OPENSEARCH_INITIAL_ADMIN_PASSWORD=blue-Tulip-47-river; }
-      [[ $1 -ne 3 ]] || export TANDEM_URL=https://host-a:9200 TANDEM_CACERT=data/tls/ca.pem TANDEM_PASSWORD=$OPENSEARCH_INITIAL_ADMIN_PASSWORD
-      [[ $1 -ne 3 ]] || "$BINARY" health --ready
-    }
+  docs/guide/tls.md)
+    hosts host-a
+    before() { [[ $1 -ne 2 ]] || "$BINARY" health --ready; }
+    ;;
+  docs/guide/users.md | docs/guide/console.md)
+    secured
+    values[/var/lib/tandem]=data
     ;;
   docs/security/tls.md)
     hosts east-1 west-1
@@ -146,11 +175,8 @@ case $PAGE in
     ;;
   docs/security/users.md)
     secured
-    values[/var/lib/tandem]=data
     echo blue-Tulip-47-river > password.txt
     before() {
-      [[ $1 -ne 2 ]] || until "$BINARY" req GET / --quiet; do sleep 0.2; done
-      [[ $1 -eq 3 ]] || return 0
       "$BINARY" security export config/opensearch-security
       cp -r config/opensearch-security dir
       cp dir/roles.yml data/tls/ca.pem .

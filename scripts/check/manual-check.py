@@ -24,6 +24,8 @@ NAMESPACES = ["unshare", "--map-root-user", "--net", "--mount", "--pid", "--fork
 PAGE_SECONDS = 180
 # Their commands need a container engine or a build. These scripts do the same, but not word for word.
 LEFT_OUT = {
+    "docs/guide/install.md": "scripts/check/package-check.sh",
+    "docs/guide/kubernetes.md": "scripts/check/kubernetes.sh",
     "docs/start/containers.md": "scripts/check/compose-check.sh",
     "docs/start/kubernetes.md": "scripts/check/kubernetes.sh",
     "docs/start/packages.md": "scripts/check/package-check.sh",
