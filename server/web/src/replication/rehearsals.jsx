@@ -116,6 +116,7 @@ function OpenDialog({ group, onChanged, onClose }) {
   return (
     <FormDialog title={`Rehearse ${group.name} in ${group.site.name}`} submit="Open the branch" onSubmit={start} onClose={onClose}>
       <p>The branch has the indices, aliases and data streams of the group at one moment. Nothing that is written to it leaves it.</p>
+      <p>Only indices are isolated. A standby forwards changes of templates and pipelines to its leader.</p>
       <Field label="Prefix" hint="The test application puts it before every name">
         <input autofocus required value={prefix} onInput={(event) => setPrefix(event.currentTarget.value)} />
       </Field>

@@ -92,6 +92,10 @@ impl Rehearse {
                 let (mut page, end) = (report(&opened), api.command(&format!("replication rehearse end {}", quoted(&terms.group))));
                 page.gap();
                 page.line(&format!("Point the test application at the names that begin with {}. Afterwards: {end}", terms.prefix));
+                page.toned(
+                    Tone::Warning,
+                    "Only indices are isolated. A standby forwards changes of templates and pipelines to its leader.",
+                );
                 output.print(&opened, &page);
             }
             Rehearse::End { group } => {
