@@ -116,9 +116,7 @@ fn without_the_other_cluster_a_removal_needs_its_flags() {
     let reversed = format!("protect {} {} --async --yes", clusters.west.url(), clusters.east.url());
     at(&clusters.east, &reversed).ends_with(1).says(&["west is read-only"]);
     set(&clusters.west, &json!({"cluster.blocks.read_only": null}));
-    let words: Vec<String> = (0..5_000).map(|number| format!("word{number}")).collect();
-    clusters.east.must(201, "PUT", "/orders/_doc/large", Some(&json!({"words": words})));
-    at(&clusters.east, &reversed).ends_with(4).says(&["wrong way round"]);
+    at(&clusters.east, &reversed).ends_with(4).says(&["west is an older copy of east"]);
 
     // An empty list would allow every cluster.
     let allowlist = json!({"plugins.replication.leader.allowed_followers": ["west"]});

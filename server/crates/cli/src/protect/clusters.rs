@@ -124,8 +124,8 @@ impl Clusters {
             };
             let api = target.api()?;
             let (http_address, _) = crate::client::split_url(api.url())?;
-            // A proxy on the port of HTTPS may serve both protocols.
-            if seeds.contains(&http_address) && !http_address.ends_with(":443") {
+            // A node cannot tell this through TLS before it is trusted. A proxy on port 443 may serve both protocols.
+            if api.url().starts_with("https://") && seeds.contains(&http_address) && !http_address.ends_with(":443") {
                 return Err(Error::illegal_argument(format!(
                     "the seed {http_address} is an HTTP port; give the transport port, by default 9300"
                 )));

@@ -46,7 +46,7 @@ pub struct Arguments {
     /// Replicate asynchronously, for distant regions: writes do not wait for the standby, and a failover loses the latest
     #[arg(long = "async", requires = "standby", conflicts_with = "without_standby")]
     asynchronous: bool,
-    /// Let the standby retire more data than the leader has; --yes does not imply it
+    /// Let the standby give up more or newer data than the leader has; --yes does not imply it
     #[arg(long, requires = "standby")]
     accept_data_loss: bool,
     /// The file that gets the certificate authorities of leader and standby, for clients; it keeps what it has
@@ -145,7 +145,7 @@ async fn set_up_pair(
     let large_loss = shares.with_role(PairRole::Standby).ok().and_then(|standby| standby.plan.needs_acceptance.clone());
     plan.warnings.extend(large_loss.clone());
     if large_loss.is_some() && arguments.consent.dry_run && !arguments.accept_data_loss {
-        obstacles.push("The standby would retire more data than the leader has. If that is meant, add --accept-data-loss.".to_owned());
+        obstacles.push("The standby has more or newer data than the leader. If that is meant, add --accept-data-loss.".to_owned());
     }
     if let (Ok(leader), Ok(standby)) = (shares.with_role(PairRole::Leader), shares.with_role(PairRole::Standby)) {
         plan.subject.line(&format!("Leader: {0}. Standby: {1}, which becomes a copy of {0}.", leader.name(), standby.name()));

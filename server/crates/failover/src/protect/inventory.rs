@@ -23,6 +23,7 @@ struct IndexSummary {
     histories: Vec<HistoryId>,
     /// How many operations its primaries have ever taken.
     operations: i64,
+    created_millis: i64,
 }
 
 impl Inventory {
@@ -43,7 +44,7 @@ impl Inventory {
             let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());
             let histories = index.shards.iter().take(1).map(|shard| shard.history.clone()).chain(parent).collect();
             let operations = (0..index.number_of_shards()).filter_map(primary).map(|copy| copy.stats.max_seq_no + 1).sum();
-            inventory.0.insert(index.name.clone(), IndexSummary { bytes, histories, operations });
+            inventory.0.insert(index.name.clone(), IndexSummary { bytes, histories, operations, created_millis: index.creation_date });
         }
         inventory
     }
@@ -81,12 +82,22 @@ impl Inventory {
             return;
         }
         share.warnings.push(format!("These indices of {here} take the state of those in {leader}, or are retired: {}.", self.list()));
-        // The same name is not enough for a delta resync, and an old copy, such as that of a former standby, would roll the index back.
-        self.0.retain(|name, own| {
-            let namesake = theirs.and_then(|theirs| theirs.0.get(name)).filter(|other| other.operations >= own.operations);
-            !namesake.is_some_and(|other| other.histories.iter().any(|history| own.histories.contains(history)))
-        });
-        if self.has_unknown_size() || self.known_bytes() > theirs.map_or(0, Self::known_bytes) {
+        // The same name is not enough for a delta resync.
+        let related = |name: &String, own: &IndexSummary| {
+            theirs?.0.get(name).filter(|other| other.histories.iter().any(|history| own.histories.contains(history)))
+        };
+        let has_common_history = self.0.iter().any(|(name, own)| related(name, own).is_some());
+        self.0.retain(|name, own| related(name, own).is_none_or(|other| own.operations > other.operations));
+        // A former standby that is named as the leader is about as large as production, and only older.
+        let newest_there = theirs.and_then(|theirs| theirs.0.values().map(|index| index.created_millis).max());
+        let is_newer = self.0.iter().any(|(name, own)| related(name, own).is_some() || Some(own.created_millis) > newest_there);
+        if has_common_history && is_newer {
+            share.needs_acceptance = Some(format!(
+                "{leader} is an older copy of {here}, which would lose its newer writes to {}. The two may be the wrong way round: the \
+                 leader is named first.",
+                self.list()
+            ));
+        } else if self.has_unknown_size() || self.known_bytes() > theirs.map_or(0, Self::known_bytes) {
             share.needs_acceptance = Some(format!(
                 "{here} would retire {}, while {leader} has {leader_size}. The two may be the wrong way round: the leader is named first.",
                 self.describe()
