@@ -71,6 +71,10 @@ if [[ -n $install && ${#packages[@]} -gt 0 && $EUID -eq 0 ]]; then
   packages=()
 fi
 
+if [[ -n $install ]] && has rustup && ! { cargo fmt --version && cargo clippy --version; } > /dev/null 2>&1; then
+  rustup component add rustfmt clippy
+fi
+
 missing=()
 [[ ${#packages[@]} -eq 0 ]] || missing+=("packages: sudo apt-get install ${packages[*]}")
 if [[ $EUID -ne 0 ]]; then
