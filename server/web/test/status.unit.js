@@ -31,6 +31,7 @@ test("a switchover sends the planned leader, and then its operation until it is 
 
 test("a new risk or loss needs new consent", () => {
   assert.equal(isSamePlan(PLAN, { ...PLAN, summary: "a second later" }), true);
+  assert.equal(isSamePlan(PLAN, { ...PLAN, warnings: ["a disk is full"] }), false);
   assert.equal(isSamePlan(PLAN, { ...PLAN, must_accept: ["accept_data_loss"] }), false);
   assert.equal(isSamePlan(PLAN, { ...PLAN, data_loss: { extent: "unknown", description: "" } }), false);
 });

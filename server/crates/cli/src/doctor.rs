@@ -11,6 +11,8 @@ use std::time::Duration;
 use tandem_api::Named;
 use tandem_api::client::if_permitted;
 use tandem_api::doctor::{DoctorFindingJson, DoctorJson, FindingSeverity, PATH, total_timeout};
+use tandem_api::protection::ProtectionStatus;
+use tandem_api::text::quoted;
 use tandem_common::{Error, Result};
 
 /// How many findings of one check are printed as text. JSON has all.
@@ -52,6 +54,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     for command in report.findings.iter_mut().flat_map(|finding| &mut finding.commands) {
         *command = api.with_options(command);
     }
+    add_contexts(&api, &mut report).await;
     let mut json = to_json(&report);
     if report.cluster.is_empty() {
         json["cluster"] = Value::Null;
@@ -74,6 +77,22 @@ async fn examine(api: &Api, arguments: &Arguments) -> Result<DoctorJson> {
         // What the node has answered has a name. Any other error is one of the connection.
         Err(error) if !matches!(error, Error::Named { .. }) => Ok(only(DoctorFindingJson::node_unreachable(&error.to_string()))),
         response => response,
+    }
+}
+
+/// Points the commands for the other cluster of a pair at its saved context, if there is one.
+async fn add_contexts(api: &Api, report: &mut DoctorJson) {
+    let advice = report.findings.iter_mut().flat_map(|finding| &mut finding.advice);
+    let mut commands: Vec<&mut String> = advice.filter(|line| line.starts_with("At ") && line.ends_with('`')).collect();
+    if commands.is_empty() {
+        return;
+    }
+    let Ok(Some(pair)) = ProtectionStatus::fetch(api).await else { return };
+    for site in pair.standby.iter().chain([&pair.leader]) {
+        let Some(context) = crate::context::find_for_uuid(&site.uuid) else { continue };
+        for line in commands.iter_mut().filter(|line| line.starts_with(&format!("At {}: `tandem ", site.name))) {
+            line.insert_str(line.len() - 1, &format!(" --context {}", quoted(&context)));
+        }
     }
 }
 

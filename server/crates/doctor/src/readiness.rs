@@ -14,7 +14,9 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
     let Some(readiness) = &facts.readiness else { return };
     let mut subjects = readiness.subjects();
     // Readiness is of one instant, such as that of a rollover. The status of a pair waits such a moment out.
-    if let Some(pair) = facts.replication.pair.as_ref().filter(|pair| pair.state == ProtectionState::Protected) {
+    if let Some(pair) =
+        facts.replication.pair.as_ref().filter(|pair| matches!(pair.state, ProtectionState::Protected | ProtectionState::SplitBrain))
+    {
         subjects.retain(|subject| !subject.group_name().is_some_and(|name| pair.is_about(name)));
     }
     for subject in &subjects {

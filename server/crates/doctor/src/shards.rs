@@ -162,8 +162,8 @@ fn blocks(facts: &Facts, report: &mut Report) {
         };
         let kind = facts.setting(key).map_or("persistent", |(_, kind)| kind);
         report.add(Problem, "block", format!("the whole cluster is blocked: {}", text(&block["description"])));
-        if id == "6" {
-            report.advise("On a former standby, `tandem dr remove` has set it. Keep it while clients may still have this address.");
+        if id == "6" && facts.replication.pair.is_none() {
+            report.advise("If this is a former standby, `tandem dr remove` has set it: keep it while clients may still have this address.");
         }
         report.advise("To lift the block:").request("PUT", "/_cluster/settings", &reset(kind, key, false.into()));
     }

@@ -33,5 +33,10 @@ export function verdictOf(name, report, error) {
  * @param {string} url
  */
 export function commandFor(command, url) {
-  return `${command} --url ${/^[\w./:-]+$/.test(url) ? url : `'${url.replaceAll("'", "'\\''")}'`}`;
+  return `${command} --url ${shellQuoted(url)}`;
+}
+
+/** @param {string} word */
+export function shellQuoted(word) {
+  return /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -139,6 +139,8 @@ function followerOf(sites, site, index, raw) {
   };
   if (!site.isLive) return { ...follower, state: { ...replicaLabel(index), detail: site.errors.status?.message }, loss: lossLabel() };
   const state = replicaLabel(index, own.protection);
+  if (!own.protection && !follower.isRunning)
+    Object.assign(state, { tone: "bad", word: raw.status === "FAILED" ? "Failed" : "Paused", detail: inWords(raw.reason) });
   if (follower.isCutOff && own.last_failure) state.detail = inWords(own.last_failure.reason);
   if (follower.isCopying) {
     state.percent = raw.bootstrap_details?.bytes_percent;

@@ -22,10 +22,10 @@ import { usePairStatus } from "./use-status.js";
 function Page({ cluster, fleet, onPairKnown }) {
   const [round, setRound] = useState(0);
   const [action, setAction] = useState(/** @type {PairAction | undefined} */ (undefined));
-  const { status, receivedAt = 0, failure } = usePairStatus(cluster, round);
+  const { status, receivedAt = 0, failure, isForbidden } = usePairStatus(cluster, round);
   useLayoutEffect(() => {
-    if (status) onPairKnown(Boolean(status.group));
-  }, [status]);
+    if (status || isForbidden) onPairKnown(Boolean(status?.group));
+  }, [status, isForbidden]);
   const isAlone = status?.group === null;
   return (
     <div class="pair-status">

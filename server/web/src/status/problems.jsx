@@ -1,6 +1,7 @@
 // @ts-check
 // The problems that the server reports, each with its remedy.
 
+import { shellQuoted } from "../doctor/report.js";
 import { failure as inWords } from "../lib/format.js";
 import { Badge, Button, copy, Note, Panel } from "../ui/index.js";
 import { toneFor } from "./labels.js";
@@ -28,6 +29,13 @@ export function Problems({ problems }) {
   );
 }
 
+/**
+ * Without a target, a pasted command would reach the cluster of the current context, which may be the other one.
+ *
+ * @param {Remedy["commands"][number]} step
+ */
+const withTarget = (step) => (step.cluster ? { ...step, command: `${step.command} --context ${shellQuoted(step.cluster)}` } : step);
+
 /** @param {{remedy: Remedy}} props */
 export function Advice({ remedy }) {
   return (
@@ -35,7 +43,7 @@ export function Advice({ remedy }) {
       <p>
         <Sentence text={remedy.advice} />
       </p>
-      {remedy.commands.map(({ command, cluster, cost }) => (
+      {remedy.commands.map(withTarget).map(({ command, cluster, cost }) => (
         <div key={`${cluster} ${command}`} class="remedy">
           <div class="command">
             <small>At {cluster ?? "either cluster"}</small>

@@ -46,7 +46,10 @@ export function planOperation(cluster, { method, route, body }) {
 export function isSamePlan(shown, fresh) {
   /** @param {PairOperation} plan */
   const terms = (plan) => JSON.stringify([plan.state, plan.to, plan.steps, plan.must_accept, plan.data_loss?.extent]);
-  return terms(shown) === terms(fresh);
+  /** @param {string} text */
+  const withoutNumbers = (text) => text.replace(/[\d.]+/g, "");
+  const known = shown.warnings.map(withoutNumbers);
+  return terms(shown) === terms(fresh) && fresh.warnings.every((warning) => known.includes(withoutNumbers(warning)));
 }
 
 /**

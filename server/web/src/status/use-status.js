@@ -16,7 +16,7 @@ const TICK_MILLIS = 1000;
  *
  * @param {Pick<Member, "get" | "state" | "title">} cluster
  * @param {number} [round] a change discards the answer and asks again
- * @returns {{status?: PairStatus, receivedAt?: number, failure?: string}}
+ * @returns {{status?: PairStatus, receivedAt?: number, failure?: string, isForbidden?: boolean}}
  */
 export function usePairStatus(cluster, round = 0) {
   const { data, error } = useCurrent(
@@ -30,7 +30,7 @@ export function usePairStatus(cluster, round = 0) {
     return () => clearInterval(timer);
   }, []);
   if (cluster.state === "down") return { failure: `${cluster.title} does not answer this browser` };
-  if (error instanceof Error) return { failure: error.message };
+  if (error instanceof Error) return { failure: error.message, isForbidden: "status" in error && error.status === 403 };
   if (data && Date.now() - data.receivedAt > STALE_MILLIS) return { failure: `the last answer is more than ${STALE_MILLIS / 1000} s old` };
   return data ?? {};
 }

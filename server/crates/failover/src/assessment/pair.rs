@@ -364,6 +364,9 @@ fn outlook(state: &ClusterState, group: &Group, leader: &Member<'_>, standby: &M
         Some(report) if report.role != SiteRole::Standby => (Some(false), format!("{name} does not follow")),
         Some(SiteReport { failover: (false, reason), .. }) => (Some(false), reason.clone()),
         _ if needs_sync && leader.report.is_some_and(|report| !report.is_in_sync) => (Some(false), format!("{name} is not in sync")),
+        Some(report) if report.problems.iter().any(|problem| problem.kind == "not_covered") => {
+            (Some(true), "without the indices that are not replicated".to_owned())
+        }
         Some(SiteReport { failover: (true, reason), .. }) => (Some(true), reason.clone()),
         None => (None, format!("{name} has not reported")),
     };

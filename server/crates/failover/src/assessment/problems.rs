@@ -170,17 +170,17 @@ impl Finder<'_> {
         self.group.is_followed() && self.seen.group_survey(self.group).is_err()
     }
 
-    fn promote(&mut self) {
-        let mut words = if self.group.options.standby {
+    fn promotion_command(&self) -> String {
+        if self.group.options.standby {
             format!("dr failover --to {}", quoted(self.here))
         } else {
             format!("replication promote --group {}", quoted(&self.group.name))
-        };
-        let mut cost = format!("{} becomes the leader. Data loss: {}.", self.here, self.assessment.data_loss.description);
-        if self.reaches_no_voter() {
-            words.push_str(" --accept-two-leaders");
-            cost.push_str(&format!(" The witness is unreachable too, so if {} still runs, both clusters take writes.", self.peer));
         }
+    }
+
+    fn promote(&mut self) {
+        let words = self.promotion_command();
+        let cost = format!("{} becomes the leader. Data loss: {}.", self.here, self.assessment.data_loss.description);
         self.list.command(self.here, &words, Some(&cost));
     }
 
@@ -199,13 +199,19 @@ impl Finder<'_> {
                 format!(
                     "{peer} runs, but refuses {here}. Restore its trust and permissions. If the pair was removed there, run `tandem dr remove` here too."
                 )
+            } else if self.reaches_no_voter() {
+                format!(
+                    "The witness is unreachable too, so {here} may be the one that is cut off. Bring back either. Only if you are certain that \
+                     {peer} is down, run `tandem {} --accept-two-leaders` at {here}.",
+                    self.promotion_command()
+                )
             } else if self.assessment.failover.would_happen {
                 format!("If {peer} is lost, {here} takes over by itself within seconds. Otherwise check the network between the two.")
             } else {
                 format!("Check that {peer} runs, and the network to its transport port. If it is lost, fail over.")
             };
             self.list.add(Critical, "leader_unreachable", &format!("{here} does not reach its leader {peer}: {error}"), &advice);
-            if !self.assessment.failover.would_happen && !is_refused {
+            if !self.assessment.failover.would_happen && !is_refused && !self.reaches_no_voter() {
                 self.promote();
             }
         }

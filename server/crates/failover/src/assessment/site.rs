@@ -10,14 +10,10 @@ use serde::{Deserialize, Serialize};
 use tandem_api::problem::Problem;
 use tandem_api::problem::Severity::{Critical, Note, Unknown, Warning};
 use tandem_api::protection::{ArchiveSummary, DataLoss, LeaderChange, LossExtent};
-use tandem_api::text::counted;
+use tandem_api::text::{counted, quoted};
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
-use tandem_state::groups::Group;
+use tandem_state::groups::{Group, HELD_PREFIX};
 use tandem_state::{ClusterState, DiskLevel};
-
-/// The patterns of a group cannot change while it has automatic failover.
-const NOT_COVERED_ADVICE: &str = "Unhide these indices, or copy them to names without a leading dot. To leave them unprotected instead, run \
-    `tandem replication group edit` at the standby, first with `--failover off` and then with `--exclude`, and run `tandem protect` again.";
 
 /// One cluster's half of the status of a pair. It travels between releases, so a new field needs a default.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -70,7 +66,7 @@ pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_
     add_storage(&mut list, state, group);
     list.found.extend(assessment.problems.iter().cloned());
     if let Some(readiness) = &assessment.readiness {
-        add_readiness(&mut list, readiness);
+        add_readiness(&mut list, group, readiness);
     }
     add_unfinished_removal(&mut list, state);
     add_notes(&mut list, state, group, seen);
@@ -168,14 +164,20 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
 }
 
 /// Adds the findings that are about what the application needs besides its documents. The others are among the problems of the group.
-fn add_readiness(list: &mut ProblemList<'_>, readiness: &Findings) {
+fn add_readiness(list: &mut ProblemList<'_>, group: &Group, readiness: &Findings) {
     let here = list.cluster;
+    let edit = format!("tandem replication group edit {}", quoted(&group.name));
+    // The patterns of a group cannot change while it has automatic failover.
+    let not_covered_advice = format!(
+        "Unhide these indices, or copy them to names without a leading dot. To leave them unprotected instead, run at {here} \
+         `{edit} --failover off` and `{edit} --exclude NAMES`, and then `tandem protect` again."
+    );
     for finding in &readiness.problems {
         let (severity, kind, advice) = match finding.kind {
             "definitions" | "trial" if finding.lacks_evidence => {
                 (Unknown, "preflight_missing", "Ask again. The checks repeat by themselves.")
             }
-            "not_covered" => (Critical, "not_covered", NOT_COVERED_ADVICE),
+            "not_covered" => (Critical, "not_covered", not_covered_advice.as_str()),
             "definitions" => (
                 Warning,
                 "metadata_differs",
@@ -214,7 +216,8 @@ fn add_notes(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group, se
         let message = format!("indices exist only in the standby {here}: {}", named(&stranded, stranded.len()));
         list.add(Note, "only_in_standby", &message, "Nothing replicates them. Copy what you need to the leader, and delete them.");
     }
-    let excluded = survey.indices.iter().filter(|index| coverage::holds_data(index) && group.rule.follower_of(&index.name).is_none());
+    let excluded =
+        survey.indices.iter().filter(|index| !index.name.starts_with(HELD_PREFIX) && group.rule.follower_of(&index.name).is_none());
     let excluded: Vec<String> = excluded.map(|index| index.name.clone()).collect();
     if !excluded.is_empty() {
         let message = format!(
