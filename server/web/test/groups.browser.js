@@ -76,7 +76,7 @@ browserTest("a group is added with its options, and an edit keeps all that it do
   await dialog.getByLabel("Failover").check();
   await field("Witness").fill("witness");
   await field("Lease").fill("20s");
-  await dialog.getByText("Definitions to keep").click();
+  await dialog.getByText("Cluster metadata to keep").click();
   await field("Templates").fill("shop*");
   await dialog.getByText("Settings and roles").click();
   await field("Index settings").fill(MARKUP);

@@ -45,10 +45,10 @@ export function RestoreDialog({ cluster, repository, timeline, first, onBegun, o
       <Field label="Time" hint="Such as 2026-05-04T14:04:59Z, or latest.">
         {input("at")}
       </Field>
-      <Field label="Indices" hint="Names or patterns, with commas. Without indices and definitions, an empty cluster gets everything.">
+      <Field label="Indices" hint="Names or patterns, with commas. Without indices and metadata, an empty cluster gets everything.">
         {input("indices")}
       </Field>
-      <Field label="Definitions" hint="Such as ingest_pipeline/stamp, with commas.">
+      <Field label="Cluster metadata" hint="Such as ingest_pipeline/stamp, with commas.">
         {input("definitions")}
       </Field>
       <Field label="Prefix" hint="For each name, to restore beside what exists.">
@@ -58,7 +58,7 @@ export function RestoreDialog({ cluster, repository, timeline, first, onBegun, o
         {input("key")}
       </Field>
       <Toggle checked={form.overwrite} onChange={(/** @type {boolean} */ overwrite) => setForm({ ...form, overwrite })}>
-        Replace definitions that exist
+        Replace existing metadata
       </Toggle>
       <div>
         <Button busy={planning.busy} onClick={planning.run}>

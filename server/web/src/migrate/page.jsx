@@ -164,7 +164,7 @@ function Start({ status, send }) {
         <Field label="Indices" hint="Names or patterns; a leading - excludes">
           <input value={indices} onInput={edit(setIndices)} />
         </Field>
-        <Field label="Definitions" hint="Templates, pipelines, scripts and policies">
+        <Field label="Cluster metadata" hint="Templates, pipelines, scripts and policies">
           <input value={definitions} onInput={edit(setDefinitions)} />
         </Field>
         <Button busy={planning.busy} onClick={planning.run}>

@@ -110,7 +110,7 @@ function Options({ model, site, leader, alias, values, onChange }) {
         </small>
       )}
       {values.synchronous &&
-        text("alone_after", "Go on alone after", {
+        text("alone_after", "Fall back to async after", {
           placeholder: "-1",
           hint: `How long ${leader.name} waits for ${site.name}; -1 for ever`,
         })}
@@ -120,7 +120,7 @@ function Options({ model, site, leader, alias, values, onChange }) {
         flag("forward_requests", "Also forward what else applications do: new indices, mappings, aliases and scrolls")}
       {values.standby && (
         <Note tone="warn">
-          Those of {site.name} are replaced with {leader.name}'s, so lists of definitions to keep are dropped. Each cluster has to name the
+          Those of {site.name} are replaced with {leader.name}'s, so lists of metadata to keep are dropped. Each cluster has to name the
           other in <code>plugins.replication.standby.allowed_clusters</code>.
         </Note>
       )}
@@ -155,7 +155,7 @@ function Options({ model, site, leader, alias, values, onChange }) {
         })}
       </div>
       <details hidden={values.standby}>
-        <summary>Definitions to keep</summary>
+        <summary>Cluster metadata to keep</summary>
         <div class="side-by-side">
           {text("templates", "Templates", { hint: list })}
           {text("pipelines", "Ingest pipelines", { hint: list })}

@@ -34,7 +34,7 @@ export function PauseDialog({ model, site, leader, groupName, index, onChanged, 
       {mayStopWrites && (
         <Note tone="bad">
           <strong>This can stop all writes to {groupName ? "the group" : index}.</strong> With synchronous replication, {leader.name} waits
-          for {site.name}, and refuses writes unless it is set to continue alone.
+          for {site.name}, and refuses writes unless it is set to fall back to asynchronous replication.
         </Note>
       )}
       {group?.definition.standby === true && group.definition.failover && (

@@ -74,7 +74,7 @@ export function usePlan(request, { model, open, onChanged }, subject) {
             {type !== "rejoin" &&
               leader.isLive &&
               leader.cluster?.secured &&
-              ` If ${leader.name} has to consent, it is asked in your name.`}
+              ` If ${leader.name} has to allow the switchover, it is asked in your name.`}
           </small>
         </>
       ) : (

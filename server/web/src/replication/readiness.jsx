@@ -10,8 +10,8 @@ import { missingOf, outlookOf, timeOf } from "./missing.js";
 const COLUMNS = /** @type {const} */ ([
   ["lag", "Lag"],
   ["indices", "Indices not covered"],
-  ["definitions", "Definitions that differ"],
-  ["takeover", "Takeover"],
+  ["definitions", "Cluster metadata that differs"],
+  ["takeover", "Failover"],
 ]);
 
 /** @param {PageProps} props */

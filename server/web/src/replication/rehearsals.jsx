@@ -89,7 +89,7 @@ function report(site, { group, user, started_at, opened_in_millis = 0, expires_a
     );
   }
   if (would_have_lost) lines.push(loss(would_have_lost), ...would_have_lost.problems.map((problem) => `Not ready: ${problem.reason}`));
-  if (would_have_lost?.trials) lines.push(`The readiness rests on ${plural(would_have_lost.trials.count, "trial")}.`);
+  if (would_have_lost?.trials) lines.push(`The readiness rests on ${plural(would_have_lost.trials.count, "preflight check")}.`);
   if (expires_at) lines.push(`Ends on ${local(expires_at)}.`);
   if (reason) lines.push(ended_at ? `Ended on ${local(ended_at)}: ${reason}.` : `Waiting: ${reason}.`);
   return lines;
@@ -97,11 +97,11 @@ function report(site, { group, user, started_at, opened_in_millis = 0, expires_a
 
 /** @param {NonNullable<Rehearsal["would_have_lost"]>} lost */
 function loss({ acknowledged_writes, leader_reachable, lag_known, lag_operations, problems }) {
-  if (!acknowledged_writes) return "A takeover would have lost no acknowledged write of the group.";
+  if (!acknowledged_writes) return "A failover would have lost no acknowledged write of the group.";
   if (!leader_reachable) return "The leader did not answer, so the loss is not known.";
   if (!lag_known) return "Not every index was following, so the loss is not known.";
-  if (problems.some(({ kind }) => kind === "not_covered")) return "A takeover would have lost the indices that are not covered.";
-  return `A takeover would have lost ${plural(lag_operations, "operation")}.`;
+  if (problems.some(({ kind }) => kind === "not_covered")) return "A failover would have lost the indices that are not covered.";
+  return `A failover would have lost ${plural(lag_operations, "operation")}.`;
 }
 
 /** @param {DialogProps & {group: Group}} props */
@@ -115,7 +115,9 @@ function OpenDialog({ group, onChanged, onClose }) {
   };
   return (
     <FormDialog title={`Rehearse ${group.name} in ${group.site.name}`} submit="Open the branch" onSubmit={start} onClose={onClose}>
-      <p>The branch has the indices, aliases and data streams of the group at one moment. Nothing that is written to it leaves it.</p>
+      <p>
+        The branch has the indices, aliases and data streams of the group at one consistent point. Nothing that is written to it leaves it.
+      </p>
       <p>Only indices are isolated. A standby forwards changes of templates and pipelines to its leader.</p>
       <Field label="Prefix" hint="The test application puts it before every name">
         <input autofocus required value={prefix} onInput={(event) => setPrefix(event.currentTarget.value)} />
