@@ -217,7 +217,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.leader_alias }} has indices or definitions that {{ $labels.job }} lacks: {{ $labels.kind }}."
+          summary: "{{ $labels.leader_alias }} has indices or cluster metadata that {{ $labels.job }} lacks: {{ $labels.kind }}."
           action: "`tandem replication readiness` names them."
       - alert: TandemMomentAging
         expr: max by (job, group) (tandem_replication_moment_age_seconds) > 60

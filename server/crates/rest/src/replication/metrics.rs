@@ -106,8 +106,8 @@ impl Text {
     /// Writes the metrics of the groups with failover.
     async fn leads(&mut self, services: &CcrServices) {
         const SERIES: [(&str, &str); 4] = [
-            ("lead", "Whether this node holds the lead of a group with failover."),
-            ("lead_epoch", "The epoch of the lead; it increases with each election."),
+            ("lead", "Whether this node holds the leader lease of a group with failover."),
+            ("lead_epoch", "The epoch of the leader lease; it increases with each election."),
             ("lead_heirs", "The clusters that have every acknowledged write of the group."),
             ("lead_ready", "Whether all indices of the group in this cluster could take writes, now or after a promotion."),
         ];

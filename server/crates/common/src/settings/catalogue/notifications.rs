@@ -8,12 +8,12 @@ settings! {
     OF_NODE in Node;
     /// The servers that notifications may be sent to, as host:port with wildcards.
     WEBHOOK_ALLOWLIST: Vec<String> = "notifications.webhook.allowlist", "", List;
-    /// PEM files with the authorities that notifications trust. Default: those of the operating system.
+    /// PEM files with the CAs that notifications trust. Default: those of the operating system.
     WEBHOOK_AUTHORITIES: Vec<String> = "notifications.ssl.certificate_authorities", "", List;
 }
 
 settings! {
     OF_CLUSTER in ClusterDynamic;
-    /// The ids of the channels that are told of paused followers and pushes, takeovers and failed snapshots.
+    /// The ids of the channels that are told of paused followers and pushes, failovers and failed snapshots.
     EVENT_CHANNELS: Vec<String> = "notifications.events.channels", "", List;
 }

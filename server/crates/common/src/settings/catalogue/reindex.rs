@@ -12,7 +12,7 @@ settings! {
     REINDEX_ALLOWLIST: Vec<String> = "reindex.remote.allowlist", "", List;
     /// The old name of reindex.remote.allowlist.
     REINDEX_WHITELIST: Vec<String> = "reindex.remote.whitelist", "", List;
-    /// PEM files with the authorities that _reindex trusts. Default: those of the operating system.
+    /// PEM files with the CAs that _reindex trusts. Default: those of the operating system.
     REINDEX_AUTHORITIES: Vec<String> = "reindex.ssl.certificate_authorities", "", List;
     /// A PEM file with the client certificate that _reindex presents.
     REINDEX_CERTIFICATE: String = "reindex.ssl.certificate", "", Text;

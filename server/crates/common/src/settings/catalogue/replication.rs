@@ -42,7 +42,7 @@ settings! {
     AUTOFOLLOW_STARTS: usize = "plugins.replication.autofollow.concurrent_replication_jobs_trigger_size", "3", Int { min: 1, max: 100 };
     /// Deletes a follower index when its leader index is deleted.
     DELETE_WITH_LEADER: bool = "plugins.replication.replicate.delete_index", "false", Bool;
-    /// How long the indices and definitions that replication deletes can be restored; -1 keeps them until they are purged.
+    /// How long the indices and metadata that replication deletes can be restored; -1 keeps them until they are purged.
     KEEP_DELETED: Option<Duration> = "plugins.replication.keep_deleted", "1d", Time;
     /// The clusters that may follow, by name, UUID or pattern; empty allows all.
     ALLOWED_FOLLOWERS: Vec<String> = "plugins.replication.leader.allowed_followers", "", List;

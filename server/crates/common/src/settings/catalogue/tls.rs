@@ -15,7 +15,7 @@ settings! {
     HTTP_CERTIFICATE: String = "plugins.security.ssl.http.pemcert_filepath", "", Text;
     /// The key of that certificate, not encrypted.
     HTTP_KEY: String = "plugins.security.ssl.http.pemkey_filepath", "", Text;
-    /// The authorities of client certificates. Default: the one that the cluster has generated, if any.
+    /// The CAs of client certificates. Default: the one that the cluster has generated, if any.
     HTTP_TRUSTED: String = "plugins.security.ssl.http.pemtrustedcas_filepath", "", Text;
     /// Whether REST clients show a certificate: NONE, OPTIONAL or REQUIRE.
     HTTP_CLIENT_AUTH: String = "plugins.security.ssl.http.clientauth_mode", "OPTIONAL", Text;
@@ -25,7 +25,7 @@ settings! {
     TRANSPORT_CERTIFICATE: String = "plugins.security.ssl.transport.pemcert_filepath", "", Text;
     /// The key of that certificate, not encrypted.
     TRANSPORT_KEY: String = "plugins.security.ssl.transport.pemkey_filepath", "", Text;
-    /// The authorities of the certificates of nodes.
+    /// The CAs of the certificates of nodes.
     TRANSPORT_TRUSTED: String = "plugins.security.ssl.transport.pemtrustedcas_filepath", "", Text;
     /// Must include TLSv1.3, the only version on the transport port.
     TRANSPORT_PROTOCOLS: Vec<String> = "plugins.security.ssl.transport.enabled_protocols", "TLSv1.3", List;
@@ -55,9 +55,9 @@ settings! {
     OF_CLUSTER in ClusterDynamic;
     /// Whether the transport port also accepts anybody without TLS. It is on automatically while security is enabled node by node.
     DUAL_MODE: bool = "plugins.security_config.ssl_dual_mode_enabled", "false", Bool;
-    /// The SHA-256 fingerprints of the authorities of a remote cluster, or of its nodes' certificates.
+    /// The SHA-256 fingerprints of the CAs of a remote cluster, or of its nodes' certificates.
     REMOTE_FINGERPRINTS: Vec<String> = "cluster.remote.*.tls.fingerprints", "", List;
-    /// The authorities of a remote cluster, as PEM text.
+    /// The CAs of a remote cluster, as PEM text.
     REMOTE_TRUSTED: String = "cluster.remote.*.tls.pemtrustedcas_content", "", Text;
     /// With false a secured cluster connects to an open one, without TLS.
     REMOTE_TLS: bool = "cluster.remote.*.tls.enabled", "true", Bool;
