@@ -228,7 +228,7 @@ async fn enrol(config: &Config, token: &JoinToken) -> Result<Authority> {
         while let Some(outcome) = attempts.next().await {
             match outcome {
                 Ok(authority) if authority.fingerprint() == token.fingerprint => return Ok(authority),
-                Ok(_) => failures.push(Error::illegal_argument("a node has sent another authority than the token names")),
+                Ok(_) => failures.push(Error::illegal_argument("a node has sent another CA than the token names")),
                 Err(error) => failures.push(error),
             }
         }

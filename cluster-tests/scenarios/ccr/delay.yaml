@@ -18,8 +18,8 @@ scenarios:
   - name: a wrong delete is held back, and a promotion gives it up
     steps:
       - {do: GET /dly-a/_doc/1, on: follower, status: 404}
-      - {do: POST /_plugins/_replication/_group/dly/_promote, on: follower, body: {at: '2001-01-01T00:00:00Z'}, status: 400, error: {type: illegal_argument_exception, like: has no moment up to that time}}
-      - {do: POST /_plugins/_replication/_group/dly/_promote, on: follower, body: {moment: 999999}, status: 404, error: {type: resource_not_found_exception, like: 'has no moment \[999999\]'}}
+      - {do: POST /_plugins/_replication/_group/dly/_promote, on: follower, body: {at: '2001-01-01T00:00:00Z'}, status: 400, error: {type: illegal_argument_exception, like: has no consistent point up to that time}}
+      - {do: POST /_plugins/_replication/_group/dly/_promote, on: follower, body: {moment: 999999}, status: 404, error: {type: resource_not_found_exception, like: 'has no consistent point \[999999\]'}}
       - {do: POST /_plugins/_replication/_group/dly/_promote, on: follower, body: {seq_no: {'1': 0}}, status: 400, error: {type: illegal_argument_exception, like: 'has no shard \[1\]'}}
       - {do: POST /_plugins/_replication/_group/dly/_promote, on: follower, body: {seq_no: {'0': 2}}, status: 400, error: {type: illegal_argument_exception, like: 'has received the operations up to \[1\]'}}
       - {do: 'POST /_plugins/_replication/_group/dly/_promote?dry_run=true', on: follower, body: {seq_no: {'0': 0}}, status: 200, match: {way_back.dropped_operations: 1}}

@@ -31,7 +31,7 @@ fn a_time_at_which_the_leader_was_not_heard_is_refused_with_the_moment_before_it
     let assert_refused = |cause: &str| {
         let (status, refused) = dry_run_at(west, unheard);
         let reason = refused["error"]["reason"].as_str().unwrap_or_default();
-        assert!(status == 400 && reason.contains(cause) && reason.contains("newest moment up to that time is ["), "{refused}");
+        assert!(status == 400 && reason.contains(cause) && reason.contains("newest consistent point up to that time is ["), "{refused}");
     };
     assert_refused("it is paused");
     west.must(200, "POST", &format!("{GROUP}/_resume"), None);

@@ -136,7 +136,7 @@ fn secured_clusters_with_failover_switch_over_and_back() {
     }
     let consent = json!({"persistent": {"plugins.replication.leader.may_hold_writes": null}});
     east.must(200, "PUT", "/_cluster/settings", Some(&consent));
-    refused(west, 403, "POST", &format!("{GROUP}/_switchover"), &json!({}), "has to consent");
+    refused(west, 403, "POST", &format!("{GROUP}/_switchover"), &json!({}), "has to allow the switchover");
 }
 
 #[test]

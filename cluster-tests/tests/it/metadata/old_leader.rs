@@ -203,7 +203,7 @@ fn a_group_does_not_switch_over_while_a_member_has_documents_that_its_leader_has
         assert!(refusal.to_string().contains("[shop-a] is paused"), "{verb}: {refusal}");
     }
     let promoted = west.must(200, "POST", &format!("{GROUP}/_promote"), Some(&json!({})));
-    assert!(promoted.to_string().contains("the leader was put back"), "{promoted}");
+    assert!(promoted.to_string().contains("the leader was restored from a backup"), "{promoted}");
 }
 
 #[test]

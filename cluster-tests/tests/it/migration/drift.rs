@@ -30,7 +30,7 @@ fn a_fence_that_is_removed_is_put_back_or_named_and_a_write_that_got_in_stops_fi
     old.intercept(|request| (request.method == "PUT" && request.target == "/a/_settings").then_some((403, Value::Null)));
     open_a(&old);
     wake(&node, ".first");
-    wait_until_named(&node, "the fence cannot be put back");
+    wait_until_named(&node, "the fence cannot be restored");
     old.intercept(|_| None);
     eventually(LIMIT, "the fence is back", || settings() == fenced);
     old.node.must(503, "DELETE", "/a/_doc/1?timeout=50ms", None);

@@ -111,7 +111,7 @@ fn a_plan_outlasts_a_busy_server_and_an_api_that_amazon_lacks_and_says_what_cann
         (is_watched && asked.lock().unwrap().insert(request.target.clone())).then_some((429, Value::Null))
     });
     let printed = migrate(&node, 0, &["plan"]);
-    assert!(printed.contains("There is no way back once [events] has taken a write here: it is append-only"), "{printed}");
+    assert!(printed.contains("A rollback is impossible once [events] has taken a write here: it is append-only"), "{printed}");
 }
 
 #[test]

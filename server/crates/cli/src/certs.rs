@@ -123,11 +123,11 @@ fn secure(folders: &[Folder], output: Output) -> Result<()> {
     let found = folders.iter().map(Folder::authority).collect::<Result<Vec<_>>>()?;
     let is_new = found.iter().all(Option::is_none);
     if is_new && folders.iter().any(|folder| folder.is_secured() && folder.is_used()) {
-        return Err(Error::illegal_argument("this data is of a secured cluster whose authority is missing, or that uses PEM files"));
+        return Err(Error::illegal_argument("this data is of a secured cluster whose CA is missing, or that uses PEM files"));
     }
     let authority = found.iter().flatten().next().cloned().map_or_else(Authority::generate, Ok)?;
     if found.iter().flatten().any(|other| other.fingerprint() != authority.fingerprint()) {
-        return Err(Error::illegal_argument("these data directories have different authorities, so they are not of one cluster"));
+        return Err(Error::illegal_argument("these data directories have different CAs, so they are not of one cluster"));
     }
     let kept = folders.iter().find_map(|folder| fs::read(&folder.password_file()).ok());
     let password = kept.or_else(|| is_new.then(|| format!("{}\n", passwords::generate()).into_bytes()));

@@ -157,7 +157,7 @@ fn not_connected(error: io::Error) -> Failure {
         return Failure::NoConnection(Error::unreachable(error.to_string()));
     }
     let advice = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
-        Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the authority, which a node keeps in tls/ca.pem of its data",
+        Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the CA certificate, which a node keeps in tls/ca.pem of its data",
         // Our own refusal, which is a sentence without the prefix of rustls.
         Some(rustls::Error::Other(refusal)) => return Failure::Other(Error::unreachable(refusal.to_string())),
         Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",

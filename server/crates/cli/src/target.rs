@@ -46,7 +46,7 @@ pub(crate) struct Target {
     /// Its key
     #[arg(long, value_name = "FILE", requires = "cert", global = true, help_heading = HEADING)]
     pub(crate) key: Option<PathBuf>,
-    /// The data directory of a node on this machine, for its authority and first password; default: path.data
+    /// The data directory of a node on this machine, for its CA and first password; default: path.data
     #[arg(long, value_name = "FOLDER", global = true, help_heading = HEADING)]
     pub(crate) data: Option<PathBuf>,
 }
@@ -54,7 +54,7 @@ pub(crate) struct Target {
 /// The options of a command that also calls the leader's cluster.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LeaderTarget {
-    /// The context or the URL of the cluster that leads now, to give its consent if it is secured
+    /// The context or the URL of the cluster that leads now, to allow the switchover there if it is secured
     #[arg(long, value_name = "URL", help_heading = LEADER_HEADING)]
     leader_url: Option<String>,
     /// As --cacert, which is the default

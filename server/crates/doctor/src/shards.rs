@@ -181,7 +181,7 @@ fn blocks(facts: &Facts, report: &mut Report) {
             }
             report.advise("If it was set by hand:");
         } else {
-            report.add(Warning, "block", message).advise("A person, a lifecycle policy or a failback has set it. If it is not wanted:");
+            report.add(Warning, "block", message).advise("An operator, a lifecycle policy or a failback has set it. If it is not wanted:");
         }
         // Only the members of a group copy the other blocks.
         if facts.follower(first).is_some_and(|follower| follower.group().is_none()) {

@@ -184,7 +184,7 @@ impl RuleTask {
             refused => refused,
         };
         if let Err(error) = &taken {
-            log::warn!(rule = self.key, %error, "some of the leader's definitions were not replicated");
+            log::warn!(rule = self.key, %error, "some of the leader's cluster metadata was not replicated");
         }
         self.services.rules.took_templates(&self.key, taken.err());
     }

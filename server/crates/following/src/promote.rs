@@ -292,7 +292,7 @@ pub async fn describe(services: &CcrServices, before: &ClusterState, promoted: &
     services.failover.add_note(services, before, promoted);
     if is_leader_reachable && !promoted.leader_answered && promoted.warning.is_none() {
         promoted.put_in_doubt(match entry.has_lost_history() {
-            true => "the leader was put back, or has lost operations that this index has; writes that it has taken since are not counted",
+            true => "the leader was restored from a backup, or has lost operations that this index has; its later writes are not counted",
             false => "the leader answers, but has not told what is missing: its index is deleted, replaced or unavailable",
         });
     }

@@ -38,12 +38,12 @@ pub(crate) fn refused(leaf: &CertificateDer<'_>, error: &rustls::Error) -> Strin
         }
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            format!("is signed with SHA-1, with ECDSA and SHA-512, or by an authority whose key is not {KEYS}")
+            format!("is signed with SHA-1, with ECDSA and SHA-512, or by a CA whose key is not {KEYS}")
         }
         CertificateError::BadSignature => {
-            format!("is not signed by the trusted authority [{issuer}], or that has an RSA key below 2048 bits")
+            format!("is not signed by the trusted CA [{issuer}], or that has an RSA key below 2048 bits")
         }
-        _ if parsed.is_ca() => "is that of an authority (CA:TRUE), which counts only if it is self-signed and itself trusted".to_owned(),
+        _ if parsed.is_ca() => "is that of a CA (CA:TRUE), which counts only if it is self-signed and itself trusted".to_owned(),
         other => format!("is refused: {other}"),
     };
     format!("the certificate [{name}] {fault}; {remedy}")

@@ -41,7 +41,7 @@ pub(crate) fn load(port: Port, options: &Options, authority: Option<&Authority>)
         (None, Some(authority)) => {
             certified(&authority.issue_node(&options.name, &options.hosts, clock::wall_millis(), options.lifetime)?)?
         }
-        (None, None) => return Err(Error::internal("there is neither a certificate nor an authority")),
+        (None, None) => return Err(Error::internal("there is neither a certificate nor a CA")),
     };
     let trusted = match (trusted_file, authority) {
         (Some(path), _) => read_certificates(&fs::read(path)?).map_err(|error| refused(&format!("[{}]", path.display()), &error))?,
@@ -127,7 +127,7 @@ fn http_verifier(options: &Options, trusted: &[CertificateDer<'static>]) -> Resu
     match options.client_auth {
         ClientAuth::None => Ok(WebPkiClientVerifier::no_client_auth()),
         ClientAuth::Optional if trusted.is_empty() => Ok(WebPkiClientVerifier::no_client_auth()),
-        _ if trust.is_empty() => Err(Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] needs an authority in [{HTTP_TRUSTED}]") }),
+        _ if trust.is_empty() => Err(Error::Settings { reason: format!("[{HTTP_CLIENT_AUTH}] needs a CA in [{HTTP_TRUSTED}]") }),
         ClientAuth::Optional => Ok(Arc::new(ClientVerifier::optional(trust))),
         ClientAuth::Require => Ok(Arc::new(ClientVerifier::mandatory(trust))),
     }

@@ -160,7 +160,7 @@ fn undelivered(status: u16, url: &Url, why: &str) -> Error {
 /// Rereads the trusted authorities, so that renewed ones need no restart.
 pub(super) async fn client(services: &Services) -> Result<reqwest::Client> {
     let (settings, folder) = (Arc::clone(&services.settings), services.authenticator.folder().to_owned());
-    outside::read_files("the authorities of webhooks", move || {
+    outside::read_files("the CAs of webhooks", move || {
         let files = WEBHOOK_AUTHORITIES.get(&settings).iter().map(|path| fs::read(&folder.join(path))).collect::<Result<Vec<_>, _>>()?;
         let authorities = files.join(&b'\n');
         let builder = http::client(Some(authorities.as_slice()).filter(|pem| !pem.is_empty()))?;

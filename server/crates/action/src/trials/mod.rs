@@ -137,5 +137,5 @@ where
 {
     let response = clock::timeout(NODE_LIMIT, ask(services, context, &node.id, request, NODE_LIMIT)).await;
     let response = response.unwrap_or_else(|| Err(node::too_slow()));
-    response.map_err(|error| Error::unreachable(format!("node [{}] has not run its trials: {error}", node.name)))
+    response.map_err(|error| Error::unreachable(format!("node [{}] has not run its preflight checks: {error}", node.name)))
 }

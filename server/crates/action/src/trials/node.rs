@@ -131,7 +131,7 @@ async fn reach(services: &Services, context: &Context, state: &ClusterState, tri
             Ok(())
         }
         Kind::RemoteSearch => remote_search::run(services, context, name, &trial.wanted).await,
-        _ => Err(Error::internal("the trial waits for nothing")),
+        _ => Err(Error::internal("the preflight check waits for nothing")),
     }
 }
 

@@ -132,13 +132,13 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
         let state = services.cluster.state();
         let is_whole = |uuid: &IndexUuid| catalogue.positions.get(uuid).is_some_and(|position| position.lacks.is_none());
         if let Some(index) = wanted.iter().filter(|uuid| !is_whole(uuid)).find_map(|uuid| state.index_by_uuid(uuid)) {
-            marks.object(format!("the newest mark lacks [{}]", index.name));
+            marks.object(format!("the newest restore point lacks [{}]", index.name));
             continue;
         }
         let other_metadata = |uuid: &IndexUuid| {
             let (stored, now) = (catalogue.indices.get(uuid)?, state.index_by_uuid(uuid)?);
             let part = metadata::difference(stored, began.index_by_uuid(uuid)?, now)?;
-            Some(format!("the newest mark has other {part} of [{}] than the cluster", now.name))
+            Some(format!("the newest restore point has other {part} of [{}] than the cluster", now.name))
         };
         if let Some(objection) = wanted.iter().find_map(other_metadata) {
             marks.object(objection);
@@ -147,7 +147,7 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
         // The mark may be of a time before or after a change.
         let (stored, now) = (stored_definitions(&state, &shelf, &catalogue)?, definitions(services).await?);
         if stored != earlier && stored != now {
-            marks.object("the newest mark has other definitions than the cluster".to_owned());
+            marks.object("the newest restore point has different cluster metadata than the cluster".to_owned());
             earlier = now;
             continue;
         }

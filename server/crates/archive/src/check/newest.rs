@@ -35,7 +35,7 @@ impl Marks {
     pub(super) fn new(services: &CcrServices) -> Result<Self> {
         let patience = 2 * config_of(&services.cluster.state())?.interval + DELAY_MAX;
         let (deadline, age_max) = (clock::now() + patience, patience + Duration::from_millis(IDLE_MILLIS.unsigned_abs()));
-        let objection = "the repository has no mark of this cluster".to_owned();
+        let objection = "the repository has no restore point of this cluster".to_owned();
         Ok(Self { services: services.clone(), deadline, age_max, seen: None, objection })
     }
 
@@ -56,7 +56,10 @@ impl Marks {
             {
                 self.seen = Some(id);
                 if clock::wall_since(id.at_millis) > self.age_max {
-                    self.object(format!("the newest mark is of [{}], so the archive is not being written", iso_time(id.at_millis)));
+                    self.object(format!(
+                        "the newest restore point is of [{}], so the archive is not being written",
+                        iso_time(id.at_millis)
+                    ));
                     continue;
                 }
                 let (_, catalogue) = shelf.open(id).await?;

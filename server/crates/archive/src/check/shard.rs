@@ -115,13 +115,13 @@ async fn covering(services: &CcrServices, key: &ShardKey, history: &HistoryId, c
     loop {
         let (shelf, id, catalogue) = marks.next().await?;
         let (Some(position), Some(logs)) = (catalogue.positions.get(&key.0), catalogue.logs.get(&key.0)) else {
-            return Err(Error::IllegalState { reason: "the newest mark does not have the index".into() });
+            return Err(Error::IllegalState { reason: "the newest restore point does not have the index".into() });
         };
         let is_in_history = logs.get(key.1 as usize).is_some_and(|log| log.history == *history);
         let reaches = position.shards.get(key.1 as usize).is_some_and(|last| last.seq_no >= checkpoint);
         match position.lacks.as_ref().map(|lack| lack.reason.clone()) {
             None if is_in_history && reaches => return Ok((shelf, id, catalogue)),
-            lack => marks.object(lack.unwrap_or_else(|| format!("the newest mark does not have operation [{checkpoint}]"))),
+            lack => marks.object(lack.unwrap_or_else(|| format!("the newest restore point does not have operation [{checkpoint}]"))),
         }
     }
 }
@@ -129,7 +129,7 @@ async fn covering(services: &CcrServices, key: &ShardKey, history: &HistoryId, c
 /// Returns the parameters of a shard in `folder`, with the mapping and the settings that the archive has.
 #[tandem_common::boxed]
 async fn parameters(services: &CcrServices, catalogue: &Catalogue, key: &ShardKey, folder: &Path) -> Result<OpenShard> {
-    let index = catalogue.indices.get(&key.0).ok_or_else(|| Error::internal("a mark has a shard without its index"))?;
+    let index = catalogue.indices.get(&key.0).ok_or_else(|| Error::internal("a restore point has a shard without its index"))?;
     let (indices, of) = (Arc::clone(&services.indices), Arc::clone(index));
     let analysis = blocking::run(move || indices.analyzers_of(&of)).await?;
     Ok(OpenShard {

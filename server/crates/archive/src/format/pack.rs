@@ -162,7 +162,7 @@ impl Block {
         }
         let mut rest = Bytes::from(expand(key, frame)?);
         let spans: Option<Vec<_>> = self.spans.iter().map(|span| take_span(span, &mut rest)).collect();
-        spans.filter(|_| rest.is_empty()).ok_or_else(|| damaged(key, "does not hold the operations that its mark names"))
+        spans.filter(|_| rest.is_empty()).ok_or_else(|| damaged(key, "does not hold the operations that its restore point names"))
     }
 }
 

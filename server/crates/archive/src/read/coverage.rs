@@ -119,7 +119,7 @@ async fn look(services: &CcrServices, context: &Context, repository: &Arc<Reposi
     let coverage = match (progress.restorable_to_millis.max(listed), progress.error) {
         (Some(millis), _) if millis > due_millis => Coverage::Until(millis),
         (_, Some(error)) => Coverage::Behind(error),
-        _ if phase == Phase::Running => Coverage::Behind("its next mark is not written yet".to_owned()),
+        _ if phase == Phase::Running => Coverage::Behind("its next restore point is not written yet".to_owned()),
         _ => Coverage::Unknown,
     };
     Ok((coverage, phase))

@@ -129,7 +129,9 @@ impl Extent {
         // Of two with one number, the later one has replaced a failed attempt.
         let found = listed.into_iter().filter(|id| id.number == number && number >= self.oldest.number).max();
         let (timeline, first, last) = (&shelf.timeline, self.oldest.number, self.newest.number);
-        found.ok_or_else(|| refusal(format!("timeline [{timeline}] has no mark [{number}]; its marks go from [{first}] to [{last}]")))
+        found.ok_or_else(|| {
+            refusal(format!("timeline [{timeline}] has no restore point [{number}]; its restore points go from [{first}] to [{last}]"))
+        })
     }
 }
 

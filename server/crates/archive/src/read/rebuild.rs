@@ -48,7 +48,8 @@ impl Logs {
     ) -> Result<Arc<IndexShard>> {
         let reachable = |way: &&ShardWay| up_to.is_none_or(|up_to| (way.start..=way.end.seq_no).contains(&up_to));
         let way = self.shards.get(key).filter(reachable);
-        let way = way.ok_or_else(|| Error::IllegalState { reason: format!("the mark does not have {} at that operation", open.shard) })?;
+        let way =
+            way.ok_or_else(|| Error::IllegalState { reason: format!("the restore point does not have {} at that operation", open.shard) })?;
         let shard = match &way.log.base {
             Base::Stored(base) => self.copy_base(way, base, open, progress).await?,
             Base::Empty | Base::Awaited(_) => {
@@ -69,7 +70,7 @@ impl Logs {
     async fn copy_base(&self, way: &ShardWay, base: &StoredBase, open: OpenShard, progress: &RecoveryProgress) -> Result<Arc<IndexShard>> {
         let record = self.shelf.base(base).await?;
         if record.checkpoint != base.checkpoint || record.lineage.history != way.log.history {
-            return Err(damaged(&base.record, "is not the base that its mark names"));
+            return Err(damaged(&base.record, "is not the base that its restore point names"));
         }
         let (folder, files) = (open.path.join("index"), record.files.clone());
         let commit = copy_commit(&self.shelf.repository, record, &open.path, progress).await?;
@@ -102,7 +103,7 @@ impl Logs {
                             continue;
                         }
                         if operation.mapping_version > mapping_version {
-                            return Err(damaged(&self.packs[step.pack].key, "needs a later mapping than its mark has"));
+                            return Err(damaged(&self.packs[step.pack].key, "needs a later mapping than its restore point has"));
                         }
                         (last, bytes) = (operation.seq_no, bytes + operation.bytes());
                         batch.push(operation);
@@ -118,7 +119,7 @@ impl Logs {
         let is_same_operation = up_to == way.start || up_to < way.end.seq_no || shard.op_term_at(up_to) == Some(way.end.op_term);
         if shard.max_seq_no() != up_to || !is_same_operation {
             return Err(Error::Corrupt {
-                reason: format!("the packs do not lead {} to operation [{up_to}] of the mark", shard.shard_id()),
+                reason: format!("the packs do not lead {} to operation [{up_to}] of the restore point", shard.shard_id()),
             });
         }
         Ok(())

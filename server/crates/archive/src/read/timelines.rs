@@ -70,7 +70,10 @@ impl Line {
     /// Describes it for a message.
     pub fn summary(&self) -> String {
         let (Timeline { id, cluster_name, .. }, live) = (&self.record, if self.is_live { ", live" } else { "" });
-        format!("[{id}] of cluster [{cluster_name}] ({}{live})", self.extent.map_or_else(|| "without marks".to_owned(), Extent::span))
+        format!(
+            "[{id}] of cluster [{cluster_name}] ({}{live})",
+            self.extent.map_or_else(|| "without restore points".to_owned(), Extent::span)
+        )
     }
 }
 
@@ -264,7 +267,7 @@ impl Survey {
             None if is_id => Extent::of(&shelf).await?,
             None => None,
         };
-        let extent = extent.ok_or_else(|| refusal(format!("the repository has no mark of timeline [{timeline}]")))?;
+        let extent = extent.ok_or_else(|| refusal(format!("the repository has no restore point of timeline [{timeline}]")))?;
         let family: Vec<&Line> = self.get(timeline).filter(|_| named.is_none()).into_iter().flat_map(|head| self.family(head)).collect();
         let mut earlier = Vec::new();
         for (next, line) in family.iter().zip(family.iter().skip(1)) {

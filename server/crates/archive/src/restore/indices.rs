@@ -157,7 +157,7 @@ impl Selection<'_> {
         }
         let catalogue = self.catalogue(mark).await?;
         let Some((whole, position)) = catalogue.indices.get(uuid).zip(catalogue.positions.get(uuid)) else {
-            return Ok(Err("its last whole mark does not have it".to_owned()));
+            return Ok(Err("its last complete restore point does not have it".to_owned()));
         };
         check_version(&whole.name, &whole.settings)?;
         let changes = SnapshotRequest {

@@ -142,7 +142,7 @@ pub async fn turn_on(services: &CcrServices, context: &Context, switches: BTreeS
 /// An archive has every index without the restrictions of its readers, and the definitions of all users.
 fn authorize(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<()> {
     if request.is_whole() || !request.definitions.is_empty() {
-        return require_full_admin(services, context, "restoring definitions from an archive");
+        return require_full_admin(services, context, "restoring cluster metadata from an archive");
     }
     if access::is_unlimited(&services.access, context) {
         return Ok(());

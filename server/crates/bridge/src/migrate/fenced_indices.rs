@@ -94,7 +94,7 @@ pub(super) async fn mend(work: &mut Work<'_>, old: &Survey) -> Result<Option<Str
     }
     let after = survey::take(work).await?;
     let left = names(&gaps(work, &after));
-    Ok((!left.is_empty()).then(|| format!("[{left}] may take writes in the old cluster, because the fence cannot be put back{why}")))
+    Ok((!left.is_empty()).then(|| format!("[{left}] may take writes in the old cluster, because the fence cannot be restored{why}")))
 }
 
 /// Notes the indices whose writes no push will find. The status says so until the next step, and the ledger for good. Pure.

@@ -188,7 +188,7 @@ pub(super) async fn make(services: &CcrServices, alias: &str, selection: &Select
 
 fn without_way_back(item: &Item) -> Option<String> {
     let note = item.notes.iter().find(|note| note.subject == NO_WAY_BACK)?;
-    Some(format!("There is no way back once [{}] has taken a write here: {}. Move it in a wave of its own.", item.name, note.reason))
+    Some(format!("A rollback is impossible once [{}] has taken a write here: {}. Move it in a wave of its own.", item.name, note.reason))
 }
 
 async fn warnings(connection: &Connection) -> Vec<String> {

@@ -34,7 +34,10 @@ impl Check {
         if has_passed {
             let (shards, documents) = (counted(report.shards.into(), "shard"), counted(report.documents, "document"));
             let took = millis(report.took_millis);
-            page.toned(Tone::Good, &format!("The check has passed in {took}: the definitions and {shards} with {documents} are equal."));
+            page.toned(
+                Tone::Good,
+                &format!("The check has passed in {took}: the cluster metadata and {shards} with {documents} are equal."),
+            );
         } else {
             page.toned(Tone::Bad, &format!("The check has failed: {}", report.problem.as_deref().unwrap_or("no reason is given")));
             page.line(&format!("If an object is damaged or missing: {}", api.command("archive start REPOSITORY --new-timeline")));

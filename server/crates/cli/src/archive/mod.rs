@@ -52,9 +52,9 @@ enum Verb {
     Check(check::Check),
     /// Lists the timelines in a repository, with the times that each reaches
     Timelines(source::Source),
-    /// Lists deletions of indices, of definitions and of many documents, with the time to go back to
+    /// Lists deletions of indices, of cluster metadata and of many documents, with the time to restore to
     Deletions(history::Deletions),
-    /// Restores the whole cluster on empty nodes, or some indices and definitions in a running one
+    /// Restores the whole cluster on empty nodes, or some indices and cluster metadata in a running one
     Restore(Box<restore::Restore>),
     /// Turns on what stays off in a restored cluster
     TurnOn {

@@ -34,7 +34,7 @@ pub(super) struct Restore {
     /// A time such as 2026-05-04T14:04:59Z, or latest
     #[arg(long, value_name = "TIME", required_unless_present = "before_deletion")]
     at: Option<String>,
-    /// Go back to just before these indices or definitions were deleted
+    /// Restore to just before these indices or items of cluster metadata were deleted
     #[arg(long, conflicts_with = "at", requires = "part")]
     before_deletion: bool,
     /// The timeline; asked for where several are alive
@@ -49,7 +49,7 @@ pub(super) struct Restore {
     /// Only these indices, data streams, patterns and -exclusions, with commas between them
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_name)]
     indices: Vec<String>,
-    /// Only these definitions, such as ingest_pipeline/stamp or 'user/*', with commas between them
+    /// Only this cluster metadata, such as ingest_pipeline/stamp or 'user/*', with commas between them
     #[arg(long, value_name = "TYPE/NAME", value_delimiter = ',', value_parser = parse_name)]
     definitions: Vec<String>,
     /// A prefix for each name, to restore beside what exists
@@ -67,7 +67,7 @@ pub(super) struct Restore {
     /// Leave out the aliases; renamed indices never get them
     #[arg(long)]
     no_aliases: bool,
-    /// Replace definitions that exist
+    /// Replace existing cluster metadata
     #[arg(long, requires = "definitions")]
     overwrite: bool,
     /// Go without the indices that the archive lacks at that time

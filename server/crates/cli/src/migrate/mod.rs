@@ -43,7 +43,7 @@ pub struct Arguments {
 enum Step {
     /// Says what would become of every index and definition, and what stays behind; exit code 3 if something is refused
     Plan(Selection),
-    /// Copies the definitions, and follows the indices
+    /// Copies the cluster metadata, and follows the indices
     Start {
         #[command(flatten)]
         selection: Selection,
@@ -171,7 +171,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Step::Start { selection, skip_refused, wait } => {
             let mut body = selection.body(before);
             body["skip_refused"] = json!(skip_refused);
-            let plan = during("Copying the definitions", migration.post("_start", &body)).await?;
+            let plan = during("Copying the cluster metadata", migration.post("_start", &body)).await?;
             output.tell(&pages::plan(&plan));
             let status = migration.watch_copy(*wait).await?;
             output.print(&status, &pages::status(&status));

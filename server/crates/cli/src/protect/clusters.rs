@@ -37,7 +37,7 @@ pub(super) struct Clusters {
     #[arg(long, value_name = "FILE", requires = "cert", help_heading = ALL)]
     key: Option<PathBuf>,
 
-    /// The data directory of a node of the leader, for its authority and first password
+    /// The data directory of a node of the leader, for its CA and first password
     #[arg(long, value_name = "FOLDER", help_heading = EACH)]
     leader_data: Option<PathBuf>,
     /// As --cacert

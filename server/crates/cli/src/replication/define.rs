@@ -80,13 +80,13 @@ pub(super) struct Definition {
     /// Its lifecycle policies to keep
     #[arg(long, value_name = "PATTERNS")]
     policies: Option<String>,
-    /// Whether this cluster also takes the leader's users, roles and all other definitions
+    /// Whether this cluster also replicates the leader's users, roles and all other cluster metadata
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     standby: Option<bool>,
     /// Whether the leader acknowledges a write only when this cluster has it
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     synchronous: Option<bool>,
-    /// How long the leader waits for its synchronous follower before it goes on alone, or 'never'; the leader can edit this too
+    /// How long the leader waits for its follower before it falls back to asynchronous replication, or 'never'; either side can set it
     #[arg(long, value_name = "TIME", value_parser = parse_limit)]
     alone_after: Option<String>,
     /// Set --alone-after on the leader although its follower does not answer, and may have been promoted
@@ -107,7 +107,7 @@ pub(super) struct Definition {
     /// The connection to the witness of the failover
     #[arg(long, value_name = "ALIAS")]
     witness: Option<String>,
-    /// How long the lead lasts without a renewal
+    /// How long the leader lease lasts without a renewal
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     lease: Option<Duration>,
     /// How far behind this cluster may be, and still take over
@@ -331,7 +331,7 @@ async fn warnings(api: &Api, before: Option<&GroupJson>, definition: &Value) -> 
         }
     }
     if definition["standby"] == true && old.is_none_or(|old| old.standby != Some(true)) {
-        warnings.push("The users, roles and other definitions of this cluster are replaced by the leader's.".to_owned());
+        warnings.push("The users, roles and other cluster metadata of this cluster are replaced by the leader's.".to_owned());
     }
     if old.is_some_and(|old| old.apply_delay != "0s") && definition["apply_delay"] == "0ms" {
         warnings.push("All that the delay holds back is applied, mistakes included.".to_owned());

@@ -53,7 +53,7 @@ fn unassessed_problems(group: &Group) -> Vec<String> {
 
 /// Adds the table of groups.
 pub(super) fn add_table(page: &mut Page, groups: &[Group]) {
-    let headings = ["GROUP", "PEER", "STATE", ">INDICES", ">COMMON AGE", ">DELAY", "SYNCHRONOUS", "FAILOVER", "HEALTH"];
+    let headings = ["GROUP", "PEER", "STATE", ">INDICES", ">CHECKPOINT AGE", ">DELAY", "SYNCHRONOUS", "FAILOVER", "HEALTH"];
     page.table(&headings, &groups.iter().map(row).collect::<Vec<_>>());
     let notes: Vec<String> = groups.iter().flat_map(notes).collect();
     if !notes.is_empty() {

@@ -90,7 +90,7 @@ enum Verb {
     /// Lists, restores and purges the indices that groups have retired
     #[command(subcommand)]
     Retired(retired::Retired),
-    /// Lists, restores and purges the indices and definitions that replication has deleted
+    /// Lists, restores and purges the indices and cluster metadata that replication has deleted
     #[command(subcommand)]
     Deleted(deleted::Deleted),
     /// Lists, shows and replays the writes that this cluster gave up, as after a failover

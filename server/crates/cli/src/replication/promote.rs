@@ -36,7 +36,7 @@ pub(super) struct Promote {
     /// Open a delayed group as it was before this index was deleted
     #[arg(long, value_name = "INDEX", requires = "group", conflicts_with_all = ["all", "moment"])]
     before_deletion_of: Option<String>,
-    /// Open a delayed group at this moment
+    /// Open a delayed group at this consistent point
     #[arg(long, value_name = "NUMBER", requires = "group", conflicts_with = "all")]
     moment: Option<u64>,
     /// Promote a group with automatic failover without its votes
@@ -180,7 +180,7 @@ async fn call(api: &Api, indices: &[&str], drain_timeout: Duration) -> Result<Pr
 fn plan(followers: &[Follower], voting: &[&str], doubted: &[&str], drain_timeout: Duration) -> Plan {
     let mut plan = Plan { fields: json!({"indices": follower::statuses(followers)}), ..Plan::default() };
     follower::add_table(&mut plan.subject, followers, &[]);
-    plan.steps.extend(voting.iter().map(|name| format!("Get the votes for the group {name}, which ends the lead of its leader.")));
+    plan.steps.extend(voting.iter().map(|name| format!("Get the votes for the group {name}, which ends the lease of its leader.")));
     let is_fenced = |follower: &&Follower| follower.group().is_some_and(|group| voting.contains(&group));
     let was_in_sync = |follower: &&Follower| match &follower.own.protection {
         Some(protection) => protection.data_loss.extent == LossExtent::None,

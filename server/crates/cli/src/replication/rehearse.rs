@@ -179,7 +179,7 @@ fn report(one: &RehearsalJson) -> Page {
         page.toned(Tone::Warning, &format!("Left out: [{index}] {why}"));
     }
     if is_unassessed(one) {
-        page.toned(Tone::Warning, "What a takeover would have lost is not known.");
+        page.toned(Tone::Warning, "What a failover would have lost is not known.");
     }
     if let Some(lost) = &one.would_have_lost {
         add_losses(&mut page, lost);
@@ -198,16 +198,16 @@ fn report(one: &RehearsalJson) -> Page {
 
 fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
     if !lost.acknowledged_writes {
-        page.line("A takeover would have lost no acknowledged write of the group.");
+        page.line("A failover would have lost no acknowledged write of the group.");
     } else if !lost.leader_reachable {
         page.toned(Tone::Warning, "The leader did not answer, so the loss is not known.");
     } else if !lost.lag_known {
         page.toned(Tone::Warning, "Not every index was following, so the loss is not known.");
     } else if lost.problems.iter().any(|problem| problem.kind == "not_covered") {
-        page.toned(Tone::Warning, "A takeover would have lost the indices of the leader that are not covered, besides any lag.");
+        page.toned(Tone::Warning, "A failover would have lost the indices of the leader that are not covered, besides any lag.");
     } else {
         let operations = counted(non_negative(lost.lag_operations), "operation");
-        page.toned(Tone::Warning, &format!("A takeover would have lost {operations}, of the last {}.", millis(lost.lag_millis)));
+        page.toned(Tone::Warning, &format!("A failover would have lost {operations}, of the last {}.", millis(lost.lag_millis)));
     }
     if let Some(trials) = &lost.trials {
         page.line(&format!("The readiness rests on {} at {}.", counted(trials.count as u64, "trial"), trials.tried_at));

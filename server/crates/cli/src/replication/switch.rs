@@ -218,7 +218,7 @@ impl Part {
         let reversed: Vec<&str> = operation.indices.iter().flatten().map(|pair| pair.leader_index.as_str()).collect();
         followers.retain(|one| reversed.contains(&one.index.as_str()) || (self.group().is_some() && one.group() == self.group()));
         page.line(&if verb == "_rejoin" {
-            format!("{} is level with {leader}", here.name)
+            format!("{} has caught up with {leader}", here.name)
         } else {
             format!("{leader} follows {}", here.name)
         });

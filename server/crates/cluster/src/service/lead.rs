@@ -80,7 +80,9 @@ impl ClusterService {
     pub async fn wait_until_no_heir(&self, context: &Context, index: &str, follower: &str) -> Result<()> {
         let is_heir = |seat: Seat<'_>| seat.other() == follower && seat.other_may_be_heir();
         let done = self.wait_for(context, |state| (!state.lead_over(index).is_some_and(is_heir)).then_some(())).await;
-        done.ok_or_else(|| Error::Timeout { reason: format!("the voters of the group of [{index}] have not stored its heirs in time") })
+        done.ok_or_else(|| Error::Timeout {
+            reason: format!("the voters of the group of [{index}] have not stored its in-sync standbys in time"),
+        })
     }
 
     fn serves(&self, _state: &ClusterState, seat: Seat<'_>, _index: &str) -> Checked {

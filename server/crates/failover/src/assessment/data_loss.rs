@@ -47,7 +47,7 @@ pub(super) fn in_index(replica: &Replica) -> DataLoss {
         ReplicaState::InSync if lag.operations == 0 => none("it"),
         ReplicaState::LeaderDeleted => described(LossExtent::None, "none: its leader index was deleted".to_owned()),
         ReplicaState::InSync | ReplicaState::Following | ReplicaState::OutOfSync | ReplicaState::Behind => within(lag),
-        ReplicaState::Bootstrapping | ReplicaState::Failed | ReplicaState::Missing => all("it has no whole copy yet"),
+        ReplicaState::Bootstrapping | ReplicaState::Failed | ReplicaState::Missing => all("it has no complete copy yet"),
         ReplicaState::Disconnected => unknown("the writes since the last contact may be missing"),
         ReplicaState::Paused => unknown("the writes since the pause may be missing"),
         ReplicaState::Resyncing | ReplicaState::Blocked | ReplicaState::Promoted => unknown("it does not receive its leader's writes"),
@@ -133,7 +133,7 @@ pub(super) fn is_vouched_for(state: &ClusterState, group: &Group) -> bool {
 /// Returns why the follower of a silent leader may lack writes, if the voters do not vouch for it.
 pub(crate) fn why_unproven(state: &ClusterState, group: &Group) -> &'static str {
     if state.has_automatic_failover(group) {
-        "the voters do not vouch for this cluster"
+        "the voters cannot confirm that this cluster is in sync"
     } else if !group.options.synchronous {
         "the leader does not wait for this cluster"
     } else if group.options.alone_after.limit.is_some() {
@@ -172,7 +172,7 @@ pub(crate) fn promotion_warning(
         // Voters know better, also before a new index has its sync state.
         _ if seat.is_some() || entry.is_marked_deleted() => None,
         None | Some(SyncState::CatchingUp | SyncState::FellBack | SyncState::Abandoned | SyncState::Stale(StaleCause::Interrupted)) => {
-            Some("this cluster may lack acknowledged writes: the leader has not counted this index as complete")
+            Some("this cluster may lack acknowledged writes: the leader has not counted this index as in sync")
         }
     }
 }

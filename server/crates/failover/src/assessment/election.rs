@@ -144,13 +144,13 @@ pub(super) fn outlook(status: Option<&LeadStatus>) -> Takeover {
 
 fn eligibility(record: &Record, report: &Report) -> Option<(bool, String)> {
     if report.is_stranger {
-        return Some((false, "the lead was won in its name by another copy, or after its data were copied".to_owned()));
+        return Some((false, "the leader lease was acquired in its name by another copy, or after its data were copied".to_owned()));
     }
     let standing = report.standing?;
     let reason = match standing {
         Standing::Holder => return None,
         Standing::Heir => "it has every acknowledged write",
-        Standing::WithinMaxLoss => "it is behind by no more than max_loss",
+        Standing::WithinMaxLoss => "its lag is within the allowed data loss (max_loss)",
         Standing::ByHand => "it is being promoted",
         Standing::NoHeir => "it may lack acknowledged writes",
         Standing::Unfit => report.unfit.as_deref().unwrap_or("its indices are not ready"),

@@ -95,7 +95,7 @@ pub(super) fn for_group(
     if let Some(sync) = sync.filter(|sync| group.options.synchronous && sync.state != PartState::Complete) {
         findings.add(
             "synchronous",
-            format!("the leader may have acknowledged writes without this cluster, which is [{}]", sync.state.as_str()),
+            format!("the leader may have acknowledged writes without this cluster, whose sync state is [{}]", sync.state.as_str()),
         );
     }
     if failover.is_automatic && !failover.would_happen {
@@ -103,7 +103,7 @@ pub(super) fn for_group(
     }
     if let Ok(survey) = survey {
         if let Some(error) = survey.rejoin_blockers.get(&group.name) {
-            findings.add("rejoin", format!("the leader would not rejoin after a takeover: {error}"));
+            findings.add("rejoin", format!("the leader would not rejoin after a failover: {error}"));
         }
         for blocker in survey.forwarding_blockers.get(&group.name).into_iter().flatten() {
             findings.add("forwarding", format!("forwarding or a switchover would fail: {blocker}"));

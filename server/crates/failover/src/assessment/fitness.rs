@@ -77,9 +77,9 @@ pub(super) fn lack_of_room(state: &ClusterState, index: &IndexMetadata) -> Optio
         return Some(format!("lacks a shard: {primary}"));
     }
     if is_on_full_disk(state, index) {
-        return Some("takes no operations: it is on a full disk".to_owned());
+        return Some("cannot replicate: it is on a full disk".to_owned());
     }
-    block_set_by_hand(state, index).map(|why| format!("takes no operations: it {why}"))
+    block_set_by_hand(state, index).map(|why| format!("cannot replicate: it {why}"))
 }
 
 /// Whether an index takes no writes until there is room on a node that holds it.

@@ -149,7 +149,7 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
     if let Some((own, other)) = leader.report.zip(standby.report)
         && (own.is_synchronous, &own.patterns) != (other.is_synchronous, &other.patterns)
     {
-        let message = format!("the two clusters have different definitions of the group {}", group.name);
+        let message = format!("the two clusters have different configurations of the group {}", group.name);
         list.add(Warning, "setup_incomplete", &message, "A change was interrupted. Repeat it, or run `tandem protect` again.");
     }
     let synchronous = leader.report.map_or(group.options.synchronous, |report| report.is_synchronous);
@@ -360,7 +360,7 @@ fn outlook(state: &ClusterState, group: &Group, leader: &Member<'_>, standby: &M
     let name = &standby.identity.name;
     let needs_sync = state.leads.record(&group.name).is_some_and(|record| record.terms.max_loss.is_zero());
     let (would_happen, reason) = match standby.report {
-        _ if !automatic => (Some(false), "the pair has no automatic failover, so a person runs `tandem dr failover`".to_owned()),
+        _ if !automatic => (Some(false), "the pair has no automatic failover, so an operator must run `tandem dr failover`".to_owned()),
         Some(report) if report.role != SiteRole::Standby => (Some(false), format!("{name} does not follow")),
         Some(SiteReport { failover: (false, reason), .. }) => (Some(false), reason.clone()),
         _ if needs_sync && leader.report.is_some_and(|report| !report.is_in_sync) => (Some(false), format!("{name} is not in sync")),

@@ -46,13 +46,16 @@ impl Trials {
     /// Returns why the result does not tell how things are now. That the leader is away is a problem of its own.
     fn why_inconclusive(&self, findings: &Findings) -> Option<String> {
         if let Some(error) = &self.own_error {
-            Some(format!("the trials could not be run: {error}"))
+            Some(format!("the preflight checks could not be run: {error}"))
         } else if self.age > AGE_MAX {
-            Some(format!("the last trials are {} s old", self.age.as_secs()))
+            Some(format!("the last preflight checks are {} s old", self.age.as_secs()))
         } else if self.is_outdated {
-            Some("this cluster has changed since the last trials".to_owned())
+            Some("this cluster has changed since the last preflight checks".to_owned())
         } else {
-            self.leader_error.as_ref().filter(|_| findings.is_reachable).map(|error| format!("the leader has not run the trials: {error}"))
+            self.leader_error
+                .as_ref()
+                .filter(|_| findings.is_reachable)
+                .map(|error| format!("the leader has not run the preflight checks: {error}"))
         }
     }
 
@@ -87,7 +90,7 @@ impl Findings {
     pub(super) fn add_preflight(&mut self, result: &Result<Trials>) {
         let mut trials = match result {
             Ok(trials) => trials.clone(),
-            Err(error) => return self.add_unknown("trial", format!("the trials have no result: {error}")),
+            Err(error) => return self.add_unknown("trial", format!("the preflight checks have no result: {error}")),
         };
         // An index that does not follow has been reported with its cause.
         trials.failed.retain(|failed| failed.kind.about() != About::Index || !self.not_followed.contains_key(&failed.subject));

@@ -259,7 +259,7 @@ impl Finder<'_> {
                 (Critical, "group_incomplete", "A failover would lack these. The group tries again by itself once the cause is gone.")
             }
             ReplicaState::Bootstrapping | ReplicaState::Resyncing | ReplicaState::Missing => {
-                (self.severity_by_loss(), "copying", "This ends by itself when the copy is whole.")
+                (self.severity_by_loss(), "copying", "This ends by itself when the copy is complete.")
             }
             ReplicaState::Failed => (Critical, "follower_failed", "The group tries again by itself once the cause is gone."),
             ReplicaState::Disconnected => {

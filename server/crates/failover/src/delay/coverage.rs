@@ -76,8 +76,8 @@ impl Contact {
         };
         let next = next.map(|next| format!(", and the next one {}", label(next))).unwrap_or_default();
         Err(Error::illegal_argument(format!(
-            "replication group [{}] may lack writes from before [{}]: {cause}. Its newest moment up to that time is {}{next}; choose one \
-             with [moment], or promote without a target to open all that has arrived",
+            "replication group [{}] may lack writes from before [{}]: {cause}. Its newest consistent point up to that time is {}{next}; \
+             choose one with [moment], or promote without a target to open all that has arrived",
             group.name,
             iso_time(at_millis),
             label(moment)

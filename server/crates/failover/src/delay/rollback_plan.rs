@@ -166,9 +166,9 @@ impl<'a> Planner<'a> {
             Target::SeqNo(seq_nos) => self.at_seq_nos(seq_nos),
             Target::Moment(id) => match self.group.moments.get(*id) {
                 Some(moment) => self.at_moment(moment),
-                None => {
-                    Err(Error::ResourceNotFound { reason: format!("replication group [{name}] has no moment [{id}]; {}", self.range()) })
-                }
+                None => Err(Error::ResourceNotFound {
+                    reason: format!("replication group [{name}] has no consistent point [{id}]; {}", self.range()),
+                }),
             },
             Target::At(millis) => self.at_time(*millis),
             Target::BeforeDeletionOf(index) => {
@@ -211,7 +211,7 @@ impl<'a> Planner<'a> {
             *asked == member.index.name
                 || ((moment.is_some() || !member.index.is_held()) && names::matches(asked, member.index.wanted_name()))
         };
-        let when = moment.map(|moment| format!(" at moment [{}]", moment.id)).unwrap_or_default();
+        let when = moment.map(|moment| format!(" at consistent point [{}]", moment.id)).unwrap_or_default();
         let group = &self.group.name;
         if let Some(asked) = self.asked.iter().find(|asked| !members.iter().any(|member| is_named(asked, member))) {
             return Err(Error::ResourceNotFound { reason: format!("replication group [{group}] has no index [{asked}]{when}") });
@@ -230,7 +230,8 @@ impl<'a> Planner<'a> {
     /// Plans for the last moment up to a time. An older one is taken only if the leader is silent: otherwise the rest can still arrive.
     fn at_time(&self, millis: i64) -> Result<Plan> {
         let (name, moments) = (&self.group.name, coverage::up_to(self.group, millis));
-        let none = || Error::illegal_argument(format!("replication group [{name}] has no moment up to that time; {}", self.range()));
+        let none =
+            || Error::illegal_argument(format!("replication group [{name}] has no consistent point up to that time; {}", self.range()));
         let last = moments.last().ok_or_else(none)?;
         let warning = self.contact.check(self.group, last, millis)?;
         let is_running = self.chosen(Some(last))?.iter().all(|member| member.entry.is_running());
@@ -241,12 +242,14 @@ impl<'a> Planner<'a> {
 
     /// Plans for the last of `moments`, or for one shortly before it if that cannot be opened.
     fn at_last_of(&self, moments: &[Arc<Moment>]) -> Result<Plan> {
-        let Some((last, earlier)) = moments.split_last() else { return Err(Error::internal("there is no moment to choose from")) };
+        let Some((last, earlier)) = moments.split_last() else {
+            return Err(Error::internal("there is no consistent point to choose from"));
+        };
         self.at_moment(last).or_else(|error| {
             let may_pass = matches!(error, Error::IllegalArgument { .. });
             let near = earlier.iter().rev().take_while(|moment| may_pass && last.heard_millis - moment.heard_millis <= FALLBACK_MILLIS);
             let Some(mut plan) = near.map(|moment| self.at_moment(moment)).find_map(Result::ok) else { return Err(error) };
-            plan.warnings.push(format!("an earlier moment is opened, which lacks acknowledged writes: {error}"));
+            plan.warnings.push(format!("an earlier consistent point is opened, which lacks acknowledged writes: {error}"));
             Ok(plan)
         })
     }
@@ -276,7 +279,7 @@ impl<'a> Planner<'a> {
                     warnings.push(format!("[{}] was deleted before all its writes arrived", position.name))
                 }
                 None if self.asked.is_empty() => {
-                    warnings.push(format!("[{}] is in the moment, and has no follower to open", position.name))
+                    warnings.push(format!("[{}] is in the consistent point, and has no follower to open", position.name))
                 }
                 _ => {}
             }
@@ -286,7 +289,8 @@ impl<'a> Planner<'a> {
 
     fn cut_points_at(&self, member: Member<'a>, moment: &Moment) -> Result<CutPoints> {
         let Member { index, entry } = member;
-        let refuse = |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at moment [{}]: {why}", index.name, moment.id));
+        let refuse =
+            |why: &str| Error::illegal_argument(format!("[{}] cannot be opened at consistent point [{}]: {why}", index.name, moment.id));
         if is_resynced_since(self.state, index, moment) {
             return Err(refuse("it has had a delta resync since"));
         }
@@ -312,7 +316,7 @@ impl<'a> Planner<'a> {
             why += &format!(", and is paused ({})", entry.reason);
         }
         if let Some(common) = self.group.moments.common() {
-            why += &format!(". The newest moment that has arrived completely is {}", label(common));
+            why += &format!(". The newest consistent point that has arrived completely is {}", label(common));
         }
         why
     }

@@ -42,7 +42,7 @@ pub fn start(services: &CcrServices) {
             drop(state);
             for command in commands {
                 if let Err(error) = owned.cluster.submit(&Context::background(ACTION), command).await {
-                    log::debug!(%error, "deleted indices or definitions are purged later");
+                    log::debug!(%error, "deleted indices or cluster metadata are purged later");
                 }
             }
         }

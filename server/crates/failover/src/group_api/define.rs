@@ -189,7 +189,7 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
     }
     if options.forward_requests && !(options.forward_writes && options.standby) {
         return Err(Error::invalid_request(
-            "forward_requests needs [forward_writes] and [standby]: only a standby has the users and the definitions of its leader",
+            "forward_requests needs [forward_writes] and [standby]: only a standby has the users and the cluster metadata of its leader",
         ));
     }
     standby::check_options(&rule, &options)?;
@@ -268,7 +268,7 @@ pub async fn delete(services: &CcrServices, context: &Context, name: &str, accep
     let deletion =
         GroupCommand::Delete(DeleteGroup { group: name.to_owned(), release: accept_data_loss.then_some(FenceRelease::DataLossAccepted) });
     if group.options.synchronous && accept_data_loss {
-        log::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the consent of the other cluster");
+        log::warn!(group = name, peer = group.peer.name, "a synchronous group is deleted without the agreement of the other cluster");
     } else if group.options.synchronous && group.is_followed() {
         Command::Group(Box::new(deletion.clone())).check_fences(&state)?;
         tell(services, context, group, Purpose::Withdraw).await?;

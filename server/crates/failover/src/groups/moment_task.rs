@@ -107,7 +107,7 @@ async fn run(services: CcrServices, name: String) {
         match &failure {
             None => (is_logged, succeeded) = (false, clock::now()),
             Some(error) if !is_logged && clock::now().saturating_duration_since(succeeded) > QUIET_FAILURES => {
-                log::warn!(group = name, %error, "cannot fetch the moments of a group");
+                log::warn!(group = name, %error, "cannot fetch the consistent points of a group");
                 is_logged = true;
             }
             Some(_) => {}

@@ -347,7 +347,7 @@ fn left_out(planned: &Planned) -> Vec<(String, &'static str)> {
     let Some(group) = before.groups.get(&command.group).filter(|_| command.whole) else { return Vec::new() };
     let why = |follower: &IndexUuid| match command.way_back {
         _ if command.removed.iter().any(|removal| removal.uuid == *follower) => "the leader has deleted it, and it is retired",
-        Some(_) => "it is not in the chosen moment, and stays as a paused follower",
+        Some(_) => "it is not in the chosen consistent point, and stays as a paused follower",
         None => "its first copy was not complete, and is dropped",
     };
     let members = before.followers_of(group).into_iter();

@@ -200,7 +200,7 @@ impl<'a> Asked<'a> {
         let upstream = state.followed_group(&upstream.name)?;
         let moment = if upstream.may_hold_back() { upstream.moments.released() } else { upstream.moments.common() };
         let none =
-            || Error::ShardNotReady { reason: format!("replication group [{}] of the leader has no common moment yet", upstream.name) };
+            || Error::ShardNotReady { reason: format!("replication group [{}] of the leader has no consistent point yet", upstream.name) };
         let moment = moment.ok_or_else(none)?;
         response.at_millis = moment.at_millis;
         for index in self.indices(state)? {
@@ -249,7 +249,9 @@ fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Res
         match state.replications.get(&index.name).filter(|_| group.is_none()) {
             Some(entry) if entry.is_running() => {
                 let name = &index.name;
-                return Err(Error::illegal_argument(format!("[{name}] follows another cluster outside a group, so it has no moments")));
+                return Err(Error::illegal_argument(format!(
+                    "[{name}] follows another cluster outside a group, so it has no consistent points"
+                )));
             }
             Some(_) => {}
             None => sources.push((&index.name, group)),
@@ -258,7 +260,7 @@ fn upstream<'s>(state: &'s ClusterState, indices: &[&Arc<IndexMetadata>]) -> Res
     let Some((first, source)) = sources.first() else { return Ok(None) };
     match sources.iter().find(|(_, other)| other.map(|group| &group.name) != source.map(|group| &group.name)) {
         Some((other, _)) => {
-            Err(Error::illegal_argument(format!("[{first}] and [{other}] have no common moments: they are not led as one")))
+            Err(Error::illegal_argument(format!("[{first}] and [{other}] have no common consistent points: they are not led as one")))
         }
         None => Ok(source.map(|group| &**group)),
     }

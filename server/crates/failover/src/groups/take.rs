@@ -152,7 +152,9 @@ impl Taken {
         let of_shards = shards.map(|(number, shard)| match self.held.get(&(index.uuid.clone(), number)) {
             Some((checkpoint, primary_term)) if *primary_term == shard.primary_term => Ok(*checkpoint),
             None if shard.in_sync.is_empty() => Ok(SeqNo::NONE),
-            _ => Err(Error::ShardNotReady { reason: format!("[{}][{number}] got a new primary while a moment was taken", index.name) }),
+            _ => Err(Error::ShardNotReady {
+                reason: format!("[{}][{number}] got a new primary while a consistent point was taken", index.name),
+            }),
         });
         of_shards.collect()
     }
@@ -162,7 +164,7 @@ impl Taken {
 /// expires.
 pub(super) fn checkpoints_here(services: &CcrServices, shards: &[ShardKey], id: Option<u64>) -> Result<Vec<(SeqNo, PrimaryTerm)>> {
     if services.memory::<GroupMemory>().holds.0.lock().len() >= HOLDS_MAX {
-        return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] moments are being taken at once") });
+        return Err(Error::Rejected { reason: format!("more than [{HOLDS_MAX}] consistent points are being taken at once") });
     }
     let hold = |shard: &ShardKey| services.indices.active_primary(shard)?.0.hold_checkpoint();
     let holds: Vec<CheckpointHold> = shards.iter().map(hold).collect::<Result<_>>()?;

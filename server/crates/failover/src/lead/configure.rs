@@ -35,7 +35,7 @@ pub async fn check(services: &CcrServices, context: &Context, group: &Group) -> 
     if let Some((seat, before)) = state.seat(name).zip(state.groups.get(name)) {
         if seat.is_holder() {
             return Err(Error::illegal_argument(format!(
-                "this cluster holds the lead of replication group [{name}]; to make it follow, send _promote to its follower"
+                "this cluster holds the leader lease of replication group [{name}]; to make it follow, send _promote to its follower"
             )));
         }
         let (rule, old) = (&group.rule, &before.rule);

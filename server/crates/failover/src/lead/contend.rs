@@ -257,7 +257,7 @@ fn log_change(before: Option<&Record>, record: &Record) {
             phase = ?record.phase,
             heirs = heirs.join(","),
             mode = record.terms.mode.as_str(),
-            "the lead of a replication group has changed"
+            "the leader lease of a replication group has changed"
         );
     }
 }

@@ -55,7 +55,7 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
         return Ok(Some(claim));
     }
     if request.accept_two_leaders {
-        log::warn!(group = name, "the lead is taken without the voters, on request; two clusters may take writes");
+        log::warn!(group = name, "the leader lease is taken without the voters, on request; two clusters may take writes");
         commit(services, context, id, Change::Force).await?;
         return Ok(Some(claim));
     }
@@ -70,7 +70,7 @@ pub(crate) async fn claim(services: &CcrServices, context: &Context, name: &str,
     };
     let ask_to_yield = async {
         if let Err(error) = ask_to_yield(services, &waiting, record, seat.me).await {
-            log::info!(group = name, %error, "the leader has not released the lead, so its lease has to expire");
+            log::info!(group = name, %error, "the leader has not released its lease, so the lease has to expire");
         }
         std::future::pending::<Option<()>>().await
     };
@@ -105,7 +105,7 @@ pub(crate) async fn confirm(claim: Claim, name: &str) -> Result<()> {
     }
     let is_confirmed = || services.cluster.state().seat(name).is_none_or(|seat| services.cluster.lead_left(seat).is_ok());
     if !wait_until(LOOK_INTERVAL, context.remaining(), is_confirmed).await {
-        let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its lead in time");
+        let reason = format!("replication group [{name}] was promoted, but the voters have not confirmed its leader lease in time");
         return Err(Error::Timeout { reason });
     }
     Ok(())

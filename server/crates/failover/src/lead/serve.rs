@@ -104,10 +104,10 @@ async fn released(services: &CcrServices, caller: &Peer, group: &str) -> Result<
     copies::refuse_cloned(seat.vote, &caller.uuid)?;
     let (context, epoch) = (background(configure::CHANGE_LIMIT), seat.record().epoch);
     if seat.is_holder() && seat.record().phase == Phase::Open {
-        log::info!(group, to = caller.name, "handing the lead of a replication group over");
+        log::info!(group, to = caller.name, "handing over the leader lease of a replication group");
         commit(services, &context, &seat.lead.id, Change::Yield(epoch)).await?;
     }
     let is_over = |record: &&Arc<Record>| record.epoch > epoch || record.phase != Phase::Open || record.holder == caller.uuid;
     let record = services.cluster.wait_for(&context, |state| state.leads.record(group).filter(is_over).cloned()).await;
-    record.ok_or_else(|| Error::Timeout { reason: format!("the lead of replication group [{group}] was not released in time") })
+    record.ok_or_else(|| Error::Timeout { reason: format!("the leader lease of replication group [{group}] was not released in time") })
 }

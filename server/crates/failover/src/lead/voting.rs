@@ -102,7 +102,7 @@ fn log_copies(services: &CcrServices, record: &Record, change: &Change) {
                     cluster,
                     address,
                     barred,
-                    "two clusters run with one identity; neither takes over until a person chooses"
+                    "two clusters run with one identity; neither takes over until an operator chooses"
                 );
             } else if before.is_some_and(|before| before.gap != known.gap) {
                 log::warn!(group, cluster, address, "a cluster has started from an older copy of its data");

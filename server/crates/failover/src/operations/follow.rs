@@ -43,7 +43,7 @@ async fn put_group(services: &CcrServices, context: &Context, operation: &Operat
     let is_followed = state.followed_group(name).is_ok();
     if let Some(seat) = state.seat(name) {
         if seat.is_holder() {
-            return Ok(Attempt::Waiting("this cluster has not heard yet that it has lost the lead".into()));
+            return Ok(Attempt::Waiting("this cluster has not heard yet that it has lost the leader lease".into()));
         }
         if seat.record().terms.rejoin && seat.record().is_automatic() && !is_followed {
             let failure = lead::status(services, context, name).await.and_then(|status| status.report.failure);
@@ -184,7 +184,7 @@ pub(super) fn protect(cluster: &ClusterService, operation: &Operation) -> Result
         return Ok(Attempt::Waiting(format!("the leader's writes do not wait for [{index}] yet")));
     }
     Ok(match state.seat(&group.name).filter(|seat| group.options.synchronous && !seat.record().heirs.contains(seat.me)) {
-        Some(_) => Attempt::Waiting("this cluster is not an heir yet".into()),
+        Some(_) => Attempt::Waiting("this cluster is not an in-sync standby yet".into()),
         None => Attempt::Done(None),
     })
 }

@@ -156,8 +156,8 @@ fn consenting(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<S
         None => {
             let (here, there) = (&state.cluster_name, &caller.name);
             let reason = format!(
-                "Cluster [{here}] has to consent: send POST /_plugins/_replication/_allow_switchover there, or name [{there}] in its \
-                 [{MAY_HOLD_WRITES}]."
+                "Cluster [{here}] has to allow the switchover: send POST /_plugins/_replication/_allow_switchover there, or name \
+                 [{there}] in its [{MAY_HOLD_WRITES}]."
             );
             Err(ErrorKind::SwitchoverNotAllowed.because(reason))
         }
@@ -226,7 +226,7 @@ pub(super) async fn follow(services: &CcrServices, context: &Context, operation:
         let is_back =
             state.groups.get(name).is_some_and(|group| !group.is_followed() && group.promotions > definition.group.promotions + 1);
         if is_back || (holds_lead && status.is_err() && waited >= operation.drain_timeout) {
-            return Err(given_up(format!("cluster [{}] has not kept the lead", operation.peer.name)));
+            return Err(given_up(format!("cluster [{}] has not kept the leader lease", operation.peer.name)));
         }
     }
     if !status?.is_ready {

@@ -161,7 +161,9 @@ pub(super) async fn plan(services: &CcrServices, context: &Context, state: &Clus
 /// Says what writers notice when the lead moves from `there` to `here`. Pure.
 fn warning_of_writers(group: Option<&Group>, here: &str, there: &str) -> String {
     if group.is_some_and(|group| group.options.forward_writes) {
-        return format!("While the lead moves, writes wait, or get 503 and can be repeated. Afterwards {there} forwards them to {here}.");
+        return format!(
+            "While the leader changes, writes wait, or get 503 and can be repeated. Afterwards {there} forwards them to {here}."
+        );
     }
     let status = if group.is_some() { 503 } else { 403 };
     format!("Once writes have stopped, writers get {status} from {there}. Point them at {here} then.")

@@ -133,7 +133,7 @@ fn pair(
     let problem = match (follower, index.and_then(|index| state.group_of(index))) {
         (_, Some(group)) => format!("belongs to replication group [{}]; name only indices outside groups, or use the group", group.name),
         (Some((_, entry)), _) if !entry.is_running() => {
-            format!("is {}: {}; get it going first", entry.plugin_state().as_str().to_lowercase(), entry.reason)
+            format!("is {}: {}; resume it first", entry.plugin_state().as_str().to_lowercase(), entry.reason)
         }
         (None, _) if state.replications.contains_key(here) => format!("follows another index than [{alias}:{}]", there.name),
         _ => {

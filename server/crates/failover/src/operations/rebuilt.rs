@@ -147,7 +147,7 @@ pub(super) async fn check_replace(
     let reached: Vec<(&str, Option<Peer>)> = remotes.iter().map(|remote| remote.alias()).zip(reached.into_iter().map(Result::ok)).collect();
     let is_lead_lost = state.seat(name).is_some_and(|seat| !seat.is_holder() || services.cluster.lead_left(seat).is_err());
     let doubt = if is_lead_lost && state.seat(name).is_some_and(|seat| state.enforces_lead(seat)) {
-        Some("it does not hold the lead, so that cluster may have taken over".to_owned())
+        Some("it does not hold the leader lease, so that cluster may have taken over".to_owned())
     } else if synchronous::is_peer_connected(services, &Context::background(ACTION), group).await {
         Some("that cluster is following it".to_owned())
     } else {

@@ -57,7 +57,7 @@ pub(super) async fn ask_to_hand_over(services: &CcrServices, context: &Context, 
 /// Makes the leader stop its writes.
 pub(super) async fn stop_writes(services: &CcrServices, context: &Context, operation: &Operation) -> Result<Attempt> {
     services.memory::<WriteStops>().record(operation);
-    let status = ask_to_hand_over(services, context, operation).await?.ok_or_else(|| Error::internal("a handover has not begun"))?;
+    let status = ask_to_hand_over(services, context, operation).await?.ok_or_else(|| Error::internal("a switchover has not begun"))?;
     refuse_ended(operation, &status)?;
     Ok(if status.is_ready {
         Attempt::Done(None)
@@ -72,7 +72,7 @@ fn refuse_ended(operation: &Operation, status: &Status) -> Result<()> {
         Some(Outcome::Cancelled) => "it was cancelled there".to_owned(),
         Some(Outcome::Failed(error)) => error.to_string(),
     };
-    Err(handover::given_up(format!("cluster [{}] has ended its handover: {why}", operation.peer.name)))
+    Err(handover::given_up(format!("cluster [{}] has ended its side of the switchover: {why}", operation.peer.name)))
 }
 
 /// Returns the followers of an operation by their leader indices.

@@ -145,7 +145,7 @@ fn losses(state: &ClusterState, context: &Context, request: &Request) -> Vec<Str
     let own = differences.iter().filter(|one| one.mismatch != Mismatch::Missing && !(one.kind == "users" && one.name == OWN_ADMINISTRATOR));
     let own: Vec<String> = own.map(|one| format!("{} ({})", one.name, one.kind)).collect();
     if !own.is_empty() {
-        warnings.push(format!("These definitions of {here} are replaced or deleted, and can be restored for a day: {}.", listed(&own)));
+        warnings.push(format!("This cluster metadata of {here} is replaced or deleted, and can be restored for a day: {}.", listed(&own)));
     }
     if let Subject::User(user) = &context.subject
         && user.name != OWN_ADMINISTRATOR

@@ -58,7 +58,7 @@ pub(super) fn plan(state: &ClusterState, rehearsal: &Rehearsal, pinned: &Pinned,
         for (number, seq_no) in (0u32..).zip(&position.checkpoints) {
             let (node, checkpoint) = pinned.get(&(index.uuid.clone(), number)).ok_or_else(|| wait(&index.name, "has just been copied"))?;
             if checkpoint > seq_no {
-                return Err(wait(&index.name, "is ahead of the group's last common moment, and the leader has given no newer one"));
+                return Err(wait(&index.name, "is ahead of the group's common checkpoint, and the leader has given no newer one"));
             }
             shards.push((node.clone(), *seq_no));
         }

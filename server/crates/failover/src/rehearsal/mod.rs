@@ -136,7 +136,9 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
     groups::require_whole(services, context, &state, &group, "indices:data/read/search")?;
     roles::require_each(services, context, "indices:admin/create", &[format!("{prefix}*")])?;
     if !groups::leader_takes_part(services, &group) {
-        return Err(Error::illegal_argument(format!("replication group [{name}] has no moments, because its leader is read over REST")));
+        return Err(Error::illegal_argument(format!(
+            "replication group [{name}] has no consistent points, because its leader is read over REST"
+        )));
     }
     if !prefix.is_empty() && leader_uses(services, &group, &prefix).await {
         return Err(Error::illegal_argument(format!("the prefix [{prefix}] collides with an index of the leader; choose another")));

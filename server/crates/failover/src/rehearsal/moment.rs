@@ -67,7 +67,7 @@ async fn pin(services: &CcrServices, context: &Context, state: &ClusterState, re
 async fn current(services: &CcrServices, name: &str) -> Result<Arc<Moment>> {
     let state = services.cluster.state();
     let group = state.followed_group(name)?;
-    let mut failure = Error::ShardNotReady { reason: format!("replication group [{name}] has no moment yet") };
+    let mut failure = Error::ShardNotReady { reason: format!("replication group [{name}] has no consistent point yet") };
     if !group.may_hold_back() && !group.is_paused() {
         match leader_calls::take_moment(services, &state, group, MOMENT_LIMIT).await {
             Ok(taken) => {

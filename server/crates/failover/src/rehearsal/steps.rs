@@ -101,7 +101,7 @@ impl Rehearsing {
         let limit = rehearsal.terms.timeout.saturating_sub(waited).max(ATTEMPT_MIN);
         let context = Context::with_timeout(Subject::Node, ACTION, limit);
         let chosen = clock::timeout(limit, moment::choose(&self.0, &context, rehearsal, waited)).await;
-        let branch = chosen.unwrap_or_else(|| Err(Error::Timeout { reason: "the shards have not reached a common moment".into() }))?;
+        let branch = chosen.unwrap_or_else(|| Err(Error::Timeout { reason: "the shards have not reached a consistent point".into() }))?;
         submit(&self.0, &Context::background(ACTION), RehearsalCommand::Branch(branch)).await.map(|_| Attempt::Done(()))
     }
 }

@@ -92,7 +92,7 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
             }
             Role::Follows => match calls::reach(services, group).await {
                 Ok(remote) => match send_change(services, context, (&remote, group), Call::run(purpose, request)).await? {
-                    Reply::NotLeading => Some("it does not hold the lead".to_owned()),
+                    Reply::NotLeading => Some("it does not hold the leader lease".to_owned()),
                     reply => return finish(services, context, group, reply).await,
                 },
                 Err(error) => Some(error.to_string()),

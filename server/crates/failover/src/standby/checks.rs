@@ -16,7 +16,7 @@ pub(crate) fn check_options(rule: &FollowRule, options: &GroupOptions) -> Result
     } else if rule.follower_pattern.is_some() {
         "a follower_index_pattern: its templates, roles and policies name the indices as the leader does"
     } else if !options.apply_delay.is_zero() {
-        "an apply_delay: users and other definitions are not held back"
+        "an apply_delay: users and other cluster metadata are not held back"
     } else if !rule.templates.is_empty() || !rule.kept.is_empty() {
         "lists of templates, pipelines, scripts or policies: it takes all of them"
     } else {

@@ -42,7 +42,7 @@ pub(crate) fn ask(
 /// They cannot be read.
 pub(crate) fn read(state: &ClusterState, own: Definitions, response: &wire::WatchGroupResponse) -> Result<Definitions> {
     // The parser's message may quote a secret.
-    let unreadable = |_| Error::Corrupt { reason: "the leader's definitions cannot be read".into() };
+    let unreadable = |_| Error::Corrupt { reason: "the leader's cluster metadata cannot be read".into() };
     let mut there = own.with_kinds_of(serde_json::from_slice(&response.definitions).map_err(unreadable)?);
     if lineage::are_both_upgraded(state, &response.position) {
         there.keep_node_filters_of(state);

@@ -40,7 +40,7 @@ pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64,
         if let Some(noted) = latest.filter(|latest| *latest != known) {
             let note = command(SynchronousCommand::Note(NotePart { index: index.to_owned(), epoch, noted }));
             if let Err(error) = cluster.submit(&Context::background(ACTION), note).await {
-                log::debug!(index, %error, "the part of a synchronous follower was not noted");
+                log::debug!(index, %error, "the sync state of a synchronous follower was not cached");
                 clock::sleep(RETRY_PAUSE).await;
                 continue;
             }
@@ -59,7 +59,7 @@ pub(crate) async fn drop_note(cluster: &ClusterService, index: &str, epoch: u64)
     }
     let note = command(SynchronousCommand::Note(NotePart { index: index.to_owned(), epoch, noted: None }));
     if let Err(error) = cluster.submit(&Context::background(ACTION), note).await {
-        log::debug!(index, %error, "the note of a synchronous follower was not dropped");
+        log::debug!(index, %error, "the cached sync state of a synchronous follower was not dropped");
     }
 }
 

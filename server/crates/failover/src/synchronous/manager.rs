@@ -70,7 +70,7 @@ async fn round_if_needed(services: &CcrServices, state: &ClusterState, before: F
         Found::Work => None,
     };
     round(services, state, activity, awaited).await.unwrap_or_else(|error| {
-        log::warn!(%error, "the parts of synchronous followers could not be changed");
+        log::warn!(%error, "the sync states of synchronous followers could not be changed");
         Found::Work
     })
 }

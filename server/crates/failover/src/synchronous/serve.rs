@@ -54,7 +54,7 @@ pub async fn answer_follower(
 ) -> Result<wire::ChangeSynchronousResponse> {
     let index = request.index.unwrap_or_default();
     let Subject::RemoteCluster { uuid, name } = &context.subject else {
-        return Err(Error::illegal_argument("only a follower cluster has a part in writes"));
+        return Err(Error::illegal_argument("only a follower cluster can confirm synchronous writes"));
     };
     let (cluster_uuid, cluster_name) = (uuid.clone(), name.clone());
     // A request about the cluster's own part needs no role: a follower must be able to leave after its role is revoked.
@@ -124,7 +124,7 @@ async fn give_up(services: &Services, context: &Context, leader: &IndexUuid, fol
         log::warn!(index = index.name, follower = follower.cluster_name, "a synchronous follower is replacing its copy");
         state = services.cluster.submit(context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
     }
-    Err(Error::Timeout { reason: "the part of the follower keeps changing".into() })
+    Err(Error::Timeout { reason: "the sync state of the follower keeps changing".into() })
 }
 
 /// Returns the changes after which no write waits for a follower index. Pure.

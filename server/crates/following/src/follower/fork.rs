@@ -84,7 +84,7 @@ async fn follow_delayed(
     } else {
         return cross(task, entry, fork, leader).await;
     };
-    log::warn!(index = task.index, shard = number, why, "a delayed follower takes a delta resync, and loses its earlier moments");
+    log::warn!(index = task.index, shard = number, why, "a delayed follower takes a delta resync, and loses its earlier consistent points");
     want_deltas(task, entry, shards, &leader).await
 }
 

@@ -87,8 +87,7 @@ impl KeySet {
 
     async fn fetch(&self) -> Result<Vec<(Option<String>, DecodingKey)>> {
         let pem = self.authorities.pem().await?;
-        let client =
-            outside::read_files("the authorities of key sets", move || http::client(pem.as_deref())?.build().map_err(failed)).await?;
+        let client = outside::read_files("the CAs of key sets", move || http::client(pem.as_deref())?.build().map_err(failed)).await?;
         let url = match &self.location {
             Location::Keys(url) => url.clone(),
             Location::Discovery(url) => {

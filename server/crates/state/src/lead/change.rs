@@ -227,5 +227,5 @@ fn forced(me: &str, vote: &Vote) -> Record {
 }
 
 fn changed() -> Error {
-    Error::IllegalState { reason: "the lead of the replication group has changed meanwhile".into() }
+    Error::IllegalState { reason: "the leader lease of the replication group has changed meanwhile".into() }
 }

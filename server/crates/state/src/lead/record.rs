@@ -222,7 +222,7 @@ impl Record {
             "its voters are not distinct clusters"
         } else if !self.is_contender(&self.holder) || !self.heirs.iter().chain(self.incarnations.keys()).all(|heir| self.is_contender(heir))
         {
-            "its leader or an heir is not one of its clusters"
+            "its leader or an in-sync standby is not one of its clusters"
         } else {
             return Ok(());
         };

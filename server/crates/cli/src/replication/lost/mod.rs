@@ -51,7 +51,7 @@ enum Verb {
         #[command(flatten)]
         consent: Consent,
     },
-    /// Shows the definitions that a rejoin has replaced or deleted, beside the present ones
+    /// Shows the cluster metadata that a rejoin has replaced or deleted, beside the current values
     Definitions,
 }
 

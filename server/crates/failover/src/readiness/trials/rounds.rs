@@ -162,7 +162,7 @@ async fn run(services: &CcrServices, state: Arc<ClusterState>, last: Option<&Rou
     let plans = blocking::run(move || Ok(plan::all(&planned))).await;
     let (mut scopes, mut runs) = (Vec::new(), Vec::new());
     // A scope without a result is not ready.
-    for plan in plans.inspect_err(|error| log::warn!(%error, "the trials could not be planned")).unwrap_or_default() {
+    for plan in plans.inspect_err(|error| log::warn!(%error, "the preflight checks could not be planned")).unwrap_or_default() {
         let heard = last.and_then(|last| last.results.get(&plan.scope)).map(|(_, heard)| heard.clone()).unwrap_or_default();
         scopes.push(plan.scope.clone());
         runs.push(compare::run(services, plan, heard));

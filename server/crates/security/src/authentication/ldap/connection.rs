@@ -91,7 +91,7 @@ impl Server {
         let tls = match &self.authorities {
             Some(authorities) => {
                 let pem = authorities.pem().await?;
-                Some(Arc::new(outside::read_files("the authorities of directories", move || http::tls_config(pem.as_deref())).await?))
+                Some(Arc::new(outside::read_files("the CAs of directories", move || http::tls_config(pem.as_deref())).await?))
             }
             None => None,
         };

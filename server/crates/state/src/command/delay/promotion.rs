@@ -119,7 +119,7 @@ fn supersede_namesakes(state: &mut ClusterState, members: &[String], promoted: &
 }
 
 fn already_released(group: &Group) -> Error {
-    let reason = format!("replication group [{}] has released the chosen moment meanwhile; choose a later one", group.name);
+    let reason = format!("replication group [{}] has released the chosen consistent point meanwhile; choose a later one", group.name);
     Error::illegal_argument(reason)
 }
 
