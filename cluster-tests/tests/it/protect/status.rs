@@ -79,7 +79,7 @@ fn agree(nodes: &[&TestNode], state: &str, problems: &[&str]) -> Value {
     status
 }
 
-/// Requires the severities that release 0.11 gave these checks.
+/// Requires these checks, whose names are those of release 0.11, with their severities.
 #[track_caller]
 fn assert_checks(node: &TestNode, expected: &[(&str, &str)]) {
     for (check, severity) in expected {
@@ -105,8 +105,8 @@ fn two_clusters_of_one_name_agree_and_a_remedy_reaches_the_right_one() {
 
     at(&west, "replication pause --group standby").ends_with(0);
     agree_without_metrics(&[&east, &west], "unprotected", &["group_paused"]);
-    assert_checks(&west, &[("group_paused", "warning"), ("not_ready", "warning")]);
-    assert_checks(&east, &[("standby_not_ready", "warning")]);
+    assert_checks(&west, &[("group_paused", "problem"), ("not_ready", "warning")]);
+    assert_checks(&east, &[("standby_not_ready", "problem")]);
     Operator::new(&[&east]).shell("tandem dr status --context east").says(&["Run this at shop/", "--group standby --url <URL>"]);
     operator.cure("dr status --context east", "is paused");
     operator.wait_until_protected();
@@ -138,7 +138,7 @@ fn the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
     assert_eq!(group_word(east), "NO_QUORUM");
     witness.restart();
     assert_eq!(agree(&[east], "unprotected", &["standby_unreachable", "synchronous_missing"])["standby"]["reachable"], false);
-    assert_checks(east, &[("synchronous_missing", "problem"), ("standby_not_ready", "warning"), ("remote_unreachable", "warning")]);
+    assert_checks(east, &[("synchronous_missing", "problem"), ("standby_not_ready", "problem"), ("remote_unreachable", "warning")]);
     west.restart();
     agree(&[east, west], "protected", &[]);
 

@@ -177,6 +177,10 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
     let mut events: Vec<_> = answered().flat_map(|report| report.events.iter().cloned()).collect();
     events.sort_by_key(|event| Reverse(event.at_millis));
     events.truncate(EVENTS_MAX);
+    // A silent leader has the latest change, and the earlier ones alone would contradict the status.
+    if leader.report.is_none() {
+        events.clear();
+    }
     let witness = state.leads.record(&group.name).map(|record| record.terms.witness.clone());
     let reachable = answered().filter_map(|report| report.reaches_witness).min();
     let without_standby = if group.options.alone_after.limit.is_some() { "continue" } else { "stop" };
