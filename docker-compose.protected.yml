@@ -1,5 +1,5 @@
 # Adds a witness to the clusters of docker-compose.yml, and makes the follower a standby of the whole leader that takes over by itself.
-# `scripts/compose.sh --protected` starts it. Once the image exists:
+# `scripts/compose.sh --protected` starts it, or:
 #
 #   docker-compose -p tandem-protected -f docker-compose.yml -f docker-compose.protected.yml up -d
 #
@@ -8,6 +8,7 @@ version: "3.7"
 
 x-confined: &confined
   image: tandem:latest
+  pull_policy: never
   user: "1000:1000"
   read_only: true
   cap_drop: [ALL]

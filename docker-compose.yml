@@ -1,5 +1,5 @@
-# A leader cluster and a follower cluster, three nodes each, with TLS and passwords. scripts/compose.sh builds the image, starts
-# them and says how to sign in. Once the image exists:
+# A leader cluster and a follower cluster, three nodes each, with TLS and passwords. The first start builds the image from the sources.
+# scripts/compose.sh instead reuses a binary that is built already, and says how to sign in.
 #
 #   docker-compose up -d          leader at https://127.0.0.1:9200 to 9202, follower at https://127.0.0.1:9210 to 9212
 #   docker-compose exec leader-1 /tandem req GET /_cat/nodes
@@ -10,6 +10,7 @@ version: "3.7"
 
 x-confined: &confined
   image: tandem:latest
+  pull_policy: never
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -45,8 +46,14 @@ x-follower: &follower-node
     follower-init: {condition: service_completed_successfully}
 
 services:
+  # This service builds the image for all of them.
   leader-init:
     <<: *init
+    build:
+      context: .
+      args:
+        RUST_IMAGE: ${TANDEM_RUST_IMAGE:-rust:1-bookworm}
+        PROFILE: ${TANDEM_PROFILE:-release}
     volumes: ["leader-1-data:/volumes/1", "leader-2-data:/volumes/2", "leader-3-data:/volumes/3"]
 
   follower-init:
