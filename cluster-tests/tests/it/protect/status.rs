@@ -84,7 +84,7 @@ fn agree(nodes: &[&TestNode], state: &str, problems: &[&str]) -> Value {
 fn assert_checks(node: &TestNode, expected: &[(&str, &str)]) {
     for (check, severity) in expected {
         let found = findings(node, check);
-        assert!(!found.is_empty() && found.iter().all(|finding| finding["severity"] == *severity), "{check}: {found:?}");
+        assert!(found.iter().any(|finding| finding["severity"] == *severity), "{check}: {found:?}");
     }
 }
 

@@ -170,7 +170,7 @@ fn add_readiness(list: &mut ProblemList<'_>, group: &Group, readiness: &Findings
     // The patterns of a group cannot change while it has automatic failover.
     let not_covered_advice = format!(
         "Unhide these indices, or copy them to names without a leading dot. To leave them unprotected instead, run at {here} \
-         `{edit} --failover off` and `{edit} --exclude NAMES`, and then `tandem protect` again."
+         `{edit} --failover off` and `{edit} --exclude NAMES`, and then `tandem protect` again. NAMES replaces earlier exclusions."
     );
     for finding in &readiness.problems {
         let (severity, kind, advice) = match finding.kind {
