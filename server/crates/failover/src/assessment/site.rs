@@ -40,6 +40,15 @@ pub(crate) struct SiteReport {
     pub(super) events: Vec<LeaderChange>,
 }
 
+/// What a report is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum ReportPurpose {
+    /// Somebody asks now, so every shard of the standby compares itself with its leader.
+    Request,
+    /// Every scraped node polls, so the calls between the clusters must not grow with the number of shards.
+    Metrics,
+}
+
 /// What a cluster believes itself to be, in the order of its claim to be called the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum SiteRole {

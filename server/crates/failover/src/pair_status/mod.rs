@@ -8,7 +8,7 @@ pub(crate) use polled::start;
 
 use crate::assessment::observations::Observed;
 use crate::assessment::pair::{self, PeerAnswer, Reports};
-use crate::assessment::site::{self, SiteReport};
+use crate::assessment::site::{self, ReportPurpose, SiteReport};
 use crate::peers::{self, calls, calls::GetSiteReport};
 use crate::readiness;
 use futures::future::BoxFuture;
@@ -33,15 +33,6 @@ const SETTLE_PAUSE: Duration = Duration::from_millis(100);
 const LOST_WRITES_TIMEOUT: Duration = Duration::from_secs(1);
 /// No later report is waited for beyond this. `tandem status` and the doctor wait for 15 s.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(12);
-
-/// What a report is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub(crate) enum ReportPurpose {
-    /// Somebody asks now, so every shard of the standby compares itself with its leader.
-    Request,
-    /// Every scraped node polls, so the calls between the clusters must not grow with the number of shards.
-    Metrics,
-}
 
 /// Asks for the verdict of the archive. Its crate builds on this one, so it hands the function in.
 pub type ArchiveReporter = fn(CcrServices) -> BoxFuture<'static, ArchiveReport>;

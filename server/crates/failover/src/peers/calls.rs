@@ -3,8 +3,7 @@
 use super::pair::PairCall;
 use super::replay;
 use super::retry_once;
-use crate::assessment::site::SiteReport;
-use crate::pair_status::ReportPurpose;
+use crate::assessment::site::{ReportPurpose, SiteReport};
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
