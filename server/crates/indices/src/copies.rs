@@ -119,7 +119,7 @@ pub(crate) fn reconcile(indices: &Arc<IndicesService>, state: &ClusterState, sco
         let cancelled = CancellationToken::new();
         let claim = PrimaryClaim { allocation_id: me, primary_term: purpose.primary_term };
         streams.insert((key.clone(), id.clone()), Handle { purpose, cancelled: cancelled.clone() });
-        let stream = Arc::new(Stream { indices: Arc::clone(indices), key, id, claim, shard });
+        let stream = Arc::new(Stream { indices: Arc::clone(indices), key, id, claim, shard, cancelled: cancelled.clone() });
         indices.tasks.spawn("copy-stream", async move {
             tokio::select! {
                 biased;
@@ -170,6 +170,7 @@ struct Stream {
     id: AllocationId,
     claim: PrimaryClaim,
     shard: Arc<IndexShard>,
+    cancelled: CancellationToken,
 }
 
 impl Stream {
@@ -359,6 +360,8 @@ impl Stream {
                 (report, reported) = (None, outcome?);
             }
             if !reported && report.is_none() && self.shard.history().max_seq_no.0 - sent.0 <= NEAR {
+                // An activation of the primary forgets the copies that are not in sync, and only a tracked copy can become so.
+                self.shard.track_copy(&self.id, SeqNo(answer.local_checkpoint));
                 report = Some(self.report_meanwhile(session));
             }
         }
@@ -409,10 +412,20 @@ impl Stream {
                 // After a rejection, the replica is not in the cluster's in-sync set, so it must leave the local set too. Without a
                 // response, the command may have been committed, so the replica must stay.
                 if !counted && matches!(error, Error::IllegalState { .. } | Error::IndexNotFound { .. }) {
-                    self.shard.remove_copy(&self.id);
+                    self.forget_replica();
                 }
                 Err(error)
             }
+        }
+    }
+
+    /// Stops tracking the replica, unless this stream was replaced. A report outlives its stream, as in a promotion, and the new stream
+    /// may have brought the replica in sync meanwhile.
+    fn forget_replica(&self) {
+        // Streams are replaced under this lock.
+        let _streams = self.indices.streams.lock();
+        if !self.cancelled.is_cancelled() {
+            self.shard.remove_copy(&self.id);
         }
     }
 
