@@ -314,7 +314,7 @@ fn the_key_is_shown_once_and_the_repository_gives_no_secret_away() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
     let folder = Folder::new();
     let node = TestNode::start_with(NODE, "away", &[&folder.setting()]);
@@ -351,7 +351,7 @@ fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn timelines_that_are_each_shorter_than_the_retention_expire_and_none_before_its_time() {
     let folder = Folder::new();
     let node = TestNode::start_with(NODE, "renewals", &[&folder.setting()]);

@@ -50,7 +50,7 @@ fn leases(node: &TestNode, index: &str) -> Vec<Value> {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn documents_written_while_the_copy_is_made_arrive_each_once_and_in_order() {
     let (leader, follower) = (TestNode::start(NODE, "boot-leader"), TestNode::start(NODE, "boot-follower"));
     leader.must(200, "PUT", "/b", Some(&index("b", 3)));
@@ -113,7 +113,7 @@ fn write_conflicting(node: &TestNode, index: &str, writer: usize, stop: &AtomicB
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_copy_that_is_made_while_eight_write_the_same_documents_is_equal_each_time() {
     let (leader, follower) = (TestNode::start(NODE, "quarrel-leader"), TestNode::start(NODE, "quarrel-follower"));
     leader.must(200, "PUT", "/q", Some(&index("q", 2)));

@@ -63,7 +63,7 @@ fn write(urls: &[String], stop: &AtomicBool, written: &AtomicU64) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn any_node_of_either_cluster_may_die_while_one_follows_the_other() {
     let mut leader = TestCluster::start(NODE, "east", 3);
     let mut follower = TestCluster::start(NODE, "west", 3);

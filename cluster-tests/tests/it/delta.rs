@@ -307,7 +307,7 @@ fn replication_onto_an_index_without_shared_history_is_refused() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_follower_whose_history_is_gone_comes_back_by_delta_resync_and_answers_throughout() {
     const DOCUMENTS: usize = 3_000;
     let (leader, follower) = (TestNode::start(NODE, "gone-history-leader"), TestNode::start(NODE, "gone-history-follower"));
@@ -361,7 +361,7 @@ fn await_cluster_caught_up(leader: &TestCluster, follower: &TestCluster, index: 
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_primary_of_a_shard_may_die_at_any_moment_of_a_delta() {
     const DOCUMENTS: usize = 2_000;
     let (leader, mut back) = (TestCluster::start(NODE, "delta-east", 3), TestCluster::start(NODE, "delta-west", 3));

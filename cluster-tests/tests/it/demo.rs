@@ -44,7 +44,7 @@ impl Drop for DevCluster {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_demo_shows_its_build_and_goes_as_it_says() {
     // A fake Cargo that reports a binary outside target/release, as with CARGO_TARGET_DIR.
     let tools = tempfile::tempdir().unwrap();
@@ -63,7 +63,7 @@ fn the_demo_shows_its_build_and_goes_as_it_says() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_failover_runbook_goes_as_it_says() {
     let _ports = FREE_PORTS.lock();
     let (printed, errors) = run(script("failover-demo.sh").args(["--binary", NODE]), 0);

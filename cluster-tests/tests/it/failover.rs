@@ -147,7 +147,7 @@ fn a_restarted_copy_returns_the_same_hits_immediately() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_node_without_a_quorum_serves_reads_unless_configured_not_to() {
     let mut cluster = TestCluster::start(NODE, "alone", 3);
     cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 1, "number_of_replicas": 2}})));

@@ -74,7 +74,7 @@ fn assert_like_plain(node: &TestNode, preference: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn every_name_is_searched_like_a_plain_one_on_every_copy_and_after_a_merge_and_a_restart() {
     let (cluster, mut follower) = (TestCluster::start(NODE, "names", 2), TestNode::start(NODE, "names-follower"));
     let leader = cluster.any();

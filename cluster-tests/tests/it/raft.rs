@@ -86,7 +86,7 @@ fn newcomer(first: &TestNode, cluster: &str, name: &str, shape: Shape) -> (TestN
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn raft_snapshots_and_entries_cross_a_slow_link() {
     let first = TestNode::start(NODE, "narrow");
     assert_eq!(put_note(&first, "in_the_snapshot", 1 << 20).0, 200);
@@ -102,7 +102,7 @@ fn raft_snapshots_and_entries_cross_a_slow_link() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_node_whose_log_was_purged_for_a_snapshot_that_it_lacks_rejoins() {
     let mut cluster = TestCluster::start(NODE, "stranded", 3);
     let manager = cluster.manager();

@@ -148,7 +148,7 @@ fn a_started_copy_that_is_cancelled_starts_again() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_member_that_wakes_up_acknowledges_no_write_on_a_primary_that_was_replaced() {
     let cluster = TestCluster::start(NODE, "replaced", 3);
     let manager = cluster.manager();
@@ -201,7 +201,7 @@ fn has_shard_data(indices: &std::path::Path) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_stale_copy_becomes_the_primary_only_by_hand() {
     let mut cluster = TestCluster::start(NODE, "stale", 3);
     // The index is excluded from the third node, which only votes.

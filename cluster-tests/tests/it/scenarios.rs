@@ -29,7 +29,7 @@ fn every_scenario_passes() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn replication_is_the_same_between_clusters_of_three() {
     let (leader, follower) = (TestCluster::start(NODE, "three-leader", 3), TestCluster::start(NODE, "three-follower", 3));
     // The nodes that get the requests are not always the cluster managers.

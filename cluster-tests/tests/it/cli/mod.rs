@@ -80,6 +80,11 @@ pub(crate) fn follow_advice(node: &TestNode, command: &Value) {
     at(node, command.as_str().unwrap().strip_prefix("tandem ").unwrap()).ends_with(0);
 }
 
+pub(crate) fn in_shell(node: &TestNode, line: &str) -> Ran {
+    let script = format!("tandem() {{ \"$NODE\" \"$@\"; }}; {line}");
+    run(Command::new("sh").args(["-c", &script]).env("NODE", NODE).env("TANDEM_URL", node.url()).stdin(Stdio::null()))
+}
+
 /// The findings of the doctor's `check`.
 pub(crate) fn findings(node: &TestNode, check: &str) -> Vec<Value> {
     let report = at(node, "doctor --json").json();

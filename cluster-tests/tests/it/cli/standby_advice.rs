@@ -1,6 +1,6 @@
 //! The doctor's advice at a standby works there, and leaves the leader as it is.
 
-use super::{LIMIT, Ran, at, command, findings, run};
+use super::{LIMIT, Ran, at, command, findings, in_shell, run};
 use crate::NODE;
 use crate::protect::{Clusters, GROUP, wait_until_ready};
 use serde_json::{Value, json};
@@ -16,11 +16,6 @@ fn finding(node: &TestNode, check: &str, words: &str) -> Value {
 
 fn wait_until_gone(node: &TestNode, check: &str) {
     eventually_seen(LIMIT, check, || findings(node, check).into(), |found| *found == json!([]));
-}
-
-fn in_shell(node: &TestNode, line: &str) -> Ran {
-    let script = format!("tandem() {{ \"$NODE\" \"$@\"; }}; {line}");
-    run(Command::new("sh").args(["-c", &script]).env("NODE", NODE).env("TANDEM_URL", node.url()).stdin(Stdio::null()))
 }
 
 /// Runs the commands of a finding, and sees it gone.

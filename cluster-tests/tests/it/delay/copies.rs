@@ -72,7 +72,7 @@ fn a_promotion_to_a_moment_waits_for_a_replica_to_become_primary() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_status_does_not_offer_the_moments_that_an_empty_primary_has_lost() {
     let mut regions = Regions::start("1h", 1, "");
     write(&regions.east, "shop-users", 0..5, "good");

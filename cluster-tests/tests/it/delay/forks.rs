@@ -123,7 +123,7 @@ fn wait_for_promotion_leases(node: &TestNode, shards: usize) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch_and_a_failback() {
     let chains = Chains::start(1, None);
     let Chains { east, west, .. } = &chains;
@@ -141,7 +141,7 @@ fn delayed_followers_keep_their_delay_and_their_moments_through_a_planned_switch
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn after_a_takeover_a_delayed_follower_gives_up_only_what_the_old_leader_never_acknowledged() {
     // A strict leader sequences no write once its follower has been silent for 3 s. This one does, and waits longer than the test runs.
     let mut chains = Chains::start(if runs_all_rounds() { 3 } else { 1 }, Some("5m"));

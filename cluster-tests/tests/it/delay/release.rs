@@ -51,7 +51,7 @@ pub(super) fn outlast_silence(bug: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_leader_outage_does_not_count_towards_the_delay() {
     outlast_silence("");
 }

@@ -87,7 +87,7 @@ fn delete_and_bring_back(rejoin: fn(&TestNode)) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_index() {
     delete_and_bring_back(|west| {
         let leader = json!({"leader_alias": "east", "leader_index": "shop-orders"});
@@ -96,7 +96,7 @@ fn a_deletion_is_undone_again_after_the_promoted_copy_has_followed_the_restored_
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_deletion_is_undone_again_after_the_promoted_copy_was_deleted() {
     delete_and_bring_back(|west| drop(west.must(200, "DELETE", "/shop-orders", None)));
 }

@@ -55,7 +55,7 @@ fn the_scenarios_that_need_dictionaries_pass() {
 }
 
 #[test]
-#[ignore = "ci: downloads the dictionaries"]
+#[ignore = "nightly: downloads the dictionaries"]
 fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary() {
     let empty = tempfile::tempdir().unwrap();
     let plan = Plan { variables: &[(VARIABLE, empty.path().to_str().unwrap())], ..Plan::default() };
@@ -90,7 +90,7 @@ fn an_index_is_refused_until_every_node_that_may_get_a_copy_has_its_dictionary()
 }
 
 #[test]
-#[ignore = "ci: downloads the dictionaries"]
+#[ignore = "nightly: downloads the dictionaries"]
 fn an_index_that_began_with_jieba_keeps_its_tokens_and_the_cluster_state_says_so() {
     let folder = tempfile::tempdir().unwrap();
     let install = |name: &str| std::os::unix::fs::symlink(DICTIONARIES.join(name), folder.path().join(name)).unwrap();

@@ -77,7 +77,7 @@ fn assert_not_elected(node: &TestNode, witness: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
     let mut regions = protected();
     let mut clone = copy_of(&regions.sides[1], "west");
@@ -187,7 +187,7 @@ fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
     let mut regions = protected();
     let copy = copy_of(&regions.sides[1], "west");

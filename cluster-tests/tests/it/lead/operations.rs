@@ -140,7 +140,7 @@ fn secured_clusters_with_failover_switch_over_and_back() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_switch_that_cannot_finish_leaves_no_fence_and_one_that_can_survives_restarts() {
     let mut regions = Regions::start();
     let link = Link::to(&mut regions.sides[0], Shape { delay: Duration::ZERO, megabits_per_second: 10_000 });

@@ -136,7 +136,7 @@ fn run_some(nodes: &mut Nodes, sample: &Sample<'_>, cases: &mut Vec<Case>) -> (u
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn no_inflated_request_ends_a_node_or_keeps_it_busy() {
     let root = crate_path("scenarios");
     let files = load_all(&root, &root).unwrap();

@@ -146,7 +146,7 @@ fn small_bodies_that_unfold_are_refused() {
 
 /// Each of these texts has millions of parts, and a part takes many times its length once it is parsed.
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_text_of_many_parts_is_refused_while_it_is_parsed() {
     let mut node = small_node("texts");
     let fields = json!({"point": {"type": "geo_point"}, "shape": {"type": "geo_shape"}, "t": {"type": "text"}});

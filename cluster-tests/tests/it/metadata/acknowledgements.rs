@@ -25,7 +25,7 @@ fn an_acknowledged_change_is_on_the_follower() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_strict_group_acknowledges_no_change_while_its_follower_is_down() {
     let mut regions = protected(|east, _| create(east, "shop-old"));
     regions.sides[WEST].kill();

@@ -2,7 +2,7 @@
 
 use super::switchovers::switch_over;
 use super::*;
-use crate::cli::{findings, follow_advice};
+use crate::cli::{findings, in_shell};
 use crate::lead::regions::{failover, must_write};
 
 const ALONE_AFTER: &str = "/_plugins/_replication/_group/shop/_alone_after";
@@ -20,7 +20,8 @@ fn the_cure_for_a_lost_standby_holds_for_new_indices_and_metadata_and_outlasts_i
     let refused = east.must(400, "PUT", ALONE_AFTER, Some(&json!({"alone_after": "1s"})));
     assert!(refused["error"]["reason"].as_str().unwrap().contains("accept_data_loss"), "{refused}");
     becomes(1, || findings(east, "synchronous_missing").len());
-    follow_advice(east, &findings(east, "synchronous_missing")[0]["commands"][0]);
+    let remedy = findings(east, "synchronous_missing")[0]["commands"][0].take();
+    in_shell(east, &format!("{} --yes", remedy.as_str().unwrap())).ends_with(0);
     assert_eq!(get(east, &format!("{GROUP}/_status"))["tandem"]["synchronous"]["alone_after"], "1s");
 
     assert_eq!(written_to(east, "shop-tomorrow"), "shop-tomorrow");
@@ -133,7 +134,7 @@ fn assert_is_strict(node: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
     let mut regions = protected(|east, _| {
         create_behind(east, "shop-logs-000001", "logs");
@@ -154,7 +155,7 @@ fn a_group_that_is_alone_does_not_wait_again_except_for_a_strict_index() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_strict_index_does_not_make_the_clone_of_another_strict() {
     let mut regions = protected(|east, _| create_strict(east));
     put(&regions.sides[EAST], "/shop-orders/_settings", &json!({"index.blocks.write": true}));

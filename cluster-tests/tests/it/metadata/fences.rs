@@ -12,7 +12,7 @@ fn takes_write(node: &TestNode, index: &str) -> bool {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_group_that_begins_to_follow_an_index_ends_its_wait_for_a_deleted_follower() {
     let [east, west] = clusters(["east", "west"]);
     let is_written = |index: &str| takes_write(&east, index);
@@ -117,7 +117,7 @@ fn restore(east: &TestNode) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
     let folder = tempfile::tempdir().unwrap();
     let [east, mut west] = with_snapshot(&folder);
@@ -133,7 +133,7 @@ fn a_restored_strict_index_takes_no_write_before_its_follower_knows_of_it() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after_alone_after_and_with_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let [east, mut west] = with_snapshot(&folder);
@@ -150,7 +150,7 @@ fn a_restore_into_an_empty_group_is_acknowledged_without_the_follower_only_after
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = with_snapshot(&folder);
@@ -172,7 +172,7 @@ fn a_restore_leaves_the_leader_of_a_promoted_member_fenced() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_restore_of_another_member_leaves_the_leader_of_a_promoted_member_fenced() {
     let folder = tempfile::tempdir().unwrap();
     let [east, west] = with_snapshot(&folder);

@@ -269,7 +269,7 @@ fn following_without_a_group() -> [TestNode; 2] {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn outside_a_group_a_deleted_source_does_not_expire_and_is_retired_when_its_copy_is_stopped() {
     let [east, west] = following_without_a_group();
     put(&east, "/shop-other", &json!({"settings": {"number_of_replicas": 0}}));

@@ -109,7 +109,7 @@ fn a_backing_index_that_only_the_old_leader_made_does_not_block_the_next_rollove
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_field_that_the_two_regions_mapped_differently_gets_the_type_of_the_leader() {
     let price_type = |node: &TestNode| get(node, "/shop-orders/_mapping")["shop-orders"]["mappings"]["properties"]["price"]["type"].clone();
     let mut regions = protected(|_, _| {});

@@ -105,7 +105,7 @@ fn a_rollback_does_not_open_an_old_cluster_that_lacks_writes() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_rollback_retreats_until_it_has_tried_to_open_the_old_cluster_and_then_needs_a_person() {
     let (old, node) = moved("", one_index);
     let roll_back = || migrate(&node, 1, &["rollback", "--yes", "--drain-timeout", "1s"]);
@@ -198,7 +198,7 @@ fn an_alias_that_has_left_the_migration_stops_a_rollback() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_finished_wave_gives_way_with_the_present_one() {
     let old = Old::start();
     let mut node = node_beside(&old, "");

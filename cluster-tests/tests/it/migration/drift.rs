@@ -102,7 +102,7 @@ fn the_operations_that_a_snapshot_leaves_out_hide_no_write_and_a_rollback_counts
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn neither_a_backlog_nor_a_closed_index_hides_a_write_from_finish() {
     let (old, node) = moved("", one_index);
     old.intercept(|request| request.target.starts_with("/_bulk").then_some((429, Value::Null)));
@@ -142,7 +142,7 @@ fn finish_finds_a_write_that_no_push_counts() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_finished_wave_stays_fenced_and_the_rules_of_one_that_was_rolled_back_do_not_return() {
     let (old, node) = old_and_new("");
     let (document, rules) = (json!({}), || auto_create(&old.node, "persistent"));

@@ -71,7 +71,7 @@ fn saved_objects_stay_behind_if_dashboards_has_some_here() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_later_wave_leaves_alone_what_an_earlier_one_has_moved() {
     let pipeline = |description: &str| json!({"description": description, "processors": []});
     let old = Old::start();

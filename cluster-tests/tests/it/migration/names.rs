@@ -45,7 +45,7 @@ fn put_policy(node: &TestNode, description: &str) {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_cutover_names_what_would_stay_behind_and_stale_copies_hold_no_name() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -121,7 +121,7 @@ fn names_that_change_their_kind_go_back_and_a_policy_that_has_not_moved_is_kept(
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
     let (old, node) = moved("", |old| ["kept", "again"].into_iter().for_each(|name| create(old, name, 1, 0)));
     let is_planned = || {

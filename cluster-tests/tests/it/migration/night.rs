@@ -121,7 +121,7 @@ fn an_alias_moves_in_one_step_with_the_definitions_to_an_index_that_is_copied() 
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_rebuild_behind_an_alias_goes_back_with_its_settings_and_definitions() {
     for alias in [json!({}), json!({"is_write_index": true})] {
         let (old, node) = moved("", |old| {

@@ -52,7 +52,7 @@ fn a_searchable_snapshot_that_ilm_has_renamed_moves_with_its_stream_and_leaves_t
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn what_was_deleted_of_a_stream_is_not_copied_again_unless_it_has_taken_a_write() {
     let (old, node) = moved("", three_streams);
     for target in ["/.ds-logs-a-000001", "/_data_stream/logs-b", "/_data_stream/logs-c"] {

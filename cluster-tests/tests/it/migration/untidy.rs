@@ -115,7 +115,7 @@ fn a_plan_outlasts_a_busy_server_and_an_api_that_amazon_lacks_and_says_what_cann
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_move_goes_on_without_a_followed_index_that_is_closed_and_a_later_wave_takes_it() {
     let (old, node) = copied("", |old| {
         for index in ["a", "shut"] {

@@ -44,7 +44,7 @@ fn application(urls: &[String; 2], stop: &AtomicBool, count: &AtomicUsize) -> So
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn an_application_is_moved_over_back_and_over_again() {
     let old = Old::start();
     let node = node_beside(&old, "");
@@ -238,7 +238,7 @@ fn a_plan_names_every_refusal_and_compare_every_difference() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_cutover_that_cannot_drain_lifts_its_block_and_one_that_is_interrupted_goes_on() {
     let old = Old::start();
     let mut node = node_beside(&old, "");

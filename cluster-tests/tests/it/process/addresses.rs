@@ -102,7 +102,7 @@ impl Drop for Machines {
 }
 
 #[test]
-#[ignore = "ci: needs root and iproute2, for network namespaces"]
+#[ignore = "nightly: needs root and iproute2, for network namespaces"]
 fn three_machines_form_a_cluster_change_all_addresses_and_restart_under_load() {
     let settings = ["network.host: 0.0.0.0", "discovery.seed_hosts: [ash, birch, cedar]"];
     let mut machines = Machines::new(3);

@@ -154,7 +154,7 @@ fn the_archive_is_offered_and_started_beside_a_standby() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_standby_with_a_folder_of_its_own_is_not_ready_and_says_so_after_a_takeover() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| {

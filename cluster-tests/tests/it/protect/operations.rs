@@ -68,7 +68,7 @@ fn a_secured_pair_changes_its_leader_at_either_address_for_those_who_may() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_standby_that_was_down_respects_the_maintenance_window_until_it_ends() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");

@@ -94,7 +94,7 @@ fn the_remedies_for_a_running_pair_work_from_either_cluster() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);
@@ -116,7 +116,7 @@ fn the_remedies_for_a_lost_standby_let_writes_continue_and_release_its_history()
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, "--async");
@@ -148,7 +148,7 @@ fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
     let folder = tempfile::tempdir().unwrap();
     let mut clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));
@@ -190,7 +190,7 @@ fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);

@@ -176,7 +176,7 @@ fn the_status_follows_the_loss_of_each_site_and_tells_what_a_failover_cost() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
     for options in ["--async", "--without-standby stop"] {
         let mut clusters = Clusters::start(|_| ());
@@ -197,7 +197,7 @@ fn without_a_witness_a_returned_leader_is_a_split_brain_until_it_rejoins() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn writes_rollovers_and_deletions_do_not_change_the_status() {
     let mut flaps = Vec::new();
     for options in ["--without-standby stop", "--without-standby continue --archive ./vault", "--async"] {

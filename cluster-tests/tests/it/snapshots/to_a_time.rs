@@ -299,7 +299,7 @@ fn a_missing_damaged_or_foreign_object_is_named_and_gives_no_document() {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn a_restore_outlives_the_cluster_manager_that_began_it() {
     let store = Store::new();
     let original = node_with_repository(&store, "lost");

@@ -688,7 +688,7 @@ pub(super) async fn search(seeds: std::ops::Range<u64>) -> Result<(), String> {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 async fn copies_agree_whatever_happens() {
     search(SEEDS).await.unwrap_or_else(|detail| panic!("{detail}"));
 }

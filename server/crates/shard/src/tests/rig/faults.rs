@@ -180,7 +180,7 @@ async fn every_script(failure: Failure, lasting: bool) {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 async fn a_device_that_fails_once_loses_nothing_acknowledged() {
     every_script(Failure::Device, false).await;
 }
@@ -192,13 +192,13 @@ async fn a_device_that_fails_for_good_loses_nothing_acknowledged() {
 }
 
 #[tokio::test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 async fn a_disk_that_is_full_for_a_moment_loses_nothing_and_heals() {
     every_script(Failure::NoSpace, false).await;
 }
 
 #[tokio::test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 async fn a_disk_that_stays_full_refuses_writes_serves_reads_and_heals() {
     every_script(Failure::NoSpace, true).await;
 }

@@ -114,7 +114,7 @@ fn finding(bug: Bug, how: Search) -> Option<String> {
 }
 
 #[test]
-#[ignore = "ci"]
+#[ignore = "nightly"]
 fn every_planted_bug_is_found() {
     let mut missed = Vec::new();
     for (bug, how) in Share::draw(7).of(EXPECTED) {
