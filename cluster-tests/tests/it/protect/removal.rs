@@ -116,12 +116,17 @@ fn without_the_other_cluster_a_removal_needs_its_flags() {
     let reversed = format!("protect {} {} --async --yes", clusters.west.url(), clusters.east.url());
     at(&clusters.east, &reversed).ends_with(1).says(&["west is read-only"]);
     set(&clusters.west, &json!({"cluster.blocks.read_only": null}));
-    at(&clusters.east, &reversed).ends_with(4).says(&["west is an older copy of east"]);
+    at(&clusters.east, &reversed).ends_with(4).says(&["east has data that its copy west may lack"]);
+    for _ in 0..10 {
+        write(&clusters.west, 200, "/orders/_doc/1");
+    }
+    at(&clusters.east, &reversed).ends_with(4).says(&["east has data that its copy west may lack"]);
 
     // An empty list would allow every cluster.
     let allowlist = json!({"plugins.replication.leader.allowed_followers": ["west"]});
     set(&clusters.east, &allowlist);
-    clusters.protect("--without-standby stop --yes").ends_with(0);
+    clusters.protect("--without-standby stop --yes").ends_with(4).says(&["west has data that its copy east may lack"]);
+    clusters.protect("--without-standby stop --yes --accept-data-loss").ends_with(0);
     clusters.west.kill();
     clusters.witness.kill();
     at(&clusters.east, "dr remove --yes --accept-data-loss").ends_with(4).says(&["--accept-two-leaders"]);

@@ -23,7 +23,24 @@ struct IndexSummary {
     histories: Vec<HistoryId>,
     /// How many operations its primaries have ever taken.
     operations: i64,
+    /// How many of those came before the fork.
+    operations_at_fork: i64,
     created_millis: i64,
+}
+
+impl IndexSummary {
+    /// Whether a related index is known to have every operation of this one.
+    fn is_contained_in(&self, other: &Self) -> bool {
+        let mut shared = other.operations;
+        if self.histories.first() != other.histories.first() {
+            for (forked, source) in [(self, other), (other, self)] {
+                if forked.histories.get(1).is_some_and(|parent| source.histories.contains(parent)) {
+                    shared = shared.min(forked.operations_at_fork);
+                }
+            }
+        }
+        self.bytes.is_some() && self.operations <= shared
+    }
 }
 
 impl Inventory {
@@ -44,7 +61,12 @@ impl Inventory {
             let parent = primary(0).and_then(|copy| copy.fork.as_ref()).map(|fork| fork.parent.clone());
             let histories = index.shards.iter().take(1).map(|shard| shard.history.clone()).chain(parent).collect();
             let operations = (0..index.number_of_shards()).filter_map(primary).map(|copy| copy.stats.max_seq_no + 1).sum();
-            inventory.0.insert(index.name.clone(), IndexSummary { bytes, histories, operations, created_millis: index.creation_date });
+            let forks = (0..index.number_of_shards()).filter_map(|shard| primary(shard)?.fork.as_ref());
+            let operations_at_fork = forks.map(|fork| fork.last.0 + 1).sum();
+            inventory.0.insert(
+                index.name.clone(),
+                IndexSummary { bytes, histories, operations, operations_at_fork, created_millis: index.creation_date },
+            );
         }
         inventory
     }
@@ -87,13 +109,13 @@ impl Inventory {
             theirs?.0.get(name).filter(|other| other.histories.iter().any(|history| own.histories.contains(history)))
         };
         let has_common_history = self.0.iter().any(|(name, own)| related(name, own).is_some());
-        self.0.retain(|name, own| related(name, own).is_none_or(|other| own.operations > other.operations));
+        self.0.retain(|name, own| related(name, own).is_none_or(|other| !own.is_contained_in(other)));
         // A former standby that is named as the leader is about as large as production, and only older.
         let newest_there = theirs.and_then(|theirs| theirs.0.values().map(|index| index.created_millis).max());
         let is_newer = self.0.iter().any(|(name, own)| related(name, own).is_some() || Some(own.created_millis) > newest_there);
         if has_common_history && is_newer {
             share.needs_acceptance = Some(format!(
-                "{leader} is an older copy of {here}, which would lose its newer writes to {}. The two may be the wrong way round: the \
+                "{here} has data that its copy {leader} may lack, and would lose that: {}. The two may be the wrong way round: the \
                  leader is named first.",
                 self.list()
             ));
