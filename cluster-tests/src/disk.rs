@@ -1,11 +1,24 @@
-//! A small private disk for a node's data, which a test can fill.
+//! Faulty disks for a node's data: a small one that a test can fill, or one with a [`DiskCondition`].
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use tandem_common::env::disk::DiskCondition;
+
+/// The variable that names the data folder of a node.
+pub(crate) const DATA_VARIABLE: &str = "TEST_DISK_FOLDER";
+/// The variable that names the file with the condition of that folder.
+pub(crate) const CONDITION_VARIABLE: &str = "TEST_DISK_CONDITION_FILE";
 
 /// The name of the file that fills the disk.
 const BALLAST: &str = "ballast";
+
+/// Lets the test that started this process set the condition of its disk.
+pub fn control_from_environment() {
+    if let (Some(data), Some(file)) = (std::env::var_os(DATA_VARIABLE), std::env::var_os(CONDITION_VARIABLE)) {
+        DiskCondition::control_with_file(data.into(), file.into());
+    }
+}
 
 /// A tmpfs that is unmounted on drop.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! Runs nodes as real processes that tests can start, kill and restart on the same data.
 
 use crate::client::{Client, Request};
-use crate::disk::SmallDisk;
+use crate::disk::{CONDITION_VARIABLE, DATA_VARIABLE, SmallDisk};
 use crate::emulation::stretched;
 use serde_json::Value;
 use std::fs::File;
@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
+use tandem_common::env::disk::DiskCondition;
 use tandem_tls::{Authority, Folder, Issued};
 
 /// The password of `admin` on secured nodes.
@@ -256,6 +257,7 @@ impl TestNode {
                 command
             }
         };
+        command.env(DATA_VARIABLE, self.data()).env(CONDITION_VARIABLE, self.disk_condition_file());
         command.envs(self.environment.iter().map(|(name, value)| (name, value)));
         for setting in [
             format!("network.host={}", self.place.address()),
@@ -362,6 +364,21 @@ impl TestNode {
     /// When the node is not running.
     pub fn cpu_time(&self) -> Duration {
         cpu_time_of(self.process_id().expect("the node runs")).unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", self.log()))
+    }
+
+    /// Sets the condition of the node's disk, which lasts through restarts.
+    ///
+    /// # Panics
+    /// When the file that tells the node cannot be written.
+    pub fn set_disk(&self, condition: DiskCondition) {
+        let file = self.disk_condition_file();
+        let temporary = file.with_extension("tmp");
+        std::fs::write(&temporary, serde_json::to_vec(&condition).expect("JSON")).expect("a file can be written");
+        std::fs::rename(temporary, file).expect("a file can be renamed");
+    }
+
+    fn disk_condition_file(&self) -> PathBuf {
+        self.folder.path().join("disk-condition")
     }
 
     /// Returns the data folder.

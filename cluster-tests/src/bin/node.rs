@@ -15,6 +15,7 @@ fn main() -> std::process::ExitCode {
     let offset = std::env::var(WALL_OFFSET_VARIABLE).ok().and_then(|text| text.parse().ok());
     WALL_OFFSET_MILLIS.store(offset.unwrap_or(0), Ordering::Relaxed);
     tandem_cluster_tests::planted::plant_from_environment();
+    tandem_cluster_tests::disk::control_from_environment();
     tandem_search::main()
 }
 

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use tandem_cluster_tests::cluster::ZONE_SETTING;
 use tandem_cluster_tests::random::Random;
-use tandem_common::env::disk::{CrashState, TestDisk, Variant};
+use tandem_common::env::disk::{CrashState, DiskCondition, TestDisk, Variant};
 use tandem_config::Config;
 use tandem_search::Server;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
@@ -110,6 +110,11 @@ impl SimNode {
         if let Some(jumps) = &*self.jumps.borrow() {
             let _ = jumps.send(time);
         }
+    }
+
+    /// Sets the condition of its disk, which lasts through restarts.
+    pub(crate) fn set_disk(&mut self, condition: DiskCondition) {
+        condition.apply_to(&self.root);
     }
 
     /// Whether it is powered off.

@@ -193,7 +193,7 @@ fn simulated(wait: Duration, work: Work) -> JoinHandle<()> {
         } else {
             tokio::time::sleep(wait).await;
         }
-        work();
+        crate::env::disk::condition::run_simulated(work).await;
     })
 }
 

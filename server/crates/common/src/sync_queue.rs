@@ -4,7 +4,7 @@
 //! but more than [`SYNCS_AT_ONCE`] gain nothing, and would only tie up the blocking pool when a disk is slow.
 
 use crate::blocking::{self, Lane};
-use crate::env::fs;
+use crate::env::{disk_monitor, fs};
 use crate::error::{Error, Result};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -72,7 +72,7 @@ impl SyncQueue {
     {
         let turn = turns.clone().acquire_owned().await.map_err(|_| Error::internal("the queue of a disk is closed"))?;
         blocking::run_in(Lane::Express, move || {
-            let outcome = work();
+            let outcome = disk_monitor::writing_log(work);
             // The job itself releases the permit, because its caller may have been cancelled.
             drop(turn);
             outcome

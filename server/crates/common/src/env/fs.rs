@@ -1,6 +1,7 @@
 //! Files. Every error names the file. Blocking: call from the blocking pool.
 
-use super::disk::{self, FileId};
+use super::disk::{self, FileId, Kind};
+use super::disk_monitor::timed;
 use std::io::{self, Read as _, Seek as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
@@ -55,10 +56,10 @@ impl File {
     }
 
     fn make(path: &Path, options: &std::fs::OpenOptions) -> io::Result<File> {
-        let made = match disk::of(path) {
+        let made = timed(path, Kind::Create, || match disk::of(path) {
             Some(disk) => disk.create(path, || options.open(path)),
             None => options.open(path).map(|inner| (inner, 0)),
-        };
+        });
         let (inner, id) = made.map_err(with_path(path, "create"))?;
         Ok(File::new(inner, path, id))
     }
@@ -97,24 +98,26 @@ impl File {
     /// Writes all of `bytes` at the current end of what was written through this handle.
     pub fn write_all(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.check()?;
-        let written = match disk::of(&self.path) {
+        disk::condition::check_growth(&self.path, u64::MAX).map_err(with_path(&self.path, "write"))?;
+        let written = timed(&self.path, Kind::Write, || match disk::of(&self.path) {
             Some(disk) => {
                 let offset = self.inner.stream_position()?;
                 disk.write(self.id, offset, bytes, |part| self.inner.write_all(part))
             }
             None => self.inner.write_all(bytes),
-        };
+        });
         written.map_err(with_path(&self.path, "write"))
     }
 
     /// Writes all of `bytes` at `offset`.
     pub fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         self.check()?;
+        disk::condition::check_growth(&self.path, offset + bytes.len() as u64).map_err(with_path(&self.path, "write"))?;
         let write = |part: &[u8]| std::os::unix::fs::FileExt::write_all_at(&self.inner, part, offset);
-        let written = match disk::of(&self.path) {
+        let written = timed(&self.path, Kind::Write, || match disk::of(&self.path) {
             Some(disk) => disk.write(self.id, offset, bytes, write),
             None => write(bytes),
-        };
+        });
         written.map_err(with_path(&self.path, "write"))
     }
 
@@ -137,16 +140,17 @@ impl File {
 
     /// Preallocates space up to `length`. The new range reads as zeros, and writing to it changes no metadata.
     pub fn allocate(&self, length: u64) -> io::Result<()> {
+        disk::condition::check_growth(&self.path, length).map_err(with_path(&self.path, "allocate"))?;
         let flags = rustix::fs::FallocateFlags::empty();
         self.resize(length, "allocate", || Ok(rustix::fs::fallocate(&self.inner, flags, 0, length)?))
     }
 
     fn resize(&self, length: u64, what: &str, resize: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         self.check()?;
-        let done = match disk::of(&self.path) {
+        let done = timed(&self.path, Kind::SetLength, || match disk::of(&self.path) {
             Some(disk) => disk.set_length(self.id, length, resize),
             None => resize(),
-        };
+        });
         done.map_err(with_path(&self.path, what))
     }
 
@@ -163,10 +167,10 @@ impl File {
 
     fn synced(&self, sync: impl FnOnce(&std::fs::File) -> io::Result<()>) -> io::Result<()> {
         self.check()?;
-        let done = match disk::of(&self.path) {
+        let done = timed(&self.path, Kind::Sync, || match disk::of(&self.path) {
             Some(disk) => disk.sync(&self.path, self.id),
             None => sync(&self.inner),
-        };
+        });
         done.map_err(|error| {
             self.poisoned.store(true, Ordering::Release);
             not_durable(&self.path)(error)
@@ -299,29 +303,29 @@ pub fn write_durably(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// Renames a file. Not durable until the folder is synced.
 pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
     let rename = || std::fs::rename(from, to);
-    let done = match disk::of(from) {
+    let done = timed(from, Kind::Rename, || match disk::of(from) {
         Some(disk) => disk.rename(from, to, rename),
         None => rename(),
-    };
+    });
     done.map_err(with_path(from, "rename"))
 }
 
 /// Creates a hard link. Not durable until the folder is synced.
 pub fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
     let link = || std::fs::hard_link(from, to);
-    let linked = match disk::of(to) {
+    let linked = timed(to, Kind::Create, || match disk::of(to) {
         Some(disk) => disk.hard_link(from, to, link),
         None => link(),
-    };
+    });
     linked.map_err(with_path(from, "link"))
 }
 
 /// Makes the entries of a folder durable.
 pub fn sync_folder(folder: &Path) -> io::Result<()> {
-    let done = match disk::of(folder) {
+    let done = timed(folder, Kind::SyncFolder, || match disk::of(folder) {
         Some(disk) => disk.sync_folder(folder),
         None => std::fs::File::open(folder).and_then(|opened| opened.sync_all()),
-    };
+    });
     done.map_err(not_durable(folder))
 }
 
@@ -341,10 +345,10 @@ pub fn create_folders(folder: &Path) -> io::Result<()> {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists && folder.is_dir() => Ok(()),
         other => other,
     };
-    let done = match disk::of(folder) {
+    let done = timed(folder, Kind::CreateFolder, || match disk::of(folder) {
         Some(disk) => disk.create_folder(folder, create),
         None => create(),
-    };
+    });
     done.map_err(with_path(folder, "create"))?;
     sync_folder(above)
 }
@@ -359,6 +363,8 @@ pub fn check_length(path: &Path) -> io::Result<()> {
 }
 
 fn remove(path: &Path, remove: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    // Not timed: removing a large folder takes long on a healthy disk.
+    disk::condition::inject(path, Kind::Remove, &mut None)?;
     match disk::of(path) {
         Some(disk) => disk.remove(path, remove),
         None => remove(),
@@ -434,6 +440,9 @@ pub struct DiskSpace {
 
 /// Returns the space of the disk that holds a file or folder.
 pub fn disk_space(path: &Path) -> io::Result<DiskSpace> {
+    if let Some(space) = disk::condition::space(path) {
+        return Ok(space);
+    }
     if let Some(world) = super::simulation::world() {
         return Ok(world.disk_space());
     }

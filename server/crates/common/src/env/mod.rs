@@ -9,6 +9,7 @@
 
 pub mod clock;
 pub mod disk;
+pub mod disk_monitor;
 pub mod fs;
 pub mod heap;
 pub mod machine;

@@ -9,8 +9,10 @@
 //! - *How it fails*: only with the faults that a test injects.
 //! - *How it is tested*: by unit tests, and by every test that uses it.
 
+pub(crate) mod condition;
 mod replay;
 
+pub use condition::DiskCondition;
 pub use replay::{CrashState, Replay, Variant};
 
 use parking_lot::Mutex;
@@ -53,6 +55,12 @@ pub enum Kind {
     Sync,
     /// Syncs the entries of a folder.
     SyncFolder,
+}
+
+impl Kind {
+    pub(super) fn is_sync(self) -> bool {
+        matches!(self, Kind::Sync | Kind::SyncFolder)
+    }
 }
 
 /// A recorded file system operation.
