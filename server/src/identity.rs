@@ -14,6 +14,7 @@ use tandem_common::Subject;
 use tandem_common::env::rng;
 use tandem_state::ClusterState;
 use tandem_state::security::SecurityDocument;
+use tandem_state::trust::trusted_clusters;
 use tandem_tls::{Caller, Chain, RemoteCertificates, Tls};
 
 /// The other end of one connection.
@@ -47,6 +48,8 @@ struct Verdict {
     document: Arc<SecurityDocument>,
     uuid: String,
     name: Option<String>,
+    /// Whether this or an earlier document has accepted the connection for that UUID.
+    was_accepted: bool,
 }
 
 /// The identity of a caller.
@@ -56,6 +59,8 @@ pub(crate) enum Identity {
     Insider(Subject),
     /// A trusted cluster.
     Remote(Subject),
+    /// A trusted cluster whose CAs have changed since it opened this connection. It may have a new certificate by now.
+    Outdated,
     /// An unauthenticated caller, with the reason.
     Stranger(String),
 }
@@ -121,6 +126,7 @@ impl Peer {
                 let uuid = text(headers, CLUSTER_UUID_KEY);
                 match state.security.as_ref().and_then(|document| outsider.name_as(document, uuid)) {
                     Some(name) => Identity::Remote(Subject::RemoteCluster { uuid: uuid.to_owned(), name }),
+                    None if trusted_clusters(state).contains_key(uuid) && outsider.was_accepted() => Identity::Outdated,
                     None => Identity::Stranger(format!("{}; nor is it that of a trusted remote cluster", outsider.why_no_node)),
                 }
             }
@@ -129,6 +135,10 @@ impl Peer {
 }
 
 impl Outsider {
+    fn was_accepted(&self) -> bool {
+        self.last.lock().as_ref().is_some_and(|verdict| verdict.was_accepted)
+    }
+
     fn is_of(&self, certificates: &RemoteCertificates) -> bool {
         self.tls.is_of_remote(&self.chain, certificates)
     }
@@ -149,7 +159,8 @@ impl Outsider {
             Some(cluster) => self.is_of(&cluster.certificates).then(|| cluster.name.clone()),
             None => self.listed_in(document),
         };
-        *last = Some(Verdict { document: Arc::clone(document), uuid: uuid.to_owned(), name: name.clone() });
+        let was_accepted = name.is_some() || last.as_ref().is_some_and(|verdict| verdict.was_accepted && verdict.uuid == uuid);
+        *last = Some(Verdict { document: Arc::clone(document), uuid: uuid.to_owned(), name: name.clone(), was_accepted });
         name
     }
 }

@@ -64,6 +64,8 @@ impl Gate {
             Identity::Remote(_) => {
                 Err(refuse(peer, "the caller belongs to another cluster, and this service is for the nodes of this one"))
             }
+            // This error makes the caller connect again, where a 403 would pause its followers.
+            Identity::Outdated => Err(Error::unreachable("the certificate of this connection is no longer trusted")),
             Identity::Stranger(why) => Err(refuse(peer, &why)),
         }
     }

@@ -22,7 +22,9 @@ use compressing::Compressing;
 use gate::{Gate, OpenTo};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::transport::{BATCH_KEY, BUDGETED_KEY, MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, status};
+use tandem_cluster::transport::{
+    BATCH_KEY, BUDGETED_KEY, CONNECTION_WINDOW_BYTES, MESSAGE_BYTES_MAX, OPAQUE_ID_KEY, STREAM_WINDOW_BYTES, status,
+};
 use tandem_common::budget::{self, Budget};
 use tandem_common::env::net::TcpListener;
 use tandem_common::tasks::CancellationToken;
@@ -46,8 +48,6 @@ const DEFAULT_LIMIT: Duration = Duration::from_secs(60);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The timeout for that ping. On a slow connection it queues behind other data.
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The HTTP/2 flow control window, sized for large file chunks.
-const WINDOW_BYTES: u32 = 4 << 20;
 /// The maximum number of concurrent calls per connection. Each synchronous follower shard has one that never ends, and the renewals of a
 /// lead must find room beside them.
 const STREAMS_MAX: u32 = 16_384;
@@ -88,8 +88,8 @@ pub(crate) async fn serve(
     Server::builder()
         .http2_keepalive_interval(Some(KEEP_ALIVE_INTERVAL))
         .http2_keepalive_timeout(Some(KEEP_ALIVE_TIMEOUT))
-        .initial_stream_window_size(WINDOW_BYTES)
-        .initial_connection_window_size(WINDOW_BYTES)
+        .initial_stream_window_size(STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
         .max_concurrent_streams(STREAMS_MAX)
         .add_service(InterceptedService::new(Compressing::new(history, &services), gate(OpenTo::NodesAndRemotes)))
         .add_service(InterceptedService::new(Compressing::new(search, &services), gate(OpenTo::NodesAndRemotes)))

@@ -4,9 +4,11 @@ mod command;
 mod contexts;
 mod operations;
 mod operator;
+mod reconnects;
 mod remedies;
 mod removal;
 mod retention;
+mod silent_link;
 mod status;
 
 use crate::NODE;

@@ -75,6 +75,8 @@ pub struct ServiceParts {
     pub history: tandem_indices::history::HistoryServices,
     /// Connections to other clusters.
     pub remotes: RemoteClusters,
+    /// What this node knows about the leader of its pair.
+    pub leader_watch: write::forward::leader_watch::LeaderWatch,
     /// The searchers that are held for searches, scrolls and points in time.
     pub contexts: Arc<ReaderContexts>,
     /// Background tasks.

@@ -139,6 +139,7 @@ impl Node {
             connections: Arc::default(),
             drain: Arc::default(),
             response_times: Arc::default(),
+            leader_watch: Default::default(),
             light_searches: Arc::default(),
             authenticator,
             access,

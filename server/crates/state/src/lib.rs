@@ -26,6 +26,7 @@ mod hidden;
 pub mod incarnation;
 mod index;
 pub mod index_names;
+pub mod known_remotes;
 pub mod last_readiness;
 pub mod lead;
 pub mod lifecycle;
@@ -151,6 +152,9 @@ pub struct ClusterState {
     /// The removal of this cluster's pair, until it is finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pair_removal: Option<Arc<pair_removal::PairRemoval>>,
+    /// What the other clusters of groups have announced, by the alias of the connection.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub known_remotes: BTreeMap<String, Arc<known_remotes::KnownRemote>>,
     /// The promotions of this cluster, and the splits between it and others.
     #[serde(default, skip_serializing_if = "promotions::Promotions::is_empty")]
     pub promotions: Arc<promotions::Promotions>,

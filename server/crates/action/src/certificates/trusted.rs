@@ -87,6 +87,33 @@ pub fn fingerprints(certificates: &RemoteCertificates) -> Vec<String> {
     authorities.iter().filter_map(|authority| Some(Description::of(authority).ok()?.fingerprint)).collect()
 }
 
+/// Returns the fingerprints of the CAs in a PEM text, sorted.
+pub fn ca_fingerprints(pem: &str) -> BTreeSet<String> {
+    fingerprints(&RemoteCertificates { trusted_cas: pem.to_owned(), nodes_dn: Vec::new() }).into_iter().collect()
+}
+
+/// Whether the nodes of a trusted cluster may have this subject.
+pub fn allows_subject(cluster: &TrustedCluster, subject: &str) -> bool {
+    names::matches(&cluster.certificates.nodes_dn, subject)
+}
+
+/// Checks the CAs of another cluster, which may be none.
+///
+/// # Errors
+/// The text is too long, holds a key, or is not PEM.
+pub fn check_cas(trusted_cas: &str) -> Result<()> {
+    if trusted_cas.len() > CERTIFICATES_BYTES_MAX {
+        return Err(Error::illegal_argument(format!("[trusted_cas] has at most [{CERTIFICATES_BYTES_MAX}] bytes")));
+    }
+    if trusted_cas.contains("PRIVATE KEY") {
+        return Err(Error::illegal_argument("[trusted_cas] holds a private key"));
+    }
+    if !trusted_cas.is_empty() {
+        read_certificates(trusted_cas.as_bytes())?;
+    }
+    Ok(())
+}
+
 pub(super) fn roles_or_default(roles: Option<BTreeSet<String>>) -> BTreeSet<String> {
     roles.unwrap_or_else(default_remote_roles)
 }
@@ -104,11 +131,6 @@ pub(super) fn check(uuid: &str, cluster: &TrustedCluster) -> Result<()> {
             "[nodes_dn] must name the subjects of the nodes of the cluster with the UUID [{uuid}]"
         )));
     }
-    if trusted_cas.contains("PRIVATE KEY") {
-        return Err(Error::illegal_argument("[trusted_cas] holds a private key"));
-    }
-    if !trusted_cas.is_empty() {
-        read_certificates(trusted_cas.as_bytes())?;
-    }
+    check_cas(trusted_cas)?;
     names::check(nodes_dn)
 }

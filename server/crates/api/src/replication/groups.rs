@@ -61,6 +61,7 @@ pub struct GroupDefinitionJson {
     pub synchronous: bool,
     pub forward_writes: bool,
     pub forward_requests: Option<bool>,
+    pub refuse_stale_reads: Option<bool>,
     pub alone_after: Option<String>,
     pub standby: Option<bool>,
     pub failover: Option<FailoverJson>,

@@ -287,6 +287,7 @@ impl Outcome<'_> {
         });
         let trust = self.ca_file.as_ref().map(|file| format!(", and {file} as their certificate authorities")).unwrap_or_default();
         page.line(&format!("Give clients the addresses of both clusters{trust}."));
+        page.line("Tested options for the Python, JavaScript, Java and Go clients are in the manual: docs/guide/clients.md");
         page
     }
 }

@@ -32,6 +32,9 @@ pub(crate) async fn introductions(clusters: &[Cluster]) -> Result<Vec<Introducti
             Ok(mut introduction) => {
                 if !cluster.seeds.is_empty() {
                     introduction.seeds.clone_from(&cluster.seeds);
+                    if let Some(facts) = introduction.facts.as_object_mut() {
+                        facts.insert("has_given_seeds".to_owned(), true.into());
+                    }
                 }
                 found.push(introduction);
             }

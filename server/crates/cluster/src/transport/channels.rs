@@ -23,8 +23,10 @@ const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(2);
 const REMOTE_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest that a broken connection to another cluster goes unnoticed.
 pub const REMOTE_SILENCE_MAX: Duration = KEEP_ALIVE_INTERVAL.saturating_add(REMOTE_KEEP_ALIVE_TIMEOUT);
-/// The HTTP/2 window size. It is large because files are transferred in large chunks.
-const WINDOW_BYTES: u32 = 4 << 20;
+/// The HTTP/2 window of one call. It allows 200 MB/s at a round trip of 80 ms.
+pub const STREAM_WINDOW_BYTES: u32 = 16 << 20;
+/// The HTTP/2 window of a connection. It is larger, so that one call cannot stall the others.
+pub const CONNECTION_WINDOW_BYTES: u32 = 2 * STREAM_WINDOW_BYTES;
 /// tonic enforces a call's deadline on the server. If the server is silent, the client gives up this much later.
 const SILENCE_GRACE: Duration = Duration::from_millis(200);
 /// The port of a gRPC address that has none.
@@ -120,8 +122,8 @@ fn endpoint(address: &str) -> Result<Endpoint> {
         .connect_timeout(CONNECT_TIMEOUT)
         .http2_keep_alive_interval(KEEP_ALIVE_INTERVAL)
         .keep_alive_timeout(KEEP_ALIVE_TIMEOUT)
-        .initial_stream_window_size(WINDOW_BYTES)
-        .initial_connection_window_size(WINDOW_BYTES))
+        .initial_stream_window_size(STREAM_WINDOW_BYTES)
+        .initial_connection_window_size(CONNECTION_WINDOW_BYTES))
 }
 
 /// The error for a connection that could not be established, with a short reason.

@@ -5,7 +5,7 @@ use super::lanes::Lanes;
 use super::link::Link;
 use super::status;
 use futures::StreamExt as _;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, FuturesOrdered};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -26,8 +26,10 @@ pub struct HistoryCalls {
     pub(super) identity: Identity,
     /// Which of the connections to a remote cluster it uses, counted from 1; 0 for any other connection.
     pub(super) connection: u64,
-    /// The connections for long calls to a remote cluster.
+    /// The connections to a remote cluster.
     pub(super) lanes: Option<Arc<Lanes>>,
+    /// The one of them that this client is bound to, and counts as a call on.
+    lane: Option<Arc<Channel>>,
 }
 
 type Client = HistoryClient;
@@ -46,28 +48,40 @@ impl futures::Stream for Requests {
 
 impl HistoryCalls {
     pub(super) fn new(address: String, link: Link, identity: Identity) -> Self {
-        Self { address, link, identity, connection: 0, lanes: None }
+        Self { address, link, identity, connection: 0, lanes: None, lane: None }
     }
 
-    /// Returns the connection for a call that stays open, which must keep the `Arc` until it ends.
-    fn lane(&self) -> Result<Arc<Channel>> {
-        self.lanes.as_ref().map_or_else(|| Ok(Arc::new(self.link.channel.clone())), |lanes| lanes.take())
+    /// Returns a client whose calls all use one connection, which has room for a call that stays open.
+    ///
+    /// # Errors
+    /// The address is malformed.
+    pub fn for_stream(&self) -> Result<Self> {
+        self.on_lane(Lanes::for_stream)
     }
 
-    /// Like [`Self::call`], for a request that the node answers only when there is news.
-    async fn long_poll<Q, A>(
-        &self,
-        limit: Duration,
-        message: Q,
-        rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
-    ) -> Result<A> {
-        let lane = self.lane()?;
-        let calls = Self { link: self.link_over(&lane), ..self.clone() };
-        calls.call(limit, message, rpc).await
+    fn on_lane(&self, choose: fn(&Lanes) -> Result<Arc<Channel>>) -> Result<Self> {
+        let (Some(lanes), None) = (&self.lanes, &self.lane) else { return Ok(self.clone()) };
+        let lane = choose(lanes)?;
+        Ok(Self { link: self.link_over(&lane), lane: Some(lane), ..self.clone() })
+    }
+
+    pub(super) fn link_for_votes(&self) -> Link {
+        self.lanes.as_ref().map_or_else(|| self.link.clone(), |lanes| self.link_over(&lanes.votes))
     }
 
     fn link_over(&self, lane: &Channel) -> Link {
         Link::new(lane.clone(), self.link.compression)
+    }
+
+    /// Measures the queueing delay on the link to a remote cluster, and returns the factor by which a bulk transfer should change its window.
+    #[tandem_common::boxed]
+    pub async fn measure_headroom(&self, limit: Duration) -> f64 {
+        let began = clock::now();
+        // The transfer itself notices a broken connection.
+        if self.describe_cluster(limit).await.is_err() {
+            return 1.0;
+        }
+        self.lanes.as_ref().map_or(1.0, |lanes| lanes.window.growth(clock::now().saturating_duration_since(began)))
     }
 
     /// The address of the node.
@@ -94,10 +108,40 @@ impl HistoryCalls {
         self.call(limit, request, async |mut client: Client, request| client.begin(request).await).await
     }
 
-    /// Reads a chunk of a pinned file.
+    /// Reads a chunk of a pinned file. From a remote cluster it comes in pieces that leave room on the link, and `limit` holds for each.
     #[tandem_common::boxed]
     pub async fn read_file(&self, request: wire::ReadFileRequest, limit: Duration) -> Result<wire::ReadFileResponse> {
-        self.call(limit, request, async |mut client: Client, request| client.read_file(request).await).await
+        let Some(lanes) = &self.lanes else { return self.read_piece(request, limit).await };
+        let pieces = futures::stream::unfold(0, |start| async move {
+            if start >= request.length {
+                return None;
+            }
+            let piece = lanes.window.reserve(request.length - start).await;
+            let end = start + piece.bytes;
+            Some(((start, piece), end))
+        });
+        let mut pieces = pieces.boxed().fuse();
+        let mut reads = FuturesOrdered::new();
+        let mut data = Vec::with_capacity(request.length as usize);
+        loop {
+            tokio::select! {
+                biased;
+                Some(read) = reads.next() => {
+                    let response: wire::ReadFileResponse = read?;
+                    data.extend_from_slice(&response.data);
+                }
+                Some((start, piece)) = pieces.next() => {
+                    let part = wire::ReadFileRequest { offset: request.offset + u64::from(start), length: piece.bytes, ..request.clone() };
+                    reads.push_back(async move { self.read_piece(part, limit).await.inspect(|_| piece.arrived()) });
+                }
+                else => return Ok(wire::ReadFileResponse { data: data.into() }),
+            }
+        }
+    }
+
+    #[tandem_common::boxed]
+    async fn read_piece(&self, request: wire::ReadFileRequest, limit: Duration) -> Result<wire::ReadFileResponse> {
+        self.on_lane(Lanes::for_copy)?.call(limit, request, async |mut client: Client, request| client.read_file(request).await).await
     }
 
     /// Releases a pinned commit.
@@ -109,7 +153,7 @@ impl HistoryCalls {
     /// Reads operations from a sequence number on.
     #[tandem_common::boxed]
     pub async fn read_operations(&self, request: wire::ReadOperationsRequest, limit: Duration) -> Result<wire::ReadOperationsResponse> {
-        self.long_poll(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
+        self.for_stream()?.call(limit, request, async |mut client: Client, request| client.read_operations(request).await).await
     }
 
     /// Opens a stream of operations. It lasts until either side ends it; `limit` applies only to the opening.
@@ -122,8 +166,8 @@ impl HistoryCalls {
         requests: BoxStream<'static, wire::FollowRequest>,
         limit: Duration,
     ) -> Result<BoxStream<'static, Result<wire::ReadOperationsResponse>>> {
-        let lane = self.lane()?;
-        let mut client = Client::over(self.link_over(&lane));
+        let lane = self.for_stream()?;
+        let mut client = Client::over(lane.link.clone());
         let address = self.address.clone();
         let request = request_of(Requests(requests), &self.identity, None);
         match clock::timeout(limit, client.follow_operations(request)).await {
@@ -200,7 +244,7 @@ impl HistoryCalls {
     /// Reads a part of the pinned state.
     #[tandem_common::boxed]
     pub async fn read_delta(&self, request: wire::ReadDeltaRequest, limit: Duration) -> Result<wire::DeltaPart> {
-        self.call(limit, request, async |mut client: Client, request| client.read_delta(request).await).await
+        self.on_lane(Lanes::for_copy)?.call(limit, request, async |mut client: Client, request| client.read_delta(request).await).await
     }
 
     /// Releases the pinned state.

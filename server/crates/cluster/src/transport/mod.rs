@@ -7,6 +7,7 @@
 //! - *How it fails*: `connect_transport_exception` at once when a port is closed; the next call reconnects.
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
+mod bulk_window;
 mod channels;
 pub mod compression;
 pub mod enrolment;
@@ -20,7 +21,7 @@ mod remote_probe;
 mod remote_settings;
 pub mod status;
 
-pub use channels::{Identity, REMOTE_SILENCE_MAX, with_port};
+pub use channels::{CONNECTION_WINDOW_BYTES, Identity, REMOTE_SILENCE_MAX, STREAM_WINDOW_BYTES, with_port};
 pub use history_calls::HistoryCalls;
 pub use link::Compression;
 pub use peers::{Peers, ShardCalls};

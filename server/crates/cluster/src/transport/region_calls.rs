@@ -4,6 +4,8 @@
 //! caller can decide to retry.
 
 use super::channels::unary;
+use super::history_calls::HistoryCalls;
+use super::link::Link;
 use super::remote_cluster::RemoteCluster;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -29,13 +31,13 @@ impl RemoteCluster {
     /// Asks a voter to renew the lead.
     #[tandem_common::boxed]
     pub async fn renew(&self, request: wire::RenewRequest, limit: Duration) -> Result<wire::RenewResponse> {
-        self.call_region(limit, request, async |mut client: Client, request| client.renew(request).await).await
+        self.call_over(HistoryCalls::link_for_votes, limit, request, async |mut client: Client, request| client.renew(request).await).await
     }
 
     /// Asks a voter for its vote in a new epoch.
     #[tandem_common::boxed]
     pub async fn take(&self, request: wire::TakeRequest, limit: Duration) -> Result<wire::TakeResponse> {
-        self.call_region(limit, request, async |mut client: Client, request| client.take(request).await).await
+        self.call_over(HistoryCalls::link_for_votes, limit, request, async |mut client: Client, request| client.take(request).await).await
     }
 
     /// Sends the writes for one shard to the leader of its index.
@@ -63,12 +65,22 @@ impl RemoteCluster {
         message: Q,
         rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
     ) -> Result<A> {
+        self.call_over(|calls| calls.link.clone(), limit, message, rpc).await
+    }
+
+    async fn call_over<Q, A>(
+        &self,
+        choose_link: fn(&HistoryCalls) -> Link,
+        limit: Duration,
+        message: Q,
+        rpc: impl AsyncFnOnce(Client, tonic::Request<Q>) -> std::result::Result<tonic::Response<A>, tonic::Status>,
+    ) -> Result<A> {
         let alias = self.alias();
         let deadline = clock::now() + limit;
         let connected = clock::timeout(limit, self.calls()).await;
         let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
         let left = deadline.saturating_duration_since(clock::now());
-        let link = calls.link.clone().with_requests_for(self.told_level());
+        let link = choose_link(&calls).with_requests_for(self.told_level());
         let outcome = unary(link, calls.address(), &calls.identity, left, message, rpc).await;
         self.noted(&calls, outcome).await
     }

@@ -1,13 +1,14 @@
 //! One connection per remote cluster alias, opened on first use and reopened at the next address after a failure. In `sniff` mode the
 //! addresses are the seeds and the nodes that the remote cluster reports. In `proxy` mode there is only one address.
 
-use super::channels::{Identity, connect};
+use super::channels::{Identity, connect, connect_remote_when_called};
 use super::history_calls::HistoryCalls;
 use super::lanes::Lanes;
 use super::link::Link;
 use super::remote_probe::{self, OtherService};
 use super::remote_settings::{PREFIX, RemoteMode, RemoteSettings};
 use bytes::Bytes;
+use futures::stream::{FuturesUnordered, StreamExt as _};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,6 +20,7 @@ use tandem_common::{Backoff, Error, Result, Settings, feature_level, log, retry}
 use tandem_proto::history as wire;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tandem_state::ClusterState;
+use tandem_state::known_remotes::KnownRemote;
 use tandem_state::trust::trusted_clusters;
 use tandem_tls::{Dialer, RemoteTrust, Tls};
 use tonic::transport::Channel;
@@ -27,6 +29,10 @@ use tonic::transport::Channel;
 const RECONNECT_WAIT: Duration = Duration::from_millis(500);
 /// The maximum jitter added to the backoff, so that nodes disconnected together do not all reconnect at once.
 const RECONNECT_SPREAD: Duration = Duration::from_millis(500);
+
+/// How long an address may be silent before others are tried beside it, and how many those are.
+const HEAD_START: Duration = Duration::from_secs(1);
+const PARALLEL_CONNECTS: usize = 16;
 
 /// How often the remote node addresses are fetched again. Over time, all the original nodes may be replaced.
 const NODES_INTERVAL: Duration = Duration::from_secs(30);
@@ -83,12 +89,15 @@ struct Nodes {
     addresses: Vec<String>,
     /// When the addresses were last requested.
     asked: Option<Instant>,
+    /// What the cluster state has, which outlasts a restart.
+    stored: Option<Arc<KnownRemote>>,
 }
 
 impl Nodes {
     /// Returns all known addresses, seeds first.
     fn after(&self, seeds: &[String]) -> Vec<String> {
-        let others = self.addresses.iter().filter(|node| !seeds.contains(node));
+        let stored = self.stored.iter().flat_map(|stored| &stored.addresses).filter(|node| !self.addresses.contains(node));
+        let others = self.addresses.iter().chain(stored).filter(|node| !seeds.contains(node));
         seeds.iter().chain(others).cloned().collect()
     }
 }
@@ -136,6 +145,7 @@ impl RemoteClusters {
                 Some(old) => Arc::new(RemoteCluster::new(state, alias.clone(), settings, self.tls.as_ref()).with_counters_of(&old)),
                 None => Arc::new(RemoteCluster::new(state, alias.clone(), settings, self.tls.as_ref())),
             };
+            cluster.load_addresses(state);
             open.clusters.insert(alias, cluster);
         }
         open.version = Some(state.version);
@@ -171,6 +181,18 @@ impl RemoteClusters {
         let cluster = RemoteCluster::new(state, alias.to_owned(), settings, self.tls.as_ref());
         let calls = cluster.calls().await?;
         calls.describe_cluster(GREETING_LIMIT).await
+    }
+
+    /// Returns an unconnected copy of `remote` that knows only the configured addresses.
+    pub fn with_seeds_only(&self, state: &ClusterState, remote: &RemoteCluster) -> RemoteCluster {
+        RemoteCluster::new(state, remote.alias.clone(), remote.settings.clone(), self.tls.as_ref())
+    }
+
+    /// Returns an unconnected copy of `remote` that knows only what this node would know after a restart.
+    pub fn as_after_restart(&self, state: &ClusterState, remote: &RemoteCluster) -> RemoteCluster {
+        let fresh = self.with_seeds_only(state, remote);
+        fresh.load_addresses(state);
+        fresh
     }
 
     /// Returns the remote cluster with this alias.
@@ -219,6 +241,17 @@ impl RemoteCluster {
             nodes: Mutex::default(),
             told_level: AtomicU32::new(0),
             counts: Arc::default(),
+        }
+    }
+
+    /// Returns what is stored about the cluster behind this connection.
+    pub fn known<'a>(&self, state: &'a ClusterState) -> Option<&'a Arc<KnownRemote>> {
+        state.known_remotes.get(&self.alias).filter(|known| known.seeds == self.settings.addresses)
+    }
+
+    fn load_addresses(&self, state: &ClusterState) {
+        if self.settings.mode == RemoteMode::Sniff {
+            self.nodes.lock().stored = self.known(state).cloned();
         }
     }
 
@@ -278,7 +311,7 @@ impl RemoteCluster {
     }
 
     /// Returns the feature level that the cluster has last told; 0 before level 11.
-    pub(super) fn told_level(&self) -> u32 {
+    pub fn told_level(&self) -> u32 {
         self.told_level.load(Ordering::Relaxed)
     }
 
@@ -298,6 +331,10 @@ impl RemoteCluster {
         let began = clock::now();
         self.nodes.lock().asked = Some(began);
         let response = calls.describe_cluster(GREETING_LIMIT).await?;
+        let is_seed = self.settings.addresses.iter().any(|seed| seed == calls.address());
+        if !is_seed && self.nodes.lock().stored.as_ref().is_some_and(|stored| stored.cluster_uuid != response.cluster_uuid) {
+            return Err(Error::unreachable(format!("[{}] belongs to cluster [{}] now", calls.address(), response.cluster_name)));
+        }
         self.contact.lock().round_trip = Some(clock::now().saturating_duration_since(began));
         if self.settings.mode == RemoteMode::Sniff && !response.addresses.is_empty() {
             self.nodes.lock().addresses = response.addresses;
@@ -443,28 +480,42 @@ impl RemoteCluster {
         if let Some((_, error)) = connection.failure.as_ref().filter(|(at, _)| *at > began) {
             return Err(error.clone());
         }
-        let mut last = Error::unreachable(format!("[{}] has no seeds", self.alias));
+        let (address, channel) = self.open_any(connection.next).await.inspect_err(|error| {
+            self.contact.lock().failure = Some((error.clone(), clock::wall_millis()));
+            connection.failure = Some((clock::now(), error.clone()));
+        })?;
+        let mut calls = self.calls_over(address.clone(), channel.clone());
+        let ping_schedule = self.settings.ping_schedule;
+        let dialer = self.dialer.clone();
+        let counts = Arc::clone(&self.counts);
+        let connect = move || connect_remote_when_called(&address, ping_schedule, dialer.clone(), Arc::clone(&counts));
+        let mut contact = self.contact.lock();
+        calls.lanes = Some(Arc::new(Lanes::new(channel, contact.round_trip.unwrap_or_default(), Box::new(connect))?));
+        contact.is_connected = true;
+        contact.connects += 1;
+        calls.connection = contact.connects;
+        Ok(connection.calls.insert(calls).clone())
+    }
+
+    /// Tries the addresses in turn, from the one at index `first`. Silent ones do not hold up the rest, since a vote cannot wait for them.
+    #[tandem_common::boxed]
+    async fn open_any(&self, first: usize) -> Result<(String, Channel)> {
         let addresses = self.nodes.lock().after(&self.settings.addresses);
-        for attempt in 0..addresses.len() {
-            let address = &addresses[(connection.next + attempt) % addresses.len()];
-            match self.open(address).await {
-                Ok(channel) => {
-                    let mut contact = self.contact.lock();
-                    contact.is_connected = true;
-                    contact.connects += 1;
-                    let (dialer, counts) = (self.dialer.clone(), Arc::clone(&self.counts));
-                    let lanes = Lanes::new(channel.clone(), address.clone(), self.settings.ping_schedule, dialer, counts);
-                    let mut calls = self.calls_over(address.clone(), channel);
-                    calls.lanes = Some(Arc::new(lanes));
-                    calls.connection = contact.connects;
-                    return Ok(connection.calls.insert(calls).clone());
-                }
-                Err(failure) => last = failure.into_error(address),
+        let mut waiting = addresses.iter().cycle().skip(first % addresses.len().max(1)).take(addresses.len());
+        let mut last = Error::unreachable(format!("[{}] has no seeds", self.alias));
+        let mut attempts = FuturesUnordered::new();
+        let mut more = 1;
+        loop {
+            for address in waiting.by_ref().take(more) {
+                attempts.push(async move { (address, self.open(address).await) });
+            }
+            match clock::timeout(HEAD_START, attempts.next()).await {
+                Some(Some((address, Ok(channel)))) => return Ok((address.clone(), channel)),
+                Some(Some((address, Err(failure)))) => last = failure.into_error(address),
+                Some(None) => return Err(last),
+                None => more = PARALLEL_CONNECTS,
             }
         }
-        self.contact.lock().failure = Some((last.clone(), clock::wall_millis()));
-        connection.failure = Some((clock::now(), last.clone()));
-        Err(last)
     }
 
     /// Connects to `address` and checks that the node responds to the handshake, and that its cluster is not too old.
@@ -510,7 +561,7 @@ mod tests {
 
     #[test]
     fn nodes_that_the_cluster_names_come_after_the_seeds() {
-        let nodes = Nodes { addresses: ["b:1", "a:1", "c:1"].map(str::to_owned).to_vec(), asked: None };
+        let nodes = Nodes { addresses: ["b:1", "a:1", "c:1"].map(str::to_owned).to_vec(), ..Nodes::default() };
         assert_eq!(nodes.after(&["a:1".to_owned()]), ["a:1", "b:1", "c:1"]);
     }
 }

@@ -64,7 +64,7 @@ pub struct RemoteSettings {
     pub fingerprints: Vec<String>,
     /// Its authorities, in PEM.
     pub trusted_cas: String,
-    /// The configured connection limit. Only one connection is opened, and calls are multiplexed over it.
+    /// The configured connection limit. It has no effect: calls are multiplexed over a few connections.
     pub connections_max: u32,
     /// A keep-alive ping is sent after this much silence, even with no call in flight.
     pub ping_schedule: Option<Duration>,

@@ -33,8 +33,19 @@ pub struct Problem {
 
 impl Problem {
     /// The kinds of problem.
-    pub const KINDS: [&'static str; 10] =
-        ["leader", "lag", "not_covered", "not_followed", "definitions", "synchronous", "takeover", "rejoin", "forwarding", "trial"];
+    pub const KINDS: [&'static str; 11] = [
+        "leader",
+        "lag",
+        "not_covered",
+        "not_followed",
+        "definitions",
+        "synchronous",
+        "takeover",
+        "rejoin",
+        "forwarding",
+        "connection",
+        "trial",
+    ];
 }
 
 /// What is reported both of a group and of a leader.
@@ -107,6 +118,12 @@ pub(super) fn for_group(
         }
         for blocker in survey.forwarding_blockers.get(&group.name).into_iter().flatten() {
             findings.add("forwarding", format!("forwarding or a switchover would fail: {blocker}"));
+        }
+        // A cluster that is down has been reported above.
+        if !findings.problems.iter().any(|problem| matches!(problem.kind, "takeover" | "rejoin" | "forwarding")) {
+            for failure in survey.reconnect_failures.get(&group.name).into_iter().flatten() {
+                findings.add("connection", failure.clone());
+            }
         }
     }
     findings

@@ -116,6 +116,8 @@ pub(crate) struct Survey {
     pub(crate) rejoin_blockers: BTreeMap<String, Error>,
     /// What either cluster lacks to forward requests, by group.
     pub(crate) forwarding_blockers: BTreeMap<String, Vec<String>>,
+    /// The connections that could not be opened again, by group.
+    pub(crate) reconnect_failures: BTreeMap<String, Vec<String>>,
     /// Whether it refuses a running rule, because it lacks a state that the rule has seen.
     pub(crate) refuses_rule: bool,
 }
@@ -124,7 +126,15 @@ impl Survey {
     /// Returns the survey of a leader that was asked only for its indices.
     pub(crate) fn from_listing(peer: Peer, indices: Vec<WatchedIndex>) -> Self {
         let differences = not_asked();
-        Self { peer, indices, differences, rejoin_blockers: BTreeMap::new(), forwarding_blockers: BTreeMap::new(), refuses_rule: false }
+        Self {
+            peer,
+            indices,
+            differences,
+            rejoin_blockers: BTreeMap::new(),
+            forwarding_blockers: BTreeMap::new(),
+            reconnect_failures: BTreeMap::new(),
+            refuses_rule: false,
+        }
     }
 }
 

@@ -197,6 +197,7 @@ fn add_readiness(list: &mut ProblemList<'_>, group: &Group, readiness: &Findings
                 "preflight_failed",
                 "Give the nodes of the standby what those of the leader have. The checks repeat by themselves.",
             ),
+            "connection" => (Warning, "setup_incomplete", "Check the firewall. `tandem protect` mends changed addresses and CAs."),
             "rejoin" | "forwarding" => (Warning, "setup_incomplete", "Run `tandem protect` again, which adds what is missing."),
             _ => continue,
         };

@@ -107,6 +107,9 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
     if group.options.forward_requests && state.feature_level.min(leader.leader_level) < feature_level::FORWARDED_REQUESTS {
         return Err(Error::illegal_argument("[forward_requests] cannot be used until all nodes of both clusters are upgraded"));
     }
+    if group.options.refuse_stale_reads && state.feature_level.min(leader.leader_level) < feature_level::PAIR_OPERATIONS {
+        return Err(Error::illegal_argument("[refuse_stale_reads] cannot be used until all nodes of both clusters are upgraded"));
+    }
     if extent == Extent::Whole {
         group.options.alone_after = alone_after::of_definition(services, &state, &group, wish, &leader).await?;
     }
@@ -201,13 +204,15 @@ pub(super) fn checked(request: GroupRequest) -> Result<Group> {
 
 /// Refuses the options that need the cooperation of a leader that takes no part in groups.
 fn check_options(source: &dyn Source, options: &GroupOptions) -> Result<()> {
-    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, forward_requests, failover, standby } = options;
+    let GroupOptions { apply_delay, synchronous, alone_after, forward_writes, forward_requests, refuse_stale_reads, failover, standby } =
+        options;
     let options = [
         ("apply_delay", !apply_delay.is_zero()),
         ("synchronous", *synchronous),
         ("alone_after", alone_after.limit.is_some()),
         ("forward_writes", *forward_writes),
         ("forward_requests", *forward_requests),
+        ("refuse_stale_reads", *refuse_stale_reads),
         ("failover", failover.is_some()),
         ("standby", *standby),
     ];

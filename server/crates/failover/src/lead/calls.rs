@@ -1,5 +1,7 @@
 //! Calls to the other voters.
 
+use super::announcements::Announcement;
+use super::leader_watch::PeerView;
 use crate::peers;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
@@ -24,6 +26,14 @@ pub(super) enum Call {
     Voter(Request),
     /// For a witness: whether it would vote for the caller.
     Probe,
+    /// For the other cluster of this group: whether it leads, once that differs from the last answer. Needs feature level 12.
+    WatchPeer(String, Option<PeerView>),
+    /// For a witness: the lease under the record with this id. The flag says whether the caller was in sync. Needs feature level 12.
+    WatchLease(String, bool),
+    /// The addresses and CAs of the caller, in exchange for those of the called cluster. Needs feature level 12.
+    Announce(Announcement),
+    /// For the leader of this group: open new connections, and list the failures. Needs feature level 12.
+    TryConnections(String),
     /// For the other contender: switches failover on or off, or changes it.
     Configure(Box<Configuration>),
     /// For the cluster that holds the lead of this group: stop accepting writes, and release the lead.
@@ -67,11 +77,16 @@ pub(super) async fn ask_voter(services: &CcrServices, request: &Request) -> Resu
 
 /// Makes a call that is not for a voter. Returns the record that the other cluster has afterwards, if any.
 pub(super) async fn call(remote: &RemoteCluster, call: &Call, limit: Duration) -> Result<Option<Arc<Record>>> {
-    let request = wire::TakeRequest { call: to_bytes(call)? };
-    let response = peers::retry_once(|| remote.take(request.clone(), limit)).await;
-    let record: Option<Arc<Record>> = read(&response?.reply)?;
+    let record: Option<Arc<Record>> = exchange(remote, call, limit).await?;
     record.iter().try_for_each(|record| record.check())?;
     Ok(record)
+}
+
+/// Makes an idempotent call, and parses its reply.
+pub(super) async fn exchange<T: DeserializeOwned>(remote: &RemoteCluster, call: &Call, limit: Duration) -> Result<T> {
+    let request = wire::TakeRequest { call: to_bytes(call)? };
+    let response = peers::retry_once(|| remote.take(request.clone(), limit)).await;
+    read(&response?.reply)
 }
 
 /// Parses a message of another cluster.

@@ -3,13 +3,16 @@
 //! The cluster manager is the voter (`voting`), and runs one task for each group that its cluster may lead (`contend`). Any node can be
 //! called by another cluster (`serve`) or by a client (`configure`, `promote`, `status`).
 
+pub(crate) mod announcements;
 mod calls;
 mod configure;
 mod contend;
 mod copies;
 pub(crate) mod dismissal;
+mod leader_watch;
 pub(crate) mod maintenance;
 mod promote;
+mod reconnect_check;
 mod rejoin_check;
 pub mod requests;
 mod serve;
@@ -23,6 +26,7 @@ pub use configure::{check, configure, reconfigure, switch_off};
 pub(crate) use configure::{check_here, check_witness, is_among};
 pub use copies::{describe_clones, keep, objection_type};
 pub(crate) use promote::{claim, confirm};
+pub(crate) use reconnect_check::check_reconnects;
 pub(crate) use rejoin_check::check_rejoin;
 pub use serve::answer;
 pub use status::{Leader, leader, status};
@@ -57,6 +61,8 @@ impl Reports {
 
 /// Starts the task that runs the voter and the contenders whenever this node is the cluster manager.
 pub fn start(services: &CcrServices) {
+    announcements::start(services);
+    leader_watch::start(services);
     let (services, mut contenders) = (services.clone(), Reconciler::restarting(&services.tasks, "lead"));
     services.tasks.clone().spawn("leads", async move {
         let look = |state: &ClusterState| {

@@ -1,17 +1,29 @@
 //! The requests about automatic failover that the cluster manager handles.
 
 use super::Report;
+use super::announcements::{self, Announcement};
+use super::leader_watch::{self, WitnessView};
 use super::{Reports, voting};
 use tandem_action::ask::{self, ask};
 use tandem_cluster::lead::{Reply, Request};
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
+use tandem_state::groups::Peer;
 
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
     /// The feature level that the voter with this UUID has last reported. Needs feature level 12.
     GetVoterLevel(uuid: String) -> Option<u32>, "Lead/Level" => "Lead/Level" { Ok(crate::peers::last_known_level(services, &uuid)) }
+
+    /// What this witness tells the cluster with this UUID about the lease of a record. Needs feature level 12.
+    GetWitnessView(caller: String, id: String) -> Option<WitnessView>, "Lead/View" => "Lead/View" {
+        Ok(leader_watch::witness_view(services, &caller, &id))
+    }
+    /// The addresses and CAs that another cluster announces. Needs feature level 12.
+    AcceptAnnouncement(caller: Peer, theirs: Announcement) -> Announcement, "Lead/Announce" => "Lead/Announce" {
+        announcements::accept(services, &caller, theirs).await
+    }
 
     /// A request to the voter from the cluster with this UUID.
     RequestVote(caller: String, request: Request) -> Reply, "Lead/Vote" => "Lead/Vote" { voting::decide(services, &caller, &request).await }

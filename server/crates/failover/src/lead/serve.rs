@@ -1,8 +1,8 @@
 //! Serves the failover calls of other clusters: votes, and requests from the other contender.
 
 use super::calls::{self, Call, Configuration};
-use super::requests::{RequestVote, ask_manager};
-use super::{background, commit, configure, copies};
+use super::requests::{AcceptAnnouncement, RequestVote, ask_manager};
+use super::{announcements, background, commit, configure, copies, leader_watch, reconnect_check};
 use crate::{groups, peers};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -36,12 +36,30 @@ pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> 
             let reply = ask_manager(services, &limited, RequestVote(caller.uuid, request)).await?;
             return to_bytes(&reply);
         }
+        Call::WatchPeer(group, known) => {
+            require_peer(&state, &caller, &group)?;
+            return to_bytes(&leader_watch::answer_as_peer(services, &caller, &group, known).await);
+        }
+        Call::WatchLease(id, was_in_sync) => return to_bytes(&leader_watch::answer_as_witness(services, caller, id, was_in_sync).await?),
+        Call::Announce(theirs) => {
+            let accepted = ask_manager(services, &background(announcements::COMMIT_TIMEOUT), AcceptAnnouncement(caller, theirs)).await;
+            return to_bytes(&accepted.map_err(not_the_link)?);
+        }
+        Call::TryConnections(group) => {
+            require_peer(&state, &caller, &group)?;
+            return to_bytes(&reconnect_check::check_own(services, state.group(&group)?).await);
+        }
         Call::Dismiss(id, ended) => super::dismissal::answer(services, &caller, &id, ended).await.map(|()| None)?,
         Call::Probe => allow_as_witness(&state, &caller).map(|()| None)?,
         Call::Configure(asked) => configured(services, context, &caller, *asked).await?,
         Call::Yield(group) => Some(released(services, &caller, &group).await?),
     };
     to_bytes(&record)
+}
+
+/// Keeps the caller from taking a failure within this cluster for one of its connection, which it may be unable to open again.
+fn not_the_link(error: Error) -> Error {
+    if error.is_unreachable_or_timeout() { Error::ClusterManagerNotDiscovered { reason: error.to_string() } } else { error }
 }
 
 fn allow_as_witness(state: &ClusterState, caller: &Peer) -> Result<()> {

@@ -3,7 +3,7 @@
 use super::{background, commit};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use tandem_cluster::lead::{Decision, Reply, Request, Voter};
+use tandem_cluster::lead::{Ask, Decision, Reply, Request, Voter};
 use tandem_common::env::{clock, rng};
 use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
@@ -80,7 +80,12 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
             Ok::<_, Error>(voter(voters, id).decide(vote, own.as_ref(), caller, request, arrived, clock::lease_now()))
         });
         match decision.ok_or_else(deposed)?? {
-            Decision::Reply(reply) => return Ok(reply),
+            Decision::Reply(reply) => {
+                if reply.is_granted && matches!(request.ask, Ask::Renew(_)) {
+                    super::leader_watch::record_grant(services, &request.record);
+                }
+                return Ok(reply);
+            }
             Decision::Store(change) => {
                 log_copies(services, &request.record, &change);
                 commit(services, &context, id, change).await?;

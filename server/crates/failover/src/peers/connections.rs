@@ -11,7 +11,7 @@ use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 use tandem_following::CcrServices;
 use tandem_proto::history::DescribeClusterResponse;
-use tandem_state::groups::Peer;
+use tandem_state::groups::{Group, Peer};
 
 /// How long a status request waits for a connection to say which cluster it reaches.
 const STATUS_LIMIT: Duration = Duration::from_millis(600);
@@ -79,6 +79,14 @@ pub(crate) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Du
         }
     }
     Err(Error::unreachable(format!("no connection of cluster [{}] reaches cluster [{}/{}]", state.cluster_name, peer.name, peer.uuid)))
+}
+
+/// Returns the connection to the other cluster of a group. A leader knows that cluster only by its UUID.
+pub(crate) async fn connection_for(services: &CcrServices, group: &Group, limit: Duration) -> Result<Arc<RemoteCluster>> {
+    if group.is_followed() {
+        return services.remotes.get(&services.cluster.state(), &group.rule.leader_alias);
+    }
+    connection_to(services, &group.peer, limit).await
 }
 
 /// Returns a connection on which a cluster has just answered, and its feature level.

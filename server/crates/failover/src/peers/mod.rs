@@ -5,7 +5,9 @@ mod connections;
 pub(crate) mod pair;
 pub(crate) mod replay;
 
-pub(crate) use connections::{connection_to, describe, forget, identify, identify_with_level, is_replaced, last_known_level, reach};
+pub(crate) use connections::{
+    connection_for, connection_to, describe, forget, identify, identify_with_level, is_replaced, last_known_level, reach,
+};
 
 use tandem_common::{Error, Result};
 

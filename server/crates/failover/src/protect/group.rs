@@ -7,7 +7,7 @@ use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
 use tandem_common::units::format_time;
-use tandem_common::{Backoff, Context, Error, Result, Subject, retry};
+use tandem_common::{Backoff, Context, Error, Result, Subject, feature_level, retry};
 use tandem_following::CcrServices;
 use tandem_following::rules::RuleRequest;
 use tandem_state::definitions::{Digests, Mismatch};
@@ -59,6 +59,8 @@ impl Change {
         let mut options = protecting(before.options.clone());
         let choice = request.without_standby.or(request.standby.without_standby).or(request.leader.without_standby);
         options.synchronous = !request.is_asynchronous();
+        let level = state.feature_level.min(request.leader.facts.feature_level);
+        options.refuse_stale_reads = options.synchronous && level >= feature_level::PAIR_OPERATIONS;
         let falls_back = options.synchronous && choice == Some(WithoutStandby::Continue);
         options.alone_after.limit = falls_back.then(|| before.options.alone_after.limit.unwrap_or(ALONE_AFTER));
         // The voters say whether there is failover. A request that was cut off may have stored only the wish for it.
@@ -79,6 +81,9 @@ impl Change {
             None => format!("Without {here}, writes stop"),
         };
         share.steps.push(format!("{here} follows all of {leader} as the group {GROUP}, and forwards writes. {waiting}."));
+        if own.is_some() && options.refuse_stale_reads && !before.options.refuse_stale_reads {
+            share.steps.push("A cluster that is out of sync forwards reads to the leader, or answers them with 503.".to_owned());
+        }
         if own.is_some() && before.options.synchronous && !options.synchronous {
             share.warnings.push(format!("The pair is synchronous now. Afterwards {here} may lack acknowledged writes."));
         }

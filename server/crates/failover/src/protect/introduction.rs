@@ -45,6 +45,12 @@ pub struct Facts {
     pub(super) trusted_cas: String,
     pub(super) nodes_dn: Vec<String>,
     pub(super) fingerprints: Vec<String>,
+    /// The subject of the certificate of the node that has answered; empty from release 0.11.
+    pub(super) subject: String,
+    /// The seeds that it has named itself; empty from release 0.11.
+    pub(super) published_seeds: Vec<String>,
+    /// Set by the command line when the operator has given the seeds, which may equal the published ones.
+    pub(super) has_given_seeds: bool,
     /// The number of its indices, without those of saved objects.
     pub(super) indices: usize,
     /// `None` from release 0.11.
@@ -64,6 +70,11 @@ pub(super) struct Standing {
 }
 
 impl Introduction {
+    /// Whether the seeds are the operator's choice.
+    pub(super) fn has_given_seeds(&self) -> bool {
+        self.facts.has_given_seeds || (!self.facts.published_seeds.is_empty() && self.facts.published_seeds != self.seeds)
+    }
+
     pub(super) fn peer(&self) -> Peer {
         Peer { uuid: self.cluster_uuid.clone(), name: self.cluster_name.clone() }
     }
@@ -87,6 +98,13 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
         has_data_nodes: state.nodes.values().any(|node| node.is_data()),
         fingerprints: trusted::fingerprints(&certificates),
         trusted_cas: certificates.trusted_cas,
+        subject: tandem_action::certificates::local(&services.cluster)
+            .transport
+            .first()
+            .map(|own| own.subject_dn.clone())
+            .unwrap_or_default(),
+        published_seeds: state.nodes.values().take(SEEDS_MAX).map(|node| node.transport_address.clone()).collect(),
+        has_given_seeds: false,
         nodes_dn: certificates.nodes_dn,
         indices: state.indices.values().filter(|index| whole.covers(index) && !whole.rule.takes_saved_objects(&index.name)).count(),
         inventory,
@@ -101,7 +119,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
     Ok(Introduction {
         cluster_name: state.cluster_name.clone(),
         cluster_uuid: state.cluster_uuid.clone(),
-        seeds: state.nodes.values().take(SEEDS_MAX).map(|node| node.transport_address.clone()).collect(),
+        seeds: facts.published_seeds.clone(),
         authority: tls.and_then(|tls| tls.authority_for_clients()).map(str::to_owned),
         without_standby: own.filter(|own| own.options.synchronous).map(|own| WithoutStandby::of(&own.options)),
         asynchronous: own.is_some_and(|own| own.options.forward_requests && !own.options.synchronous),

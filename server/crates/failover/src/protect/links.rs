@@ -1,18 +1,20 @@
-//! What ties this cluster to the others: trust, connections and consents. It only adds to what is there.
+//! What ties this cluster to the others: trust, connections and consents. It adds to what is there, and replaces outdated addresses and CAs.
 
 use super::{GROUP, Introduction, Request, Role, Share, group};
 use crate::consents::{Consent, FORWARDER_ROLE, lacking_consents};
 use crate::group_api::prerequisites::IDENTIFY_LIMIT;
+use crate::lead::announcements::{is_partner, replaces_cas};
 use crate::{lead, peers};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::cluster_settings;
 use tandem_action::certificates::trusted;
-use tandem_cluster::transport::{RemoteMode, RemoteSettings};
+use tandem_cluster::transport::{RemoteCluster, RemoteMode, RemoteSettings};
 use tandem_common::env::{clock, net};
 use tandem_common::settings::catalogue::{
-    DELETE_WITH_LEADER, KEEP_DELETED, REMOTE_FINGERPRINTS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS,
+    DELETE_WITH_LEADER, KEEP_DELETED, REMOTE_FINGERPRINTS, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS,
 };
 use tandem_common::units::format_time;
 use tandem_common::{Context, Result, Settings, join_all};
@@ -32,23 +34,46 @@ pub(crate) struct Connection {
     settings: RemoteSettings,
     /// The cluster that answers on it.
     pub(crate) reaches: Option<Peer>,
+    /// The UUID of the cluster that has last announced itself on it.
+    last_reached: Option<String>,
+    /// Whether a new connection to its configured addresses gets an answer.
+    seeds_answer: bool,
+    /// Whether one of those addresses accepts TCP connections.
+    has_open_port: bool,
 }
 
 /// Calls each connection.
 #[tandem_common::boxed]
 pub(crate) async fn survey(services: &CcrServices, state: &ClusterState) -> Vec<Connection> {
     let remotes = services.remotes.list(state);
-    let reached = join_all(remotes.iter().map(|remote| peers::identify(services, remote, IDENTIFY_LIMIT))).await;
-    let mut found = Vec::new();
-    for (remote, reached) in remotes.iter().zip(reached) {
-        found.push(Connection { alias: remote.alias().to_owned(), settings: remote.settings().clone(), reaches: reached.ok() });
-    }
-    found
+    join_all(remotes.iter().map(|remote| call_connection(services, state, remote))).await
+}
+
+#[tandem_common::boxed]
+async fn call_connection(services: &CcrServices, state: &ClusterState, remote: &Arc<RemoteCluster>) -> Connection {
+    let by_seeds = services.remotes.with_seeds_only(state, remote);
+    let (reached, at_seeds) = tokio::join!(
+        peers::identify(services, remote, IDENTIFY_LIMIT),
+        clock::timeout(IDENTIFY_LIMIT, peers::describe(&by_seeds, IDENTIFY_LIMIT))
+    );
+    let reaches = reached.ok();
+    let seeds_answer = at_seeds.is_some_and(|outcome| match outcome {
+        Ok(described) => reaches.as_ref().is_none_or(|peer| peer.uuid == described.cluster_uuid),
+        Err(error) => error.status() == 403,
+    });
+    let has_open_port = seeds_answer || connect_failures(&remote.settings().addresses).await.is_none();
+    let last_reached = remote.known(state).map(|known| known.cluster_uuid.clone());
+    Connection { alias: remote.alias().to_owned(), settings: remote.settings().clone(), reaches, last_reached, seeds_answer, has_open_port }
 }
 
 /// Returns the alias that a new connection to a cluster gets, if it is free.
 pub(crate) fn default_alias(cluster: &str) -> String {
     cluster.replace(['.', ':', ' '], "-")
+}
+
+/// Returns why each address fails, unless one accepts a connection.
+async fn connect_failures(addresses: &[String]) -> Option<Vec<String>> {
+    join_all(addresses.iter().take(PROBED_MAX).map(|address| connect_failure(address))).await.into_iter().collect()
 }
 
 async fn connect_failure(address: &str) -> Option<String> {
@@ -130,8 +155,7 @@ impl Links {
         let here = &state.cluster_name;
         let mut blockers = Vec::new();
         for (name, addresses) in &self.unreached {
-            let outcomes = join_all(addresses.iter().take(PROBED_MAX).map(|address| connect_failure(address))).await;
-            if let Some(failures) = outcomes.into_iter().collect::<Option<Vec<String>>>() {
+            if let Some(failures) = connect_failures(addresses).await {
                 blockers.push(format!(
                     "{here} cannot reach the transport port of {name}: {}. Open it, or give other seeds.",
                     failures.join("; ")
@@ -162,13 +186,17 @@ impl Links {
         }
     }
 
-    /// Trusts a cluster with at least these roles. The certificates of one that is trusted already stay, as in a pairing.
+    /// Trusts a cluster with at least these roles. Only the certificates of a partner are replaced: a newcomer names its own UUID, and
+    /// must not take the place of another trusted cluster.
     fn trust(&mut self, state: &ClusterState, cluster: &Introduction, needed: &[&str], share: &mut Share) {
         let (here, name, facts) = (&state.cluster_name, &cluster.cluster_name, &cluster.facts);
         let known = trusted_clusters(state).get(&cluster.cluster_uuid);
         let mut roles: BTreeSet<String> = known.map(|known| known.roles.clone()).unwrap_or_default();
         let added: Vec<&str> = needed.iter().copied().filter(|role| !roles.contains(*role)).collect();
-        if state.security.is_none() || (known.is_some() && added.is_empty()) {
+        let partner = if is_partner(state, &cluster.cluster_uuid) { known } else { None };
+        let has_new_cas = partner.is_some_and(|known| replaces_cas(&known.certificates.trusted_cas, &facts.trusted_cas));
+        let has_new_subject = partner.is_some_and(|known| !facts.subject.is_empty() && !trusted::allows_subject(known, &facts.subject));
+        if state.security.is_none() || (known.is_some() && added.is_empty() && !has_new_cas && !has_new_subject) {
             return;
         }
         roles.extend(added.iter().map(|role| (*role).to_owned()));
@@ -176,6 +204,14 @@ impl Links {
         if known.is_none() {
             share.steps.push(format!("{here} trusts the certificates of {name}."));
             (change.name, change.trusted_cas) = (Some(name.clone()), Some(facts.trusted_cas.clone()));
+            change.nodes_dn = Some(facts.nodes_dn.clone());
+        }
+        if has_new_cas {
+            share.steps.push(format!("{here} trusts the changed CAs of {name}."));
+            change.trusted_cas = Some(facts.trusted_cas.clone());
+        }
+        if has_new_subject {
+            share.steps.push(format!("{here} trusts the changed certificate subjects of {name}."));
             change.nodes_dn = Some(facts.nodes_dn.clone());
         }
         if !added.is_empty() {
@@ -188,7 +224,9 @@ impl Links {
     fn connect(&mut self, state: &ClusterState, request: &Request, to: &Introduction, all: &[Connection], share: &mut Share) -> String {
         let in_use = state.groups.get(GROUP).map(|group| &group.rule.leader_alias);
         let reaching = all.iter().filter(|one| one.reaches.as_ref().is_some_and(|peer| peer.uuid == to.cluster_uuid));
-        if let Some(found) = reaching.min_by_key(|one| Some(&one.alias) != in_use) {
+        let broken = all.iter().find(|one| one.reaches.is_none() && one.last_reached.as_ref() == Some(&to.cluster_uuid));
+        if let Some(found) = reaching.min_by_key(|one| Some(&one.alias) != in_use).or(broken) {
+            self.mend(state, to, found, share);
             return found.alias.clone();
         }
         let name = default_alias(request.id_of(to));
@@ -217,6 +255,40 @@ impl Links {
         self.unreached.push((to.cluster_name.clone(), addresses.clone()));
         share.steps.push(format!("{} connects to {} at {}, as {alias}.", state.cluster_name, to.cluster_name, addresses.join(", ")));
         alias
+    }
+
+    /// Updates the CAs and the addresses of an existing connection. Addresses that work stay, unless the operator has given others.
+    fn mend(&mut self, state: &ClusterState, to: &Introduction, connection: &Connection, share: &mut Share) {
+        let Connection { alias, settings, .. } = connection;
+        let here = &state.cluster_name;
+        let name = &to.cluster_name;
+        let mut pinned = trusted::ca_fingerprints(&settings.trusted_cas);
+        pinned.extend(settings.fingerprints.iter().cloned());
+        // While the connection works, the clusters exchange their CAs by themselves.
+        let has_new_cas = !connection.seeds_answer && !pinned.is_empty() && to.facts.fingerprints.iter().any(|ca| !pinned.contains(ca));
+        if has_new_cas {
+            share.steps.push(format!("{here} expects the changed CAs of {name} on its connection {alias}."));
+            self.settings.insert(REMOTE_FINGERPRINTS.key_for(alias), to.facts.fingerprints.clone().into());
+            self.settings.insert(REMOTE_TRUSTED.key_for(alias), to.facts.trusted_cas.clone().into());
+        }
+        let seeds_work = connection.seeds_answer || (has_new_cas && connection.has_open_port);
+        let mut addresses = settings.addresses.clone();
+        match (settings.mode, to.seeds.first()) {
+            (RemoteMode::Sniff, Some(_)) if (to.has_given_seeds() || !seeds_work) && addresses != to.seeds => {
+                addresses.clone_from(&to.seeds);
+                self.settings.insert(REMOTE_SEEDS.key_for(alias), to.seeds.clone().into());
+            }
+            (RemoteMode::Proxy, Some(first)) if to.has_given_seeds() && !addresses.iter().any(|proxy| to.seeds.contains(proxy)) => {
+                addresses = vec![first.clone()];
+                self.settings.insert(REMOTE_PROXY_ADDRESS.key_for(alias), first.clone().into());
+            }
+            _ if seeds_work => return,
+            _ => {}
+        }
+        if addresses != settings.addresses {
+            share.steps.push(format!("{here} connects to {name} at {}, as {alias}.", addresses.join(", ")));
+        }
+        self.unreached.push((name.clone(), addresses));
     }
 
     /// Returns `name`, with a number after it if a connection has that alias.

@@ -22,6 +22,7 @@ use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_state::command::groups::{GroupCommand, RemovePair};
+use tandem_state::pause_cause::PauseCause;
 
 /// The name of the group.
 const GROUP: &str = "standby";
@@ -33,6 +34,8 @@ struct Planned {
     share: Share,
     links: Links,
     group: Option<group::Change>,
+    /// Whether members have paused because the leader refused this cluster, as it does after a missed change of CA.
+    resumes: bool,
 }
 
 /// Returns what is left to do in this cluster. Changes nothing.
@@ -51,7 +54,7 @@ pub async fn plan(services: &CcrServices, context: &Context, request: Request) -
 #[tandem_common::boxed]
 pub async fn apply(services: &CcrServices, context: &Context, request: Request) -> Result<Share> {
     let request = request.oriented();
-    let Planned { share, links, group } = planned(services, context, &request).await?;
+    let Planned { share, links, group, resumes } = planned(services, context, &request).await?;
     if !share.obstacles.is_empty() {
         return Err(Error::illegal_argument(share.obstacles.join(" ")));
     }
@@ -66,6 +69,9 @@ pub async fn apply(services: &CcrServices, context: &Context, request: Request) 
     links.apply(services, context).await?;
     if let Some(group) = group {
         group.apply(services, context, &request.leader.peer()).await?;
+    }
+    if resumes {
+        groups::resume(services, context, GROUP, false).await?;
     }
     Ok(share)
 }
@@ -99,5 +105,10 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
         Inventory::measure(services, context, &state, &group::whole_cluster()).await.add_to_plan(request, &mut share);
     }
     let group = if role == Role::Standby { group::Change::plan(&state, context, request, &links, &mut share) } else { None };
-    Ok(Planned { share, links, group })
+    let members = state.followed_group(GROUP).map(|group| state.followers_of(group)).unwrap_or_default();
+    let resumes = members.iter().any(|(_, entry)| entry.pause_cause() == Some(PauseCause::PermissionMissing));
+    if resumes {
+        share.steps.push(format!("{here} resumes the indices that paused when the leader refused it."));
+    }
+    Ok(Planned { share, links, group, resumes })
 }

@@ -10,7 +10,7 @@ use tandem_state::groups::Group;
 use tandem_state::last_readiness::LastReadiness;
 
 /// The kinds of problem that are about the failover itself, and not about what a cluster has after it.
-const ABOUT_FAILOVER: [&str; 3] = ["takeover", "rejoin", "forwarding"];
+const ABOUT_FAILOVER: [&str; 4] = ["takeover", "rejoin", "forwarding", "connection"];
 /// The kinds that a switchover ends, because it takes every write.
 const ABOUT_WRITES: [&str; 2] = ["lag", "synchronous"];
 

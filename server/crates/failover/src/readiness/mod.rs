@@ -130,14 +130,18 @@ async fn survey(services: &CcrServices, context: &Context, alias: &str, use_role
         differences.iter_mut().for_each(digests::withhold_security);
     }
     let followed = groups_from(&state, alias);
-    let outcomes = tandem_common::join_all(followed.iter().map(|group| lead::check_rejoin(services, group, ASK_LIMIT))).await;
+    let (outcomes, reconnects) = tokio::join!(
+        tandem_common::join_all(followed.iter().map(|group| lead::check_rejoin(services, group, ASK_LIMIT))),
+        tandem_common::join_all(followed.iter().map(|group| lead::check_reconnects(services, group))),
+    );
+    let reconnect_failures = followed.iter().map(|group| group.name.clone()).zip(reconnects).collect();
     let rejoin_blockers = followed.iter().zip(outcomes).filter_map(|(group, outcome)| Some((group.name.clone(), outcome.err()?))).collect();
     let mut forwarding_blockers = BTreeMap::new();
     for group in &followed {
         forwarding_blockers.insert(group.name.clone(), missing_for_forwarding(services, group, ASK_LIMIT).await);
     }
     let refuses_rule = refuses_rule(services, &state, alias).await;
-    Ok(Survey { peer, indices: listed.indices, differences, rejoin_blockers, forwarding_blockers, refuses_rule })
+    Ok(Survey { peer, indices: listed.indices, differences, rejoin_blockers, forwarding_blockers, reconnect_failures, refuses_rule })
 }
 
 /// Lists the leader's indices as each running rule does, and returns whether the leader turns out to be put back.

@@ -2,7 +2,7 @@
 
 use super::catch_up::CatchUp;
 use super::{Purpose, Request, Response};
-use crate::peers::{connection_to, identify};
+use crate::peers::{connection_for, identify};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -55,12 +55,8 @@ impl Call {
     }
 }
 
-/// Returns the connection to the other cluster. A leader knows that cluster only by its UUID.
-async fn connection(services: &CcrServices, group: &Group) -> Result<Arc<RemoteCluster>> {
-    if group.is_followed() {
-        return services.remotes.get(&services.cluster.state(), &group.rule.leader_alias);
-    }
-    connection_to(services, &group.peer, REACH_LIMIT).await
+pub(super) async fn connection(services: &CcrServices, group: &Group) -> Result<Arc<RemoteCluster>> {
+    connection_for(services, group, REACH_LIMIT).await
 }
 
 /// Returns a connection on which the other cluster has just answered. Only a call reveals that an idle connection is broken, and after

@@ -7,11 +7,13 @@
 mod calls;
 mod catch_up;
 mod purpose;
+mod reads;
 mod route;
 mod serve;
 
 pub use catch_up::show_on_standby;
 pub use purpose::{Kind, Purpose};
+pub use reads::{LocalRead, forward_read};
 pub use route::forward;
 pub use serve::{ACTION, Handler, answer};
 pub(crate) use serve::{admit_user, as_known_here};

@@ -50,15 +50,21 @@ impl Purpose {
         names.filter(is_plain).filter(|name| !index_names::exists(state, name)).collect()
     }
 
+    /// Whether the request names an index of a remote cluster.
+    pub(super) fn names_remote(&self) -> bool {
+        self.indices.iter().flat_map(|indices| &indices.names).any(|name| name.contains(':'))
+    }
+
     /// Whether the request is about the group and nothing else. A wildcard that matches nothing here is not: it may be meant for
     /// indices of this cluster that are gone, and must not reach those of the other.
     pub(super) fn is_within(&self, state: &ClusterState, group: &Group) -> bool {
-        let Some(IndexNames { names, .. }) = &self.indices else { return true };
+        if self.indices.is_none() {
+            return true;
+        }
         let (members, others) = self.resolve(state, group);
         let missing = self.missing(state);
-        let names_remote = names.iter().any(|name| name.contains(':'));
         let names_something = !members.is_empty() || !missing.is_empty();
-        names_something && !names_remote && others.is_empty() && missing.iter().all(|name| would_have(state, group, name))
+        names_something && !self.names_remote() && others.is_empty() && missing.iter().all(|name| would_have(state, group, name))
     }
 }
 

@@ -4,10 +4,11 @@
 //! leader waits for one and then gets 503, and one that must not be repeated gets none of the three.
 
 use super::calls::{self, Call, Reply};
-use super::{Kind, Purpose, Request, Response, Role, catch_up, serve};
+use super::{Kind, LocalRead, Purpose, Request, Response, Role, catch_up, forward_read, serve};
 use std::time::Duration;
 use tandem_action::admin::broadcast::FORCE_MERGE_LIMIT;
 use tandem_action::write::forward::CLIENT_PATIENCE;
+use tandem_action::write::forward::leader_watch::LeaderStatus;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
@@ -19,7 +20,7 @@ use tandem_state::groups::Group;
 use tandem_state::view::SyncState;
 
 /// The pause between two looks for the leader.
-const PAUSE: Duration = Duration::from_millis(100);
+pub(super) const PAUSE: Duration = Duration::from_millis(100);
 /// A call lasts this much longer than its request, so that the other cluster's own error still reaches the client.
 const ANSWER_MARGIN: Duration = Duration::from_secs(2);
 
@@ -34,6 +35,7 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
     match purpose.kind {
         Kind::Change | Kind::Deletion => change(services, context, purpose, request).await,
         Kind::Context => use_context(services, context, group, Call::run(purpose, request)).await,
+        Kind::Read if state.refuses_stale_reads() => forward_read(services, context, purpose, request, LocalRead::Untried).await,
         Kind::Refresh | Kind::Read => {
             let is_due = match Role::of(services, context, group) {
                 Role::Leads => false,
@@ -57,7 +59,7 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
 }
 
 /// Whether a standby can answer a read as its leader would. An index that it lacks may only be late. Pure.
-fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose) -> bool {
+pub(super) fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose) -> bool {
     let (members, _) = purpose.resolve(state, group);
     let has_caught_up =
         |index: &str| state.replications.get(index).is_some_and(|entry| entry.contact.own == state.incarnations.current().id);
@@ -90,15 +92,16 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
             Role::Follows if was_between && purpose.kind == Kind::Deletion => {
                 return Err(not_done(group, "this cluster has only just begun to follow it"));
             }
-            Role::Follows => match calls::reach(services, group).await {
-                Ok(remote) => match send_change(services, context, (&remote, group), Call::run(purpose, request)).await? {
+            Role::Follows => match services.leader_watch.guard(until, calls::reach(services, group)).await {
+                Ok(Ok(remote)) => match send_change(services, context, (&remote, group), Call::run(purpose, request), until).await? {
                     Reply::NotLeading => Some("it does not hold the leader lease".to_owned()),
                     reply => return finish(services, context, group, reply).await,
                 },
-                Err(error) => Some(error.to_string()),
+                Ok(Err(error)) => Some(error.to_string()),
+                Err(why) => Some(why.to_owned()),
             },
         };
-        if clock::now() >= until {
+        if clock::now() + PAUSE >= until || services.leader_watch.status() == LeaderStatus::Partitioned {
             return obstacle.map_or(Ok(None), |why| Err(not_done(group, &why)));
         }
         clock::sleep(PAUSE).await;
@@ -106,10 +109,18 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
 }
 
 /// A call to a lost leader may hang, so it is given up as soon as this cluster is promoted.
-async fn send_change(services: &CcrServices, context: &Context, (remote, group): (&RemoteCluster, &Group), call: Call) -> Result<Reply> {
+async fn send_change(
+    services: &CcrServices,
+    context: &Context,
+    (remote, group): (&RemoteCluster, &Group),
+    call: Call,
+    hold_until: clock::Instant,
+) -> Result<Reply> {
     let is_followed = |state: &ClusterState| state.followed_group(&group.name).is_ok();
     let promoted = || Error::unreachable("this cluster has taken over");
-    let sent = services.cluster.while_holds(calls::send(remote, group, call, limit(context)), is_followed, promoted).await;
+    let sending = services.cluster.while_holds(calls::send(remote, group, call, limit(context)), is_followed, promoted);
+    let given_up = |why| Error::UnavailableShards { reason: unanswered(group, &Error::unreachable(why)) };
+    let sent = services.leader_watch.guard(hold_until, sending).await.map_err(given_up)?;
     sent.map_err(|error| if error.is_unreachable_or_timeout() { Error::Timeout { reason: unanswered(group, &error) } } else { error })
 }
 
@@ -140,7 +151,7 @@ async fn finish(services: &CcrServices, context: &Context, group: &Group, reply:
 }
 
 /// The `timeout` of a search is not that of its call, and a force merge has none.
-fn limit(context: &Context) -> Duration {
+pub(super) fn limit(context: &Context) -> Duration {
     let least = if context.action.0 == "indices:admin/forcemerge" { FORCE_MERGE_LIMIT } else { DEFAULT_TIMEOUT };
     context.timeout.max(least) + ANSWER_MARGIN
 }

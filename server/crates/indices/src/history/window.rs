@@ -5,6 +5,10 @@ use tandem_proto::history as wire;
 
 /// The maximum number of batches in flight on one stream.
 pub(super) const BATCHES_MAX: usize = 256;
+/// A window is sent in this many batches, so that reading, sending and applying overlap, and the link never waits for a confirmation.
+const PIPELINE_DEPTH: u32 = 8;
+/// No batch is split below this size.
+const SPLIT_BYTES_MIN: u32 = 64 << 10;
 
 /// The batches that were sent, and that the follower has not taken yet.
 #[derive(Debug, Default)]
@@ -42,14 +46,15 @@ impl Window {
         self.0.is_empty()
     }
 
-    /// Returns the maximum bytes and operations of the next batch, or `None` while more than half of the window is in use. So a follower
-    /// that is behind gets large batches.
+    /// Returns the maximum bytes and operations of the next batch, or `None` while more than three quarters of the window are in
+    /// use. So a follower that is behind gets large batches.
     pub(super) fn room(&mut self, credit: Credit) -> Option<(u32, u32)> {
         while self.0.front().is_some_and(|sent| sent.last <= credit.taken) {
             self.0.pop_front();
         }
-        let left = |max: u32, used: u64| u32::try_from(used).ok().filter(|used| *used <= max / 2).map(|used| max - used);
+        let left = |max: u32, used: u64| u32::try_from(used).ok().filter(|used| *used <= max - max.div_ceil(4)).map(|used| max - used);
         let bytes = left(credit.bytes_max, self.0.iter().map(|sent| sent.bytes).sum())?;
+        let bytes = bytes.min((credit.bytes_max / PIPELINE_DEPTH).max(SPLIT_BYTES_MIN));
         let operations = match credit.operations_max {
             0 => 0,
             max => left(max, self.0.iter().map(|sent| sent.operations).sum())?,
@@ -63,18 +68,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_window_closes_when_it_is_half_full_and_opens_as_batches_are_taken() {
+    fn a_window_closes_when_it_is_nearly_full_and_opens_as_batches_are_taken() {
         let credit = |taken| Credit { taken, bytes_max: 100, operations_max: 16 };
         let mut window = Window::default();
         assert_eq!(window.room(credit(-1)), Some((100, 16)));
         window.sent(1, 30, 2);
         assert_eq!(window.room(credit(-1)), Some((70, 14)));
-        window.sent(2, 30, 1);
+        window.sent(2, 50, 1);
         assert_eq!(window.room(credit(0)), None);
-        assert_eq!(window.room(credit(1)), Some((70, 15)));
-        window.sent(10, 1, 8);
+        assert_eq!(window.room(credit(1)), Some((50, 15)));
+        window.sent(10, 1, 12);
         assert_eq!(window.room(credit(1)), None);
-        assert_eq!(window.room(Credit { operations_max: 0, ..credit(1) }), Some((69, 0)));
+        assert_eq!(window.room(Credit { operations_max: 0, ..credit(1) }), Some((49, 0)));
         assert_eq!(window.room(Credit { bytes_max: 0, ..credit(10) }), None);
         assert!(window.is_empty());
     }

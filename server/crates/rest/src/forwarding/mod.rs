@@ -4,6 +4,7 @@
 //! [`tandem_failover::relay`] decides where that is.
 
 mod contexts;
+mod partial;
 mod purpose;
 mod received;
 
@@ -75,13 +76,24 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     }
     let (context, refreshed) = (call.context.clone(), purpose::Refreshed::of(&call));
     let purpose = purpose::of(&app, &origin, &call);
-    if let Some(purpose) = &purpose {
-        let request = origin.request(&call);
-        if let Some(response) = relay::forward(&app.services, &context, purpose, &request).await? {
-            return Ok(Response::of_relayed(response));
-        }
+    let request = purpose.as_ref().map(|purpose| (purpose, origin.request(&call)));
+    if let Some((purpose, request)) = &request
+        && let Some(response) = relay::forward(&app.services, &context, purpose, request).await?
+    {
+        return Ok(Response::of_relayed(response));
     }
-    let response = handler(app.clone(), call).await?;
+    let outcome = handler(app.clone(), call).await;
+    let state = app.services.cluster.state();
+    if let Some((purpose, request)) = &request
+        && purpose.kind == relay::Kind::Read
+        && state.refuses_stale_reads()
+        && state.followed_standby_group().is_some()
+        && partial::lacks_shards(&outcome)
+        && let Some(response) = relay::forward_read(&app.services, &context, purpose, request, relay::LocalRead::Incomplete).await?
+    {
+        return Ok(Response::of_relayed(response));
+    }
+    let response = outcome?;
     if let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response))).filter(|_| response.status() < 300) {
         relay::show_on_standby(&app.services, &context, &purpose).await;
     }

@@ -19,6 +19,7 @@ use tandem_state::resolve::{IndexNames, IndicesOptions};
 
 const ALIASES: &str = "indices:admin/aliases";
 const RESIZE: &str = "indices:admin/resize";
+const MULTI_TERM_VECTORS: &str = "indices:data/read/mtv";
 const MULTI_GET: &str = "indices:data/read/mget";
 const MULTI_SEARCH_TEMPLATE: &str = "indices:data/read/msearch/template";
 
@@ -74,7 +75,21 @@ const ON_INDICES: [(&str, Kind); 25] = [
     ("indices:data/read/point_in_time/create", Kind::Read),
 ];
 
+/// The reads that are forwarded only under `refuse_stale_reads`. A cluster of 0.11 does not run them for its peer.
+const FURTHER_READS: [&str; 5] = [
+    "indices:data/read/explain",
+    "indices:data/read/field_caps",
+    "indices:data/read/rank_eval",
+    "indices:data/read/tv",
+    MULTI_TERM_VECTORS,
+];
+/// The preferences that ask for this cluster's copy under that option.
+const LOCAL_PREFERENCES: [&str; 4] = ["_local", "_only_local", "_only_nodes:", "_prefer_nodes:"];
+
 fn kind_on_indices(action: &str) -> Option<Kind> {
+    if FURTHER_READS.contains(&action) {
+        return Some(Kind::Read);
+    }
     ON_INDICES.iter().find(|(known, _)| *known == action).map(|(_, kind)| *kind)
 }
 
@@ -102,10 +117,24 @@ pub(super) fn of(app: &App, origin: &Origin, call: &Call) -> Option<Purpose> {
         return Some(Purpose { kind: Kind::Change, indices: None });
     }
     let kind = kind_on_indices(action)?;
-    // A table is not JSON, and such a preference names nodes or copies of this cluster.
-    let is_local = origin.uri.path().starts_with("/_cat/") || call.params.get("preference").is_some_and(|given| given.starts_with('_'));
+    // A table is not JSON.
+    let is_local = origin.uri.path().starts_with("/_cat/") || reads_local_copy(&app.services.cluster.state(), call);
     let expand_hidden = call.params.list("expand_wildcards").iter().any(|which| which == "hidden" || which == "all");
     (!is_local).then(|| Purpose { kind, indices: Some(expression(named_indices(call), expand_hidden)) })
+}
+
+/// Whether a request is answered from this cluster's copy, however stale that is.
+fn reads_local_copy(state: &ClusterState, call: &Call) -> bool {
+    let action = call.context.action.0;
+    let preference = call.params.get("preference").unwrap_or_default();
+    if !state.refuses_stale_reads() {
+        return preference.starts_with('_') || FURTHER_READS.contains(&action);
+    }
+    let is_local = |preference: &str| preference.split('|').any(|part| LOCAL_PREFERENCES.iter().any(|local| part.starts_with(local)));
+    if matches!(action, MULTI_SEARCH | MULTI_SEARCH_TEMPLATE) {
+        return search_headers(&call.body).all(|header| is_local(header["preference"].as_str().unwrap_or(preference)));
+    }
+    is_local(preference)
 }
 
 /// Whether a request names an index, an alias or a definition under the prefix of a rehearsal. It is then that of a test application.
@@ -148,7 +177,7 @@ fn named_indices(call: &Call) -> Vec<String> {
     match action {
         ALIASES => names.extend(names_in(&call.json().ok().flatten().unwrap_or_default(), &INDEX_KEYS)),
         RESIZE => names.push(call.value("target").to_owned()),
-        MULTI_GET => names.extend(indices_of_gets(&call.body)),
+        MULTI_GET | MULTI_TERM_VECTORS => names.extend(indices_of_gets(&call.body)),
         MULTI_SEARCH | MULTI_SEARCH_TEMPLATE => {
             let default = if names.is_empty() { "*" } else { "" };
             names.extend(indices_of_searches(&call.body, default));
@@ -170,12 +199,16 @@ fn indices_of_gets(body: &[u8]) -> Vec<String> {
 
 /// Returns the indices that the header lines of `_msearch` name, and those of `default` for a header that names none.
 fn indices_of_searches(body: &[u8], default: &str) -> Vec<String> {
-    let lines = body.strip_prefix(b"\n").unwrap_or(body).trim_ascii_end().split(|byte| *byte == b'\n');
-    let of_header = |line: &[u8]| {
-        let names: Vec<String> = names_of(&serde_json::from_slice(line).unwrap_or_default(), &["index", "indices"]).collect();
+    let of_header = |header: Value| {
+        let names: Vec<String> = names_of(&header, &["index", "indices"]).collect();
         if names.is_empty() { split_list(default) } else { names }
     };
-    lines.step_by(2).flat_map(of_header).collect()
+    search_headers(body).flat_map(of_header).collect()
+}
+
+fn search_headers(body: &[u8]) -> impl Iterator<Item = Value> {
+    let lines = body.strip_prefix(b"\n").unwrap_or(body).trim_ascii_end().split(|byte| *byte == b'\n');
+    lines.step_by(2).map(|line| serde_json::from_slice(line).unwrap_or_default())
 }
 
 /// Returns the names that a body has under these keys, itself or in its actions on aliases.

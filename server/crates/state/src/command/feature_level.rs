@@ -19,6 +19,9 @@ impl Command {
         if matches!(self, Command::NoteLeaderPosition(_) | Command::RestoreDefinition(_) | Command::PurgeDefinitions(_)) {
             state.require_feature_level(feature_level::KEPT_DELETIONS, "deleted indices and definitions")?;
         }
+        if matches!(self, Command::UpdateRemotes(_)) {
+            state.require_feature_level(feature_level::PAIR_OPERATIONS, "the addresses of remote clusters")?;
+        }
         if matches!(self, Command::Promotion(_)) {
             state.require_feature_level(feature_level::PROMOTION_RECORDS, "the records of promotions")?;
         }

@@ -69,6 +69,7 @@ fn end_replication(state: &mut ClusterState, facts: &mut Facts) {
     state.leader_positions.clear();
     state.groups.clear();
     state.pair_removal = None;
+    state.known_remotes.clear();
     state.kept_open.clear();
     state.last_readiness.clear();
     state.promotions = Arc::default();

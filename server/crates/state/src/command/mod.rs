@@ -21,6 +21,7 @@ pub mod groups;
 mod identity;
 mod index_state;
 pub mod ingest;
+pub mod known_remotes;
 pub mod lead;
 mod leader_metadata;
 pub mod lifecycle;
@@ -177,6 +178,8 @@ pub enum Command {
     Lifecycle(Box<lifecycle::LifecycleCommand>),
     /// Changes join tokens, pairing codes or paired clusters.
     Trust(Box<trust::TrustCommand>),
+    /// Stores the addresses and CAs that another cluster has announced.
+    UpdateRemotes(Box<known_remotes::UpdateRemotes>),
     /// Changes whether the writes of an index wait for a synchronous follower.
     Synchronous(Box<synchronous::SynchronousCommand>),
     /// Changes replication groups or their moments.
@@ -247,6 +250,7 @@ impl Command {
             Command::Workload(command) => ("NORMAL", command.source()),
             Command::Lifecycle(command) => ("NORMAL", command.source()),
             Command::Trust(command) => ("NORMAL", command.source()),
+            Command::UpdateRemotes(_) => ("NORMAL", "update-remote-clusters".into()),
             Command::Channel(_) => ("NORMAL", "notification-channels".into()),
             Command::Archive(_) => ("NORMAL", "archive".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
@@ -350,6 +354,7 @@ impl Command {
             Command::Stream(command) => command.apply(state, facts),
             Command::Workload(command) => command.apply(state, facts),
             Command::Lifecycle(command) => command.apply(state, facts),
+            Command::UpdateRemotes(command) => command.apply(state, facts),
             Command::Trust(command) => command.apply(state, facts),
             Command::Synchronous(command) => command.apply(state, facts),
             Command::Group(command) => command.apply(state, facts),

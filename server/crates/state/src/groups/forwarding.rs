@@ -11,6 +11,11 @@ impl ClusterState {
         self.groups.values().find(|group| group.options.forward_requests)
     }
 
+    /// Whether the option `refuse_stale_reads` is in effect.
+    pub fn refuses_stale_reads(&self) -> bool {
+        self.relaying_group().is_some_and(|group| group.options.synchronous && group.options.refuse_stale_reads)
+    }
+
     /// Returns who leads an index; `None` unless it is a follower.
     pub(crate) fn led_by(&self, index: &IndexMetadata) -> Option<LedBy> {
         let entry = self.replications.get(&index.name).filter(|entry| entry.follows(index))?;

@@ -108,6 +108,10 @@ pub struct GroupOptions {
     /// Whether both clusters answer the other requests of applications alike. It needs `forward_writes` and `standby`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub forward_requests: bool,
+    /// Whether a cluster refuses to read its own copy while the other one leads without it. It has an effect only with `synchronous` and
+    /// `forward_requests`, and needs feature level 12.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refuse_stale_reads: bool,
     /// Automatic failover; `None` if it is off.
     pub failover: Option<Failover>,
     /// Whether the follower is a standby of the whole cluster: it also has the leader's definitions and saved objects.

@@ -1,6 +1,7 @@
 //! One attempt to write the items of a shard at their destination.
 
 use super::destination::{self, Destination, Target};
+use super::guarded;
 use crate::write::shard_bulk::{Outcome, ShardBulk};
 use crate::write::{refresh, route, wire};
 use crate::{RefreshPolicy, Services};
@@ -45,7 +46,9 @@ pub(super) async fn make(
     let changed = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
     let ready = match request_of(&services.cluster, context, target, &bulk, wait_for, path) {
         Ok(request) => {
-            services.cluster.while_holds(connect(services, context, &target.alias), is_same, changed).await.map(|to| (to, request))
+            let connecting = services.cluster.while_holds(connect(services, context, &target.alias), is_same, changed);
+            let connected = guarded(services, context, &bulk.index.name, connecting).await;
+            connected.unwrap_or_else(|why| Err(not_sent(&target.alias, why))).map(|to| (to, request))
         }
         Err(error) => Err(error),
     };
@@ -54,7 +57,11 @@ pub(super) async fn make(
         Err(error) => return Attempt::failed(&bulk, &error, false),
     };
     let abandoned = || unanswered(&target.alias, &changed());
-    match services.cluster.while_holds(send(context, &remote, &bulk, request), is_same, abandoned).await {
+    let sending = services.cluster.while_holds(send(context, &remote, &bulk, request), is_same, abandoned);
+    let given_up = |why| Error::UnavailableShards {
+        reason: format!("the write was forwarded to [{}] and may have been applied, but {why}", target.alias),
+    };
+    match guarded(services, context, &bulk.index.name, sending).await.unwrap_or_else(|why| Err(given_up(why))) {
         Ok(outcomes) => {
             refresh_local_copies(services, context, target, &bulk, &outcomes).await;
             Attempt { outcomes, was_sent: true }
@@ -91,7 +98,11 @@ pub(super) async fn connect(services: &Services, context: &Context, alias: &str)
         Some(Err(error)) => error.to_string(),
         None => "it does not answer".to_owned(),
     };
-    Err(Error::UnavailableShards { reason: format!("the leader cluster [{alias}] cannot be reached, and nothing was written: {why}") })
+    Err(not_sent(alias, &why))
+}
+
+pub(super) fn not_sent(alias: &str, why: &str) -> Error {
+    Error::UnavailableShards { reason: format!("the leader cluster [{alias}] cannot be reached, and nothing was written: {why}") }
 }
 
 async fn send(context: &Context, remote: &RemoteCluster, bulk: &ShardBulk, mut request: message::ForwardRequest) -> Result<Vec<Outcome>> {
@@ -118,8 +129,8 @@ fn unanswered(alias: &str, why: &Error) -> Error {
 async fn refresh_local_copies(services: &Services, context: &Context, target: &Target, bulk: &ShardBulk, outcomes: &[Outcome]) {
     let written = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok());
     let Some(highest) = written.map(|response| response.seq_no).max().filter(|_| bulk.refresh != RefreshPolicy::None) else { return };
-    let is_shown =
-        target.is_running && refresh::on_follower(services, context, &bulk.index, bulk.shard, highest, bulk.refresh).await.is_ok();
+    let refreshing = refresh::on_follower(services, context, &bulk.index, bulk.shard, highest, bulk.refresh);
+    let is_shown = target.is_running && matches!(guarded(services, context, &bulk.index.name, refreshing).await, Ok(Ok(_)));
     if !is_shown {
         context.warnings.extend([format!("[{}] was written on its leader, and is not searchable in this cluster yet", bulk.index.name)]);
     }

@@ -8,6 +8,7 @@ mod attempt;
 mod destination;
 mod earlier_attempts;
 mod leader;
+pub mod leader_watch;
 mod left_out;
 mod names;
 
@@ -24,6 +25,7 @@ use crate::Services;
 use attempt::Attempt;
 use destination::Destination;
 use earlier_attempts::EarlierAttempts;
+use leader_watch::LeaderStatus;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_common::context::DEFAULT_TIMEOUT;
@@ -49,6 +51,34 @@ pub const CLIENT_PATIENCE: Duration = Duration::from_secs(8);
 fn client_patience(state: &ClusterState, context: &Context, name: &str) -> Option<Duration> {
     let patience = if context.timeout == DEFAULT_TIMEOUT && !context.is_unattended { CLIENT_PATIENCE } else { RETRIES_MAX };
     state.relaying_group().is_some_and(|group| group.covers_name(name)).then_some(patience)
+}
+
+/// Returns until when a client's write to `name` is held for a leader that is in doubt, counted from the arrival of its request.
+fn hold_until(services: &Services, context: &Context, name: &str) -> Option<clock::Instant> {
+    if context.is_unattended {
+        return None;
+    }
+    let patience = client_patience(&services.cluster.state(), context, name)?;
+    Some(clock::now() + patience.saturating_sub(context.timeout.saturating_sub(context.remaining())))
+}
+
+/// Runs a step of a write to `name` that needs the leader. Fails with the reason if the client should try its other address instead.
+async fn guarded<T>(services: &Services, context: &Context, name: &str, step: impl Future<Output = T>) -> Result<T, &'static str> {
+    let step = Box::pin(step);
+    match hold_until(services, context, name) {
+        Some(until) => services.leader_watch.guard(until, step).await,
+        None => Ok(step.await),
+    }
+}
+
+/// Whether a write to `name` should fail instead of being tried again after `pause`.
+fn is_given_up(services: &Services, context: &Context, name: &str, pause: Duration) -> bool {
+    match services.leader_watch.status() {
+        LeaderStatus::Unknown | LeaderStatus::Leading => false,
+        status => {
+            hold_until(services, context, name).is_some_and(|until| status == LeaderStatus::Partitioned || clock::now() + pause >= until)
+        }
+    }
 }
 
 /// Whether the index belongs to a group with `forward_writes`, on either side.
@@ -100,7 +130,9 @@ pub(super) async fn execute(
             attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]).await;
         let patience = client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEAD_WAIT });
         let pause = backoff.step();
-        let has_time = context.remaining() > pause && clock::now().saturating_duration_since(began) < patience;
+        let has_time = context.remaining() > pause
+            && clock::now().saturating_duration_since(began) < patience
+            && !is_given_up(services, context, &bulk.index.name, pause);
         for (position, outcome) in outcomes {
             let Some((item, mut doubt)) = waiting.remove(&position) else { continue };
             match outcome {

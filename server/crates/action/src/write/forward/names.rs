@@ -1,7 +1,7 @@
 //! Resolves names that a follower cannot resolve by itself: a write alias, for which `is_write_index` is off in the follower, and an index
 //! that does not exist yet.
 
-use super::{PAUSE_MIN, attempt, client_patience, destination};
+use super::{PAUSE_MIN, attempt, client_patience, destination, guarded, is_given_up};
 use crate::Services;
 use crate::write::bulk::{self, Batch};
 use crate::write::{DocumentAction, DocumentWrite};
@@ -113,7 +113,9 @@ pub fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Grou
 #[tandem_common::boxed]
 pub(in crate::write) async fn create_missing(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     let patience = client_patience(&services.cluster.state(), context, name).unwrap_or_default().min(context.remaining());
-    let is_settled = |outcome: &Result<()>| !outcome.as_ref().is_err_and(|error| matches!(error.status(), 503 | 504));
+    let is_settled = |outcome: &Result<()>| {
+        !outcome.as_ref().is_err_and(|error| matches!(error.status(), 503 | 504)) || is_given_up(services, context, name, PAUSE_MIN)
+    };
     poll_until(PAUSE_MIN, patience, || create_once(services, context, name, asked), is_settled).await
 }
 
@@ -125,7 +127,8 @@ async fn create_once(services: &Services, context: &Context, name: &str, asked: 
     // A call to a lost leader may hang.
     let is_followed = |now: &ClusterState| now.followed_group(&group.name).is_ok();
     let changed = || Error::NothingWritten { reason: format!("the leader of [{name}] is changing") };
-    services.cluster.while_holds(create_on_leader(services, context, group, name, &[]), is_followed, changed).await
+    let creating = services.cluster.while_holds(create_on_leader(services, context, group, name, &[]), is_followed, changed);
+    guarded(services, context, name, creating).await.unwrap_or_else(|why| Err(attempt::not_sent(&group.rule.leader_alias, why)))
 }
 
 /// Asks the leader of `group` to auto-create an index, and waits until it is followed here.

@@ -9,7 +9,7 @@ use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 use tandem_cluster::transport::{HistoryCalls, RemoteCluster};
 use tandem_common::env::clock::{self, Instant};
@@ -28,6 +28,10 @@ use tokio::sync::{Notify, watch};
 pub(super) const BATCH_BYTES: u32 = 8 << 20;
 /// The minimum that the batch size shrinks to on a slow connection.
 const BATCH_BYTES_MIN: u32 = 64 << 10;
+/// The smallest window of all shards on a node together, while no write waits for them. They begin with it.
+const PACED_BYTES_MIN: usize = 512 << 10;
+/// The shortest interval between two measurements of the link by a shard that is behind.
+const PACE_INTERVAL: Duration = Duration::from_millis(50);
 /// The memory budget for all batches on a node. Each shard has at most two: one being applied and one being received.
 const NODE_BYTES: usize = 256 << 20;
 /// A non-empty response within this time doubles the batch size.
@@ -61,6 +65,10 @@ pub(super) struct Feed<'a> {
     queue: watch::Sender<Queue>,
     /// Wakes the sender of confirmations.
     news: Notify,
+    /// The window that leaves room on the link for votes and live operations. Zero stands for the smallest.
+    paced_bytes: AtomicU32,
+    /// Signals a response after which the leader has more to send.
+    backlog: Notify,
     /// Whether the leader says that other streams carry the heartbeat for the present one.
     omits_heartbeats: AtomicBool,
     /// The leader's last report on whether its writes wait for this index; `None` before the first report.
@@ -99,6 +107,8 @@ impl<'a> Feed<'a> {
             cursors,
             queue,
             news: Notify::new(),
+            paced_bytes: AtomicU32::new(0),
+            backlog: Notify::new(),
             omits_heartbeats: AtomicBool::new(false),
             part,
             incarnation,
@@ -137,8 +147,9 @@ impl<'a> Feed<'a> {
             self.cursors.lock().taken = last.seq_no;
         }
         // A small batch leaves the flow control window open, so the leader need not be notified until the batch is confirmed.
-        let (bytes_max, operations_max) = (u64::from(self.bytes_max()), self.operations_max(&self.task.services.cluster.state()) as usize);
-        if batch.bytes > bytes_max / 4 || batch.operations.len() > operations_max / 4 {
+        let (bytes_max, operations_max) =
+            (u64::from(self.window_bytes()), self.operations_max(&self.task.services.cluster.state()) as usize);
+        if batch.bytes > bytes_max / 16 || batch.operations.len() > operations_max / 4 {
             self.news.notify_one();
         }
         Ok(batch)
@@ -163,19 +174,21 @@ impl<'a> Feed<'a> {
         let remote = self.remote()?;
         let mut is_first = true;
         loop {
-            let calls = remote.calls().await?;
+            let calls = remote.calls().await?.for_stream()?;
             let (first, mut is_answered) = (self.first_request(), false);
             let (requests, sent) = requests(first);
             self.omits_heartbeats.store(false, Ordering::Relaxed);
             let outcome = tokio::select! {
                 biased;
                 () = self.confirm(&requests) => Ok(()),
+                () = self.pace(&calls) => Ok(()),
                 outcome = self.read(&remote, &calls, sent, &mut is_answered) => outcome,
             };
             match remote.noted(&calls, outcome).await {
                 Err(Error::ConnectTransport { .. }) if is_first || is_answered => is_first = false,
                 outcome => return outcome,
             }
+            self.paced_bytes.store(0, Ordering::Relaxed);
             self.wait_for_queue(|queue| queue.batch.is_none()).await;
         }
     }
@@ -214,6 +227,35 @@ impl<'a> Feed<'a> {
             })
             .await;
         }
+    }
+
+    /// While the shard is behind, fits its window to the link. Never returns.
+    async fn pace(&self, calls: &HistoryCalls) {
+        loop {
+            self.backlog.notified().await;
+            if self.is_awaited() {
+                continue;
+            }
+            let next = clock::now() + PACE_INTERVAL;
+            let bytes = f64::from(self.window_bytes()) * calls.measure_headroom(CALL_LIMIT).await;
+            self.paced_bytes.store(bytes as u32, Ordering::Relaxed);
+            self.news.notify_one();
+            clock::sleep(next.saturating_duration_since(clock::now())).await;
+        }
+    }
+
+    /// Whether writes on the leader wait for this shard.
+    fn is_awaited(&self) -> bool {
+        self.part.borrow().flatten().is_some_and(NotedPart::is_awaited)
+    }
+
+    /// Returns how many bytes the leader may have in flight.
+    fn window_bytes(&self) -> u32 {
+        if self.is_awaited() {
+            return self.bytes_max();
+        }
+        let share = PACED_BYTES_MIN / self.task.services.following.load(Ordering::Relaxed).max(1);
+        self.paced_bytes.load(Ordering::Relaxed).max(share as u32).max(BATCH_BYTES_MIN).min(self.bytes_max())
     }
 
     /// Sends a message after each change, and heartbeats if the leader's writes wait for this index.
@@ -257,7 +299,7 @@ impl<'a> Feed<'a> {
         wire::FollowRequest {
             confirmed: cursors.confirmed.0,
             taken: cursors.taken.0,
-            bytes_max: self.bytes_max(),
+            bytes_max: self.window_bytes(),
             operations_max: self.operations_max(&state),
             ..wire::FollowRequest::default()
         }
@@ -308,6 +350,9 @@ impl<'a> Feed<'a> {
         check_order(&batch.operations, cursors.received.next())?;
         if let Some(last) = batch.operations.last() {
             (cursors.received, cursors.op_term) = (last.seq_no, Some(last.op_term));
+            if last.seq_no < leader_checkpoint {
+                self.backlog.notify_one();
+            }
         }
         drop(cursors);
         self.queue.send_modify(|queue| {

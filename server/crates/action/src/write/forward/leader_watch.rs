@@ -1,0 +1,166 @@
+//! What a node of a pair knows about the other cluster while its own does not lead. It is kept in memory, and comes straight from that
+//! cluster and the witness, so it needs neither a disk nor a cluster manager.
+
+use parking_lot::{Mutex, MutexGuard};
+use std::time::Duration;
+use tandem_common::env::clock::{self, Instant};
+
+/// How long after its question an answer of the other cluster counts. It is below the `alone_after` that `protect` sets.
+const ANSWER_LIFETIME: Duration = Duration::from_millis(4_500);
+/// A renewal proves that a silent leader lives only if it came this long after the silence began. An earlier one may have been in flight.
+const IN_FLIGHT_MARGIN: Duration = Duration::from_millis(500);
+/// How long the witness may take to see such a renewal. A leader renews at least once a second.
+const VERDICT_TIMEOUT: Duration = Duration::from_millis(2_500);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The state of the other cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LeaderStatus {
+    /// It has not been asked lately.
+    Unknown,
+    /// It answers, and leads.
+    Leading,
+    /// It answers, and does not lead.
+    NotLeading,
+    /// It has just gone silent, and the witness may yet confirm that it leads.
+    Suspect,
+    /// It is unreachable, and the witness confirms that it leads.
+    Partitioned,
+    /// It is unreachable, and nobody confirms that it leads.
+    Lost,
+}
+
+/// The last answer of the other cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct PeerAnswer {
+    /// When the question was sent.
+    pub asked: Instant,
+    /// Whether it leads.
+    pub is_leading: bool,
+    /// Whether its writes wait for this cluster, which has all earlier ones.
+    pub is_in_sync: bool,
+}
+
+/// The last renewal of the other cluster's lease, as the witness has reported it.
+#[derive(Clone, Copy, Debug)]
+pub struct WitnessedLease {
+    /// The renewal was not before this time.
+    pub renewed: Instant,
+    /// When the next one is overdue.
+    pub overdue: Instant,
+    /// Whether this cluster is in the in-sync set.
+    pub is_in_sync: bool,
+}
+
+/// A time in which the other cluster does not answer.
+#[derive(Clone, Copy, Debug)]
+pub struct Silence {
+    /// When the first missing answer was due.
+    pub began: Instant,
+    /// When this node noticed it.
+    pub noticed: Instant,
+    /// Whether there is no witness, or its last call has failed.
+    pub lacks_witness: bool,
+    /// What the witness has said since.
+    pub lease: Option<WitnessedLease>,
+}
+
+/// What a node has heard.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LeaderEvidence {
+    /// The last answer.
+    pub answer: Option<PeerAnswer>,
+    /// The silence since then.
+    pub silence: Option<Silence>,
+}
+
+impl LeaderEvidence {
+    /// Returns the state of the other cluster. Pure.
+    pub fn status(&self, now: Instant) -> LeaderStatus {
+        let Some(silence) = self.silence else {
+            return match self.recent_answer(now) {
+                Some(answer) if answer.is_leading => LeaderStatus::Leading,
+                Some(_) => LeaderStatus::NotLeading,
+                None => LeaderStatus::Unknown,
+            };
+        };
+        if silence.lease.is_some_and(|lease| lease.renewed > silence.began + IN_FLIGHT_MARGIN && now < lease.overdue) {
+            LeaderStatus::Partitioned
+        } else if !silence.lacks_witness && now < silence.noticed + VERDICT_TIMEOUT {
+            LeaderStatus::Suspect
+        } else {
+            LeaderStatus::Lost
+        }
+    }
+
+    /// Whether the latest word is that this cluster has every acknowledged write. Pure.
+    pub fn is_in_sync(&self, now: Instant) -> bool {
+        match self.silence.and_then(|silence| silence.lease) {
+            Some(lease) => lease.is_in_sync,
+            None => self.recent_answer(now).is_some_and(|answer| answer.is_in_sync),
+        }
+    }
+
+    fn recent_answer(&self, now: Instant) -> Option<PeerAnswer> {
+        self.answer.filter(|answer| now < answer.asked + ANSWER_LIFETIME)
+    }
+}
+
+/// The evidence of this node. A task of the failover crate keeps it current.
+#[derive(Debug, Default)]
+pub struct LeaderWatch(Mutex<LeaderEvidence>);
+
+impl LeaderWatch {
+    /// Locks the evidence.
+    pub fn evidence(&self) -> MutexGuard<'_, LeaderEvidence> {
+        self.0.lock()
+    }
+
+    /// Returns the state of the other cluster now.
+    pub fn status(&self) -> LeaderStatus {
+        self.evidence().status(clock::now())
+    }
+
+    /// Runs a call to the leader, which has a timeout of its own. A leader that answers may take all of that.
+    ///
+    /// # Errors
+    /// The reason why the call was given up: the leader is partitioned from this node, or has been in doubt and `hold_until` has passed.
+    pub async fn guard<T>(&self, hold_until: Instant, call: impl Future<Output = T>) -> Result<T, &'static str> {
+        let mut call = std::pin::pin!(call);
+        let mut was_in_doubt = false;
+        loop {
+            match self.status() {
+                LeaderStatus::Partitioned => return Err("it is unreachable from here, and the witness confirms that it still leads"),
+                LeaderStatus::NotLeading | LeaderStatus::Suspect | LeaderStatus::Lost => was_in_doubt = true,
+                LeaderStatus::Unknown | LeaderStatus::Leading => {}
+            }
+            if was_in_doubt && clock::now() + POLL_INTERVAL >= hold_until {
+                return Err("it does not answer as the leader");
+            }
+            if let Some(outcome) = clock::timeout(POLL_INTERVAL, &mut call).await {
+                return Ok(outcome);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_recent_renewal_from_after_the_silence_confirms_a_leader() {
+        let began = clock::now();
+        let at = |millis| began + Duration::from_millis(millis);
+        for (renewed, now, expected) in [
+            (100, 1_000, LeaderStatus::Suspect),
+            (100, 3_000, LeaderStatus::Lost),
+            (900, 1_000, LeaderStatus::Partitioned),
+            (900, 4_000, LeaderStatus::Lost),
+        ] {
+            let lease = Some(WitnessedLease { renewed: at(renewed), overdue: at(renewed + 2_250), is_in_sync: true });
+            let silence = Some(Silence { began, noticed: began, lacks_witness: false, lease });
+            assert_eq!(LeaderEvidence { answer: None, silence }.status(at(now)), expected, "{renewed} {now}");
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The clusters of a group and its witness tell each other their addresses and CAs, so that they still connect after a restart.
+//!
+//! A cluster speaks only for itself. Its call changes the trust in the UUID that the listener has authenticated, and its reply changes only
+//! the connection that has verified it. Neither adds a trusted cluster, a role or a subject, and neither pins an unpinned connection.
+//! The cluster managers speak, because the nodes of a cluster differ in the middle of a rotation.
+
+use super::background;
+use super::calls::{self, Call};
+use crate::peers;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::certificates::trusted::{ca_fingerprints, check_cas};
+use tandem_cluster::transport::RemoteCluster;
+use tandem_common::env::clock;
+use tandem_common::settings::SettingValue;
+use tandem_common::settings::catalogue::{REMOTE_FINGERPRINTS, REMOTE_TRUSTED};
+use tandem_common::{Error, Reconciler, Result, Settings, feature_level, log};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::command::known_remotes::UpdateRemotes;
+use tandem_state::command::{Command, UpdateClusterSettings};
+use tandem_state::groups::Peer;
+use tandem_state::known_remotes::KnownRemote;
+use tandem_state::trust::trusted_clusters;
+
+const INTERVAL: Duration = Duration::from_secs(2);
+/// The timeout of a commit. A call, which includes one, may take twice as long.
+pub(super) const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
+/// How many addresses of a cluster are stored, and how long each may be.
+const ADDRESSES_MAX: usize = 16;
+const ADDRESS_BYTES_MAX: usize = 300;
+
+/// How a cluster is reached and recognized.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Announcement {
+    cluster_uuid: String,
+    addresses: Vec<String>,
+    /// In PEM; empty without TLS.
+    trusted_cas: String,
+}
+
+fn own_announcement(services: &CcrServices) -> Announcement {
+    let state = services.cluster.state();
+    Announcement {
+        cluster_uuid: state.cluster_uuid.clone(),
+        addresses: state.nodes.values().take(ADDRESSES_MAX).map(|node| node.transport_address.clone()).collect(),
+        trusted_cas: services.cluster.tls().map(|tls| tls.own_certificates().trusted_cas).unwrap_or_default(),
+    }
+}
+
+/// Whether a cluster shares a group with this one, or this one is its witness.
+pub(crate) fn is_partner(state: &ClusterState, uuid: &str) -> bool {
+    state.groups.values().any(|group| group.peer.uuid == uuid) || state.leads.votes.values().any(|vote| vote.record.is_contender(uuid))
+}
+
+/// Returns the clusters that this one calls for its groups, by UUID.
+fn called_clusters(services: &CcrServices, state: &ClusterState) -> BTreeMap<String, Peer> {
+    let mut found = Vec::new();
+    for group in state.groups.values() {
+        let record = state.leads.record(&group.name);
+        let follows = group.is_followed() && services.source(&group.rule.leader_alias).takes_part_in_groups();
+        if follows || group.options.forward_requests || record.is_some() {
+            found.push(&group.peer);
+        }
+        found.extend(record.map(|record| &record.terms.witness));
+    }
+    found.into_iter().map(|peer| (peer.uuid.clone(), peer.clone())).collect()
+}
+
+/// Starts the task that announces this cluster whenever this node is the cluster manager.
+pub(super) fn start(services: &CcrServices) {
+    let services = services.clone();
+    let mut announcers = Reconciler::restarting(&services.tasks, "announcer");
+    services.tasks.clone().spawn("announcers", async move {
+        let reconcile = |state: &ClusterState| {
+            announcers.reconcile(called_clusters(&services, state), |_, peer| keep_announcing(services.clone(), peer));
+            Duration::from_secs(3_600)
+        };
+        services.cluster.for_each_state(reconcile).await;
+    });
+}
+
+async fn keep_announcing(services: CcrServices, peer: Peer) {
+    loop {
+        let is_due = services.cluster.manager_term().is_some() && services.cluster.state().feature_level >= feature_level::PAIR_OPERATIONS;
+        if is_due && let Err(error) = announce(&services, &peer).await {
+            log::debug!(cluster = peer.name, %error, "addresses and CAs were not exchanged");
+        }
+        clock::sleep(INTERVAL).await;
+    }
+}
+
+#[tandem_common::boxed]
+async fn announce(services: &CcrServices, peer: &Peer) -> Result<()> {
+    let remote = match services.cluster.state().groups.values().find(|group| group.peer.uuid == peer.uuid) {
+        Some(group) => peers::connection_for(services, group, COMMIT_TIMEOUT).await?,
+        None => peers::connection_to(services, peer, COMMIT_TIMEOUT).await?,
+    };
+    let described = peers::describe(&remote, COMMIT_TIMEOUT * 4).await?;
+    let theirs = if described.feature_level >= feature_level::PAIR_OPERATIONS {
+        calls::exchange(&remote, &Call::Announce(own_announcement(services)), COMMIT_TIMEOUT * 2).await?
+    } else {
+        Announcement { cluster_uuid: described.cluster_uuid, addresses: described.addresses, trusted_cas: String::new() }
+    };
+    let theirs = checked(services, &peer.uuid, theirs)?;
+    let state = services.cluster.state();
+    let mut update = UpdateRemotes::default();
+    // An operator may have changed the connection meanwhile.
+    if Arc::ptr_eq(&remote, &services.remotes.get(&state, remote.alias())?) {
+        update_connection(&state, &remote, &theirs, &mut update);
+    }
+    let removed = state.known_remotes.keys().filter(|alias| services.remotes.get(&state, alias).is_err());
+    update.known.extend(removed.map(|alias| (alias.clone(), None)));
+    commit(services, peer, update).await
+}
+
+/// On the cluster manager: stores what the authenticated `caller` announces, and returns this cluster's announcement.
+#[tandem_common::boxed]
+pub(super) async fn accept(services: &CcrServices, caller: &Peer, theirs: Announcement) -> Result<Announcement> {
+    let theirs = checked(services, &caller.uuid, theirs)?;
+    let state = services.cluster.state();
+    if !is_partner(&state, &caller.uuid) {
+        return Ok(own_announcement(services));
+    }
+    let mut update = UpdateRemotes::default();
+    for remote in services.remotes.list(&state) {
+        if remote.known(&state).is_some_and(|known| known.cluster_uuid == caller.uuid) {
+            update_connection(&state, &remote, &theirs, &mut update);
+        }
+    }
+    if trusted_clusters(&state).get(&caller.uuid).is_some_and(|known| replaces_cas(&known.certificates.trusted_cas, &theirs.trusted_cas)) {
+        update.trusted_cas = Some((caller.uuid.clone(), theirs.trusted_cas));
+    }
+    commit(services, caller, update).await?;
+    Ok(own_announcement(services))
+}
+
+/// Whether the CAs of a trusted cluster have changed. One that has none stored is verified by this cluster's own, and stays so.
+pub(crate) fn replaces_cas(stored: &str, announced: &str) -> bool {
+    stored != announced && !stored.is_empty() && !announced.is_empty() && ca_fingerprints(stored) != ca_fingerprints(announced)
+}
+
+fn checked(services: &CcrServices, sender: &str, mut theirs: Announcement) -> Result<Announcement> {
+    if theirs.cluster_uuid != sender {
+        return Err(Error::illegal_argument(format!("cluster [{sender}] can announce only itself")));
+    }
+    check_cas(&theirs.trusted_cas)?;
+    // In dual mode a connection may be plain, and then proves nothing.
+    if services.cluster.tls().is_none_or(|tls| tls.is_dual_mode()) {
+        theirs.trusted_cas.clear();
+    }
+    theirs.addresses.retain(|address| address.len() <= ADDRESS_BYTES_MAX);
+    theirs.addresses.truncate(ADDRESSES_MAX);
+    Ok(theirs)
+}
+
+/// Adds what has changed for one connection to `update`.
+fn update_connection(state: &ClusterState, remote: &RemoteCluster, theirs: &Announcement, update: &mut UpdateRemotes) {
+    let alias = remote.alias();
+    let settings = remote.settings();
+    let before = remote.known(state).filter(|known| known.cluster_uuid == theirs.cluster_uuid);
+    let announced = ca_fingerprints(&theirs.trusted_cas);
+    // A node that has left may only be restarting, so its address stays until newer ones displace it.
+    let mut addresses = before.map(|known| known.addresses.clone()).unwrap_or_default();
+    if !theirs.addresses.iter().all(|address| addresses.contains(address)) {
+        addresses.retain(|address| !theirs.addresses.contains(address));
+        addresses = theirs.addresses.iter().cloned().chain(addresses).take(ADDRESSES_MAX).collect();
+    }
+    let known = KnownRemote {
+        seeds: settings.addresses.clone(),
+        cluster_uuid: theirs.cluster_uuid.clone(),
+        addresses,
+        ca_fingerprints: announced.iter().cloned().collect(),
+    };
+    let mut pinned = ca_fingerprints(&settings.trusted_cas);
+    pinned.extend(settings.fingerprints.iter().cloned());
+    let pins_a_ca = announced.iter().chain(before.iter().flat_map(|known| &known.ca_fingerprints)).any(|ca| pinned.contains(ca));
+    if pins_a_ca && !settings.is_plain && !announced.is_empty() && pinned != announced {
+        let pins = update.pins.get_or_insert_with(|| UpdateClusterSettings { persistent: Settings::new(), transient: Settings::new() });
+        for (key, value) in [
+            (REMOTE_FINGERPRINTS.key_for(alias), SettingValue::List(known.ca_fingerprints.clone())),
+            (REMOTE_TRUSTED.key_for(alias), SettingValue::One(theirs.trusted_cas.clone())),
+        ] {
+            pins.transient.insert(key.clone(), SettingValue::Null);
+            pins.persistent.insert(key, value);
+        }
+    }
+    if before.is_none_or(|before| **before != known) {
+        update.known.insert(alias.to_owned(), Some(known));
+    }
+}
+
+async fn commit(services: &CcrServices, peer: &Peer, update: UpdateRemotes) -> Result<()> {
+    if update == UpdateRemotes::default() {
+        return Ok(());
+    }
+    let changes_cas = update.pins.is_some() || update.trusted_cas.is_some();
+    services.cluster.submit(&background(COMMIT_TIMEOUT), Command::UpdateRemotes(Box::new(update))).await?;
+    if changes_cas {
+        log::info!(cluster = peer.name, "another cluster has changed its CAs, which are trusted for it from now on");
+    }
+    Ok(())
+}

@@ -1,0 +1,200 @@
+//! On every node of a pair's cluster that does not lead: asks the other cluster whether it leads, and the witness while that is silent.
+//!
+//! Both questions are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election rests on them.
+
+use super::calls::{self, Call};
+use super::requests::{GetWitnessView, ask_manager};
+use super::{background, status};
+use crate::peers;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_action::write::forward::leader_watch::{LeaderEvidence, PeerAnswer, Silence, WitnessedLease};
+use tandem_common::env::clock::{self, Instant};
+use tandem_common::{Reconciler, Result, feature_level};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::groups::{Group, Peer};
+use tandem_state::lead::{Mode, Phase, Record};
+
+/// How long the other cluster holds a question when it has no news.
+const PEER_HOLD: Duration = Duration::from_millis(500);
+/// The same for the witness.
+const WITNESS_HOLD: Duration = Duration::from_millis(200);
+/// The other cluster counts as silent when its answer is this late.
+const GRACE: Duration = Duration::from_secs(1);
+/// After this long a call fails, and its connection is replaced.
+const CALL_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// What a cluster of a pair says to the other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct PeerView {
+    is_leading: bool,
+    is_caller_in_sync: bool,
+}
+
+/// What a witness says about a lease that it has granted to the caller's peer.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct WitnessView {
+    renewal_age: Duration,
+    is_caller_in_sync: bool,
+}
+
+/// To whom and when this node has last granted a lease, by the id of the record.
+#[derive(Default)]
+struct Grants(Mutex<BTreeMap<String, (String, Instant)>>);
+
+/// Records that this cluster manager has renewed the lease of the record's holder.
+pub(super) fn record_grant(services: &CcrServices, record: &Record) {
+    let state = services.cluster.state();
+    let mut grants = services.memory::<Grants>().0.lock();
+    grants.retain(|id, _| state.leads.votes.contains_key(id));
+    grants.insert(record.id.clone(), (record.holder.clone(), clock::now()));
+}
+
+fn is_leading(services: &CcrServices, group: &str) -> bool {
+    status::leader(services, &background(CALL_TIMEOUT), group, None).refusal.is_none()
+}
+
+/// Answers the other cluster of a group, once the answer differs from `known`.
+pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group: &str, known: Option<PeerView>) -> PeerView {
+    let view = || PeerView {
+        is_leading: is_leading(services, group),
+        is_caller_in_sync: services.cluster.state().is_group_complete(group, &caller.uuid),
+    };
+    let mut states = services.cluster.watch();
+    clock::timeout(PEER_HOLD, async { while Some(view()) == known && states.changed().await.is_ok() {} }).await;
+    view()
+}
+
+/// Answers a candidate of the record `id`, early if it leaves the in-sync set.
+pub(super) async fn answer_as_witness(services: &CcrServices, caller: Peer, id: String, was_in_sync: bool) -> Result<Option<WitnessView>> {
+    let has_left = |state: &ClusterState| state.leads.votes.get(&id).is_some_and(|vote| !vote.record.heirs.contains(&caller.uuid));
+    services.cluster.wait_for(&background(WITNESS_HOLD), |state| (was_in_sync && has_left(state)).then_some(())).await;
+    ask_manager(services, &background(GRACE), GetWitnessView(caller.uuid, id)).await
+}
+
+/// On the cluster manager of a witness: returns the lease of the caller's peer, if that has one.
+pub(super) fn witness_view(services: &CcrServices, caller: &str, id: &str) -> Option<WitnessView> {
+    let state = services.cluster.state();
+    let record = &state.leads.votes.get(id)?.record;
+    let (holder, granted) = services.memory::<Grants>().0.lock().get(id).cloned()?;
+    let is_open = record.phase == Phase::Open && record.terms.mode != Mode::Off;
+    if !is_open || !record.is_contender(caller) || holder != record.holder || holder == caller {
+        return None;
+    }
+    Some(WitnessView { renewal_age: clock::now().saturating_duration_since(granted), is_caller_in_sync: record.heirs.contains(caller) })
+}
+
+/// Starts the task that watches the other cluster while this one is in a pair.
+pub(super) fn start(services: &CcrServices) {
+    let services = services.clone();
+    let mut watchers = Reconciler::restarting(&services.tasks, "leader-watch");
+    services.tasks.clone().spawn("leader-watches", async move {
+        let reconcile = |state: &ClusterState| {
+            let wanted = state.relaying_group().map(|group| ((group.peer.uuid.clone(), group.promotions), ()));
+            watchers.reconcile(wanted, |_, ()| watch(services.clone()));
+            Duration::from_secs(3_600)
+        };
+        services.cluster.for_each_state(reconcile).await;
+    });
+}
+
+async fn watch(services: CcrServices) {
+    *services.leader_watch.evidence() = LeaderEvidence::default();
+    tokio::join!(watch_peer(&services), watch_witness(&services));
+}
+
+#[tandem_common::boxed]
+async fn watch_peer(services: &CcrServices) {
+    let mut known = None;
+    loop {
+        let group = services.cluster.state().relaying_group().cloned();
+        match group.filter(|group| !is_leading(services, &group.name)) {
+            Some(group) => known = poll_peer(services, &group, known).await,
+            None => {
+                known = None;
+                *services.leader_watch.evidence() = LeaderEvidence::default();
+            }
+        }
+        if known.is_none() {
+            clock::sleep(clock::until_tick()).await;
+        }
+    }
+}
+
+/// Asks once, and records the answer or the silence.
+async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView>) -> Option<PeerView> {
+    let asked = clock::now();
+    let record_silence = || {
+        let noticed = clock::now();
+        let lacks_witness = services.cluster.state().leads.record(&group.name).is_none();
+        let silence = Silence { began: noticed.min(asked + PEER_HOLD), noticed, lacks_witness, lease: None };
+        services.leader_watch.evidence().silence.get_or_insert(silence);
+    };
+    let mut call = std::pin::pin!(ask_peer(services, group, known));
+    let outcome = match clock::timeout(PEER_HOLD + GRACE, &mut call).await {
+        Some(outcome) => outcome,
+        None => {
+            record_silence();
+            call.await
+        }
+    };
+    let view = outcome.inspect_err(|_| record_silence()).ok()?;
+    let answer = PeerAnswer { asked, is_leading: view.is_leading, is_in_sync: view.is_caller_in_sync };
+    *services.leader_watch.evidence() = LeaderEvidence { answer: Some(answer), silence: None };
+    Some(view)
+}
+
+#[tandem_common::boxed]
+async fn ask_peer(services: &CcrServices, group: &Group, known: Option<PeerView>) -> Result<PeerView> {
+    let remote = peers::connection_for(services, group, CALL_TIMEOUT).await?;
+    if remote.told_level() < feature_level::PAIR_OPERATIONS {
+        remote.greet().await?;
+    }
+    if remote.told_level() < feature_level::PAIR_OPERATIONS {
+        // An earlier release shows only that it is reachable.
+        clock::sleep(PEER_HOLD).await;
+        return Ok(PeerView { is_leading: true, is_caller_in_sync: true });
+    }
+    calls::exchange(&remote, &Call::WatchPeer(group.name.clone(), known), CALL_TIMEOUT).await
+}
+
+#[tandem_common::boxed]
+async fn watch_witness(services: &CcrServices) {
+    let mut was_in_sync = true;
+    loop {
+        let state = services.cluster.state();
+        let record = state.relaying_group().and_then(|group| state.leads.record(&group.name));
+        let is_silent = services.leader_watch.evidence().silence.is_some();
+        if is_silent && let Some(record) = record {
+            let outcome = ask_witness(services, record, was_in_sync).await;
+            let lease = outcome.as_ref().ok().copied().flatten();
+            if let Some(silence) = &mut services.leader_watch.evidence().silence {
+                silence.lacks_witness = outcome.is_err();
+                silence.lease = if outcome.is_ok() { lease } else { silence.lease };
+            }
+            if let Some(lease) = lease {
+                was_in_sync = lease.is_in_sync;
+                continue;
+            }
+        }
+        was_in_sync = true;
+        clock::sleep(clock::until_tick()).await;
+    }
+}
+
+#[tandem_common::boxed]
+async fn ask_witness(services: &CcrServices, record: &Record, was_in_sync: bool) -> Result<Option<WitnessedLease>> {
+    let remote = peers::connection_to(services, &record.terms.witness, CALL_TIMEOUT).await?;
+    if remote.told_level() < feature_level::PAIR_OPERATIONS {
+        return remote.greet().await.map(|()| None);
+    }
+    let asked = clock::now();
+    let view: Option<WitnessView> = calls::exchange(&remote, &Call::WatchLease(record.id.clone(), was_in_sync), CALL_TIMEOUT).await?;
+    Ok(view.and_then(|view| {
+        let renewed = asked.checked_sub(view.renewal_age)?;
+        Some(WitnessedLease { renewed, overdue: renewed + WITNESS_HOLD * 2 + record.terms.silence(), is_in_sync: view.is_caller_in_sync })
+    }))
+}
