@@ -165,6 +165,23 @@ impl TestNode {
         twin
     }
 
+    /// Returns a [twin](Self::twin) with a copy of the data of this running node.
+    #[must_use]
+    pub fn copy(&self) -> Self {
+        let copy = self.twin();
+        self.pause();
+        copy_folder(&self.data(), &copy.data());
+        self.resume();
+        copy
+    }
+
+    /// Kills the node, and replaces its data with those of `copy`.
+    pub fn roll_back_to(&mut self, copy: &Self) {
+        self.kill();
+        self.wipe();
+        copy_folder(&copy.data(), &self.data());
+    }
+
     /// Returns the node name.
     pub fn name(&self) -> &str {
         &self.name

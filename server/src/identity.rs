@@ -111,7 +111,7 @@ impl Peer {
 
     /// Returns the identity of a call with these headers.
     pub(crate) fn identify(&self, state: &ClusterState, headers: &HeaderMap) -> Identity {
-        let claimed = || claimed(&state.cluster_uuid, headers);
+        let claimed = || claimed(&state.membership_id(), headers);
         match &self.proof {
             Proof::NotNeeded => Identity::Insider(claimed()),
             Proof::Plain(tls) if tls.is_dual_mode() => Identity::Insider(claimed()),

@@ -67,6 +67,12 @@ pub struct DiscoverResponse {
     /// The address of a running member with the caller's node id, whose data folder the caller's is a copy of; empty if there is none.
     #[prost(string, tag = "8")]
     pub original: ::prost::alloc::string::String,
+    /// What is wrong with the node's disk, as JSON; empty if nothing is.
+    #[prost(bytes = "bytes", tag = "9")]
+    pub disk_fault: ::prost::bytes::Bytes,
+    /// How long the node's next write to its Raft log is likely to take.
+    #[prost(uint64, tag = "10")]
+    pub disk_delay_millis: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct JoinRequest {
@@ -160,8 +166,11 @@ pub struct LeadLease {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WatchRequest {
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Beat {
+    /// What is wrong with the node's disk, as JSON; empty if nothing is.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub disk_fault: ::prost::bytes::Bytes,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -49,11 +49,11 @@ impl Cluster for ClusterHandlers {
 
     async fn watch(&self, request: Request<wire::WatchRequest>) -> RpcResult<ResponseStream<wire::Beat>> {
         let _context = context_of(&request, Action("internal:coordination/fault_detection/follower_check"))?;
-        let beats = futures::stream::unfold(self.stopping.clone(), async |stopping| {
+        let beats = futures::stream::unfold((self.services.cluster.clone(), self.stopping.clone()), async |(cluster, stopping)| {
             tokio::select! {
                 biased;
                 () = stopping.cancelled() => None,
-                () = clock::sleep(ClusterService::HEARTBEAT_INTERVAL) => Some((Ok(wire::Beat {}), stopping)),
+                () = clock::sleep(ClusterService::HEARTBEAT_INTERVAL) => Some((Ok(cluster.heartbeat()), (cluster, stopping))),
             }
         });
         Ok(Response::new(Box::pin(beats)))

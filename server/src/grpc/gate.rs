@@ -8,6 +8,7 @@ use tandem_cluster::ClusterService;
 use tandem_cluster::transport::status;
 use tandem_common::{Error, Subject};
 use tandem_security::audit;
+use tandem_state::command::unsafe_bootstrap::cluster_uuid_in;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
@@ -61,6 +62,9 @@ impl Gate {
         match peer.identify(&self.cluster.state(), request.metadata().as_ref()) {
             Identity::Insider(subject) => Ok(subject),
             Identity::Remote(subject) if self.open_to == OpenTo::NodesAndRemotes => Ok(subject),
+            Identity::Remote(Subject::RemoteCluster { uuid, .. }) if cluster_uuid_in(&uuid) == self.cluster.state().cluster_uuid => {
+                Err(refuse(peer, "an unsafe bootstrap has separated the two nodes; run `tandem node detach-cluster` on the one left out"))
+            }
             Identity::Remote(_) => {
                 Err(refuse(peer, "the caller belongs to another cluster, and this service is for the nodes of this one"))
             }

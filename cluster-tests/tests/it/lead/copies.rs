@@ -1,11 +1,10 @@
 //! Voters that run on copies of their data folders: clones, old copies, and folders that have only moved.
 
 use super::regions::{GROUP, LIMIT, Regions, failover, leads, wait_for_lead, write, write_eventually};
-use crate::NODE;
 use crate::cli::{at, findings};
 use serde_json::{Value, json};
 use std::ops::Range;
-use tandem_cluster_tests::process::{TestNode, copy_folder, eventually};
+use tandem_cluster_tests::process::{TestNode, eventually};
 
 const VOTES: &str = "/_plugins/_replication/_votes";
 
@@ -27,22 +26,6 @@ fn assert_has(node: &TestNode, ids: Range<usize>) {
         let target = format!("/shop-orders/_doc/{id}");
         eventually(LIMIT, &target, || node.client().json("GET", &target, None).is_ok_and(|(status, _)| status == 200));
     }
-}
-
-/// Returns a node that is not started, with a copy of the folder of a running one.
-fn copy_of(node: &TestNode, cluster: &str) -> TestNode {
-    let copy = TestNode::new(NODE, cluster, node.name(), Vec::new());
-    node.pause();
-    copy_folder(&node.data(), &copy.data());
-    node.resume();
-    copy
-}
-
-/// Stops a node, and gives it the folder of `copy`.
-fn put_back(node: &mut TestNode, copy: &TestNode) {
-    node.kill();
-    node.wipe();
-    copy_folder(&copy.data(), &node.data());
 }
 
 fn vote_of(node: &TestNode) -> Value {
@@ -80,7 +63,7 @@ fn assert_not_elected(node: &TestNode, witness: &TestNode) {
 #[ignore = "nightly"]
 fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
     let mut regions = protected();
-    let mut clone = copy_of(&regions.sides[1], "west");
+    let mut clone = regions.sides[1].copy();
     clone.restart();
     let [east, west] = &mut regions.sides;
     eventually(LIMIT, "the leader and the witness notice", || {
@@ -126,7 +109,7 @@ fn a_follower_and_its_clone_do_not_take_over_until_a_person_has_kept_one() {
 /// West is paused, and its running clone has confirmed the documents 5 to 9. East was killed afterwards.
 fn confirmed_by_a_clone() -> (Regions, TestNode) {
     let mut regions = protected();
-    let mut clone = copy_of(&regions.sides[1], "west");
+    let mut clone = regions.sides[1].copy();
     let [east, west] = &mut regions.sides;
     west.pause();
     clone.restart();
@@ -171,7 +154,7 @@ fn the_promotion_of_a_kept_follower_whose_clone_confirmed_writes_warns_of_their_
 #[ignore = "nightly"]
 fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
     let mut regions = protected();
-    let mut clone = copy_of(&regions.sides[0], "east");
+    let mut clone = regions.sides[0].copy();
     clone.restart();
     eventually(LIMIT, "the witness notices", || {
         assert!(!leads(&clone));
@@ -190,11 +173,11 @@ fn a_clone_of_the_leader_never_leads_and_the_leader_goes_on() {
 #[ignore = "nightly"]
 fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
     let mut regions = protected();
-    let copy = copy_of(&regions.sides[1], "west");
+    let copy = regions.sides[1].copy();
     let [east, west] = &mut regions.sides;
     write_all(east, 5..10);
     east.must(201, "PUT", "/shop-new/_doc/1", Some(&json!({})));
-    put_back(west, &copy);
+    west.roll_back_to(&copy);
     east.kill();
     west.restart();
     await_refusal(west, "started from a copy of its data");
@@ -212,14 +195,14 @@ fn a_follower_from_an_old_copy_is_no_heir_until_it_has_caught_up() {
 #[ignore = "nightly"]
 fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
     let mut regions = protected();
-    let copy = copy_of(&regions.sides[1], "west");
+    let copy = regions.sides[1].copy();
     // An image has the folder itself, so nothing in it says that it is a copy.
     std::fs::remove_file(copy.data().join("raft/birthmark")).unwrap();
     let [east, west] = &mut regions.sides;
     west.kill();
     west.restart();
     write_all(east, 5..10);
-    put_back(west, &copy);
+    west.roll_back_to(&copy);
     east.kill();
     west.restart();
     assert_not_elected(west, &regions.witness);
@@ -231,12 +214,12 @@ fn the_witness_knows_a_follower_from_an_old_image_of_its_disk() {
 #[ignore = "nightly"]
 fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() {
     let mut regions = protected();
-    let copy = copy_of(&regions.witness, "witness");
+    let copy = regions.witness.copy();
     let [east, west] = &mut regions.sides;
     east.kill();
     write_all(west, 5..10);
     west.kill();
-    put_back(&mut regions.witness, &copy);
+    regions.witness.roll_back_to(&copy);
     regions.witness.restart();
     east.restart();
     assert_not_elected(east, &regions.witness);
@@ -253,9 +236,9 @@ fn a_witness_from_an_old_copy_does_not_give_the_lead_back_to_a_deposed_leader() 
 fn restarts_and_moved_folders_need_no_person() {
     let mut regions = protected();
     let [east, west] = &mut regions.sides;
-    for (node, name) in [(&mut *west, "west"), (&mut regions.witness, "witness")] {
-        let moved = copy_of(node, name);
-        put_back(node, &moved);
+    for node in [&mut *west, &mut regions.witness] {
+        let moved = node.copy();
+        node.roll_back_to(&moved);
         node.restart();
         write_all(east, 5..10);
         eventually(LIMIT, "it votes again", || vote_of(node)["abstains"].is_null());

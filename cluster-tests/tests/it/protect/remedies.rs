@@ -14,22 +14,6 @@ const DOCTOR_WEST: &str = "doctor --context west";
 const STRICT: &str = "--witness witness --without-standby stop";
 const ALLOCATION: &str = "cluster.routing.allocation.enable";
 
-/// Returns a node that is not started, with a copy of the folder of a running one.
-fn copy_node(node: &TestNode) -> TestNode {
-    let copy = node.twin();
-    node.pause();
-    copy_folder(&node.data(), &copy.data());
-    node.resume();
-    copy
-}
-
-fn roll_back(node: &mut TestNode, copy: &TestNode) {
-    node.kill();
-    node.wipe();
-    copy_folder(&copy.data(), &node.data());
-    node.restart();
-}
-
 fn index_folder(node: &TestNode, index: &str) -> PathBuf {
     let settings = node.must(200, "GET", &format!("/{index}/_settings"), None);
     node.data().join("indices").join(settings[index]["settings"]["index"]["uuid"].as_str().unwrap())
@@ -123,7 +107,7 @@ fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
     let Clusters { east, west, .. } = &mut clusters;
 
     // Only the shard is rolled back.
-    let copy = copy_node(east);
+    let copy = east.copy();
     write(east, 201, "/orders/_doc/2");
     wait_for_document(west, "/orders/_doc/2");
     let shards = index_folder(east, "orders");
@@ -136,11 +120,12 @@ fn the_remedies_for_a_leader_that_was_rolled_back_keep_either_state() {
     operator.paste(DOCTOR_WEST, "1 lost write");
     operator.paste(STATUS_EAST, "1 lost write");
 
-    let copy = copy_node(east);
+    let copy = east.copy();
     write(east, 201, "/newer/_doc/1");
     operator.wait_until_protected();
     wait_for_document(west, "/newer/_doc/1");
-    roll_back(east, &copy);
+    east.roll_back_to(&copy);
+    east.restart();
     operator.cure_at_a_cost(STATUS_EAST, "west has the newer state", "Data loss");
     operator.cure_at_a_cost(STATUS_WEST, "act as the leader", "lost");
     operator.wait_until_protected();
@@ -195,17 +180,18 @@ fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
     let mut clusters = Clusters::start(|_| ());
     let operator = Operator::protecting(&clusters, STRICT);
     let Clusters { east, west, witness, .. } = &mut clusters;
-    let mut clone = copy_node(west);
+    let mut clone = west.copy();
     clone.restart();
     operator.commands(DOCTOR_WEST, "Neither takes over by itself");
     clone.kill();
     operator.cure_at_a_cost(DOCTOR_WEST, "Neither takes over by itself", "may lack what it has acknowledged");
     operator.wait_until_protected();
 
-    let copy = copy_node(witness);
+    let copy = witness.copy();
     east.kill();
     wait_until_leading(&west.client());
-    roll_back(witness, &copy);
+    witness.roll_back_to(&copy);
+    witness.restart();
     operator.cure_at_a_cost("doctor --context witness", "does not vote on standby", "may have forgotten who leads");
     wait_until_leading(&west.client());
 }

@@ -19,6 +19,8 @@ const EXAMPLES: &[&str] = &[
     "tandem protect east west --witness witness --without-standby continue",
     "tandem protect https://east:9200 https://west:9200 --async --dry-run",
     "tandem protect east --archive s3://backups/east",
+    "tandem node unsafe-bootstrap -E path.data=/var/lib/tandem --dry-run",
+    "tandem node detach-cluster --config /etc/tandem/opensearch.yml",
     "tandem dr status --context west",
     "tandem dr failover --to west --context west",
     "tandem dr switchover --to east --dry-run",

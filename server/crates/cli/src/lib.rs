@@ -26,6 +26,7 @@ mod interruption;
 mod load;
 mod manual;
 mod migrate;
+mod node;
 mod output;
 mod plan;
 mod progress;
@@ -144,6 +145,8 @@ pub enum Verb {
     Security(security::Arguments),
     /// Saves the address and the credentials of a cluster under a name, for --context
     Context(Box<context::Arguments>),
+    /// Revives a cluster that has lost its majority, from the data folders of its stopped nodes
+    Node(node::Arguments),
     /// Runs a node without data that only votes on automatic failover
     Witness,
     /// Shows every setting, its value and where it comes from
@@ -220,6 +223,7 @@ impl Arguments {
             Verb::Load(arguments) => Box::pin(load::run(arguments, output)).await,
             Verb::Man { folder } => manual::man(folder.as_deref(), output),
             Verb::Migrate(arguments) => Box::pin(migrate::run(arguments, output)).await,
+            Verb::Node(arguments) => config().and_then(|config| node::run(arguments, &config, output)),
             Verb::Protect(arguments) => Box::pin(protect::run(arguments, output)).await,
             Verb::Remote(arguments) => Box::pin(remote::run(arguments, output)).await,
             Verb::Replication(arguments) => Box::pin(replication::run(arguments, output)).await,

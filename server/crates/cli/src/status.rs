@@ -16,8 +16,9 @@ use tandem_common::units::format_bytes;
 
 /// The timeout for each section. A node that hangs delays the statistics of all nodes by 5 s.
 const PART_WAIT_MAX: Duration = Duration::from_secs(15);
+/// The column `jdk` has the version of Tandem; `version` has that of OpenSearch.
 const NODES: &str =
-    "/_cat/nodes?format=json&bytes=b&s=name&h=name,http_address,node.role,cluster_manager,build,cpu,heap.current,disk.avail,uptime";
+    "/_cat/nodes?format=json&bytes=b&s=name&h=name,http_address,node.role,cluster_manager,build,jdk,cpu,heap.current,disk.avail,uptime";
 const INDICES: &str = "/_cat/indices?format=json&bytes=b&h=index,health,docs.count,store.size";
 
 #[derive(Debug, clap::Args)]
@@ -122,7 +123,7 @@ fn node_rows(nodes: &Value) -> Vec<(Tone, Vec<String>)> {
     let row = |node: &Value| {
         let cell = |column: &str| text(&node[column]).to_owned();
         let name = if node["cluster_manager"] == "*" { format!("{}*", cell("name")) } else { cell("name") };
-        let mut cells = vec![name, cell("http_address"), cell("node.role"), cell("build")];
+        let mut cells = vec![name, cell("http_address"), cell("node.role"), cell("jdk")];
         if node["heap.current"].is_null() {
             cells.extend([String::new(), String::new(), String::new(), "unreachable".to_owned()]);
             return (Tone::Bad, cells);

@@ -9,10 +9,13 @@
 #![warn(missing_docs)]
 
 mod coordination;
+mod disk_health;
 mod raft;
 pub mod service;
 pub mod transport;
 
 pub use coordination::discovery::{is_another_cluster, is_first_initial_node};
 pub use coordination::lead;
+pub use disk_health::DiskHealth;
+pub use raft::offline;
 pub use service::{ClusterConfig, ClusterService, DiscoveryConfig};

@@ -11,6 +11,7 @@ mod pending;
 use crate::coordination::contacts::Contacts;
 use crate::coordination::lease::{self, Lease};
 use crate::coordination::{discovery, duties, fault_detection, quorum, rejoin};
+use crate::disk_health::{self, Disks};
 use crate::raft::{RaftNode, not_discovered};
 use crate::transport::Peers;
 use changes::{QUEUE_MAX, Waiting, run_batches};
@@ -65,6 +66,7 @@ pub struct ClusterService {
     pub(crate) peers: Peers,
     tls: Option<Arc<Tls>>,
     pub(crate) lease: Arc<Lease>,
+    pub(crate) disks: Arc<Disks>,
     leads: Arc<lead::LeadLeases>,
     pub(crate) contacts: Arc<Contacts>,
     /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
@@ -106,6 +108,7 @@ impl ClusterService {
         let configured = decided_by_manager(&config.settings);
         check_cluster(&configured, "node")?;
         let peers = Peers::new(&config.cluster_name).with_tls(tls.clone()).with_compression(&config.settings);
+        let disks = Arc::new(Disks::new(&config.folder));
         let (raft, origin) = copies::open_raft(&config, &peers).await?;
         // The folders of a running cluster are copied one after another, so some are older than the others know them.
         let accept_old_metadata = config.discovery.accept_old_metadata || origin.is_taking_identity;
@@ -121,16 +124,18 @@ impl ClusterService {
             peers,
             tls,
             lease: Arc::default(),
+            disks,
             leads: Arc::default(),
             contacts: Arc::new(Contacts::new()),
             configured: Arc::new(configured),
             membership_turn: Arc::default(),
             is_leaving: Arc::default(),
         };
-        service.peers.set_cluster_uuid(&service.state().cluster_uuid);
+        service.peers.set_cluster_uuid(&service.state().membership_id());
         tasks.spawn("cluster-state-changes", run_batches(service.clone(), waiting, tasks.clone()));
         rejoin::start(&service, config.discovery.clone(), tasks);
         discovery::start(&service, DiscoveryConfig { accept_old_metadata, ..config.discovery }, tasks);
+        disk_health::start(&service, config.folder.clone(), config.settings, tasks);
         copies::start(&service, config.folder, tasks);
         fault_detection::start(&service, tasks);
         quorum::start(&service, tasks);
@@ -319,10 +324,13 @@ impl ClusterService {
     }
 
     pub(crate) fn join_request(&self) -> Result<wire::JoinRequest> {
+        if let Some(fault) = self.disk_fault().filter(|fault| fault.is_outage()) {
+            return Err(Error::ClusterManagerNotDiscovered { reason: format!("the disk of this node {fault}") });
+        }
         Ok(wire::JoinRequest {
             node: to_bytes(&*self.node)?,
             cluster_name: self.cluster_name.to_string(),
-            cluster_uuid: self.state().cluster_uuid.clone(),
+            cluster_uuid: self.state().membership_id().into_owned(),
         })
     }
 
@@ -396,8 +404,7 @@ impl ClusterService {
         clock::timeout(context.remaining(), renewed).await.map(|_| self.state()).ok_or_else(timed_out)
     }
 
-    /// Waits until the metadata can no longer be persisted. The process must then exit, because a node whose durable Raft state is unknown
-    /// must not vote.
+    /// Waits until Raft has failed for good, as when an entry cannot be applied. The process must then exit.
     #[tandem_common::boxed]
     pub async fn failed(&self) -> Error {
         self.raft.failed().await
@@ -430,9 +437,11 @@ impl ClusterService {
         };
         Ok(wire::DiscoverResponse {
             node: to_bytes(&*self.node)?,
-            initialized: self.raft.is_initialized().await?,
+            initialized: self.was_detached() || self.raft.is_initialized().await?,
             cluster_name: self.cluster_name.to_string(),
-            cluster_uuid: self.state().cluster_uuid.clone(),
+            cluster_uuid: self.state().membership_id().into_owned(),
+            disk_fault: self.encoded_disk_fault(),
+            disk_delay_millis: u64::try_from(self.disks.delay().as_millis()).unwrap_or(u64::MAX),
             manager_address: manager,
             seed_nodes: self.contacts.seed_nodes(),
             original: original.unwrap_or_default(),
@@ -461,8 +470,8 @@ impl ClusterService {
                 reason: format!("handshake failed: the node's cluster name [{}] is not [{}]", request.cluster_name, self.cluster_name),
             });
         }
-        if discovery::is_another_cluster(&request.cluster_uuid, &state.cluster_uuid) {
-            return Err(discovery::another_cluster(&request.cluster_uuid, &state.cluster_uuid));
+        if discovery::is_another_cluster(&request.cluster_uuid, &state.membership_id()) {
+            return Err(discovery::another_cluster(&request.cluster_uuid, &state.membership_id()));
         }
         discovery::refuse_too_old(&node)?;
         state.check_feature_level(&node)?;
@@ -487,6 +496,7 @@ impl ClusterService {
         if request.target != self.node.id.raft_id() || discovery::is_another_cluster(&request.cluster_uuid, &mine) {
             return Err(Error::IllegalState { reason: "the message is for another node, or from another cluster".into() });
         }
+        self.check_may_attach(&request.cluster_uuid)?;
         // A cluster that is still forming has neither a UUID nor a level.
         if !request.cluster_uuid.is_empty() && request.feature_level < feature_level::OLDEST_PEER {
             return Err(Error::IllegalState { reason: feature_level::too_old("the sender") });

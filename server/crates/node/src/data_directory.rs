@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
-use tandem_common::{Error, NodeId, Result, blocking, log};
+use tandem_common::{Error, IndexUuid, NodeId, Result, blocking, log};
 use tandem_config::data_folder;
 use tandem_state::{ClusterState, FEATURE_LEVEL};
 use tokio::sync::watch;
@@ -72,6 +72,35 @@ fn check_format(data: &Path) -> Result<u32> {
             path.display()
         ),
     })
+}
+
+/// Says that a node without the data role has shards.
+pub(crate) fn warn_of_unused_shards(data: &Path) -> Result<()> {
+    let folder = data.join("indices");
+    let indices = fs::list(&folder)?.len();
+    if indices > 0 {
+        log::error!(
+            indices,
+            folder = %folder.display(),
+            "this node has shard data but not the data role, so it serves none of it; add [data] to [node.roles], or delete the folder \
+             once the cluster is green"
+        );
+    }
+    Ok(())
+}
+
+/// Moves the indices that the cluster state lacks to the folder `dangling`.
+pub(crate) fn set_aside_unknown_indices(data: &Path, state: &ClusterState) -> Result<()> {
+    let indices = data.join("indices");
+    let dangling = data.join("dangling");
+    for uuid in fs::list(&indices)?.into_iter().filter(|uuid| state.index_by_uuid(&IndexUuid(uuid.clone())).is_none()) {
+        log::warn!(index_uuid = uuid, folder = %dangling.display(), "setting aside an index that the cluster does not know");
+        fs::create_folders(&dangling)?;
+        fs::rename(&indices.join(&uuid), &dangling.join(&uuid))?;
+        fs::sync_folder(&dangling)?;
+        fs::sync_folder(&indices)?;
+    }
+    Ok(())
 }
 
 /// Records the format of this release once the cluster has reached it.

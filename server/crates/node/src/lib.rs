@@ -11,6 +11,7 @@
 mod data_directory;
 pub mod lifecycle;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ServiceParts;
@@ -57,6 +58,7 @@ pub struct Addresses {
 /// A node without its REST and gRPC listeners.
 pub struct Node {
     services: CcrServices,
+    data: PathBuf,
     /// Held while the node lives: no second process may use the directory.
     _lock: File,
 }
@@ -84,6 +86,10 @@ impl Node {
             attributes: config.node_attributes(),
             feature_level: FEATURE_LEVEL,
         };
+        if !node.is_data() {
+            let data = data.clone();
+            blocking::run(move || data_directory::warn_of_unused_shards(&data)).await?;
+        }
         let discovery = DiscoveryConfig {
             seed_hosts: config.seed_hosts(),
             initial_nodes: config.initial_cluster_manager_nodes(),
@@ -147,7 +153,7 @@ impl Node {
             repositories,
             listings: Arc::default(),
         };
-        Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::Hooks), _lock: lock })
+        Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::Hooks), data, _lock: lock })
     }
 
     /// Calls [`Self::open`] and [`Self::join`], for a single-node cluster.
@@ -166,13 +172,14 @@ impl Node {
     #[tandem_common::boxed]
     pub async fn join(&self) {
         let services = self.services.clone();
+        let data = self.data.clone();
         services.tasks.clone().spawn("join", async move {
             let mut states = services.cluster.watch();
             if states.wait_for(|_| services.cluster.is_member()).await.is_err() {
                 return;
             }
             // Only after the join is the cluster state recent enough to tell which indices were deleted.
-            if let Err(error) = services.indices.remove_deleted_indices(&services.cluster.state()).await {
+            if let Err(error) = clear_unknown_indices(&services, data).await {
                 log::warn!(%error, "the data of deleted indices was not removed");
             }
             tandem_action::memory::start(&services);
@@ -232,4 +239,17 @@ impl Node {
         self.services.cluster.stop().await;
         self.services.tasks.stop(STOP_LIMIT).await;
     }
+}
+
+/// Removes the data of the indices that the cluster state lacks. A detached node keeps them: the cluster may only have lost track of them.
+async fn clear_unknown_indices(services: &CcrServices, data: PathBuf) -> Result<()> {
+    let state = services.cluster.state();
+    if !services.cluster.was_detached() {
+        return services.indices.remove_deleted_indices(&state).await;
+    }
+    blocking::run(move || {
+        data_directory::set_aside_unknown_indices(&data, &state)?;
+        tandem_cluster::offline::end_detachment(&data.join("raft"))
+    })
+    .await
 }

@@ -6,6 +6,7 @@ use crate::framework::routes::Route;
 use http::Method;
 use serde_json::json;
 use tandem_action::monitor::nodes;
+use tandem_cluster::DiskHealth;
 use tandem_common::{Action, Result, build};
 
 /// The OpenSearch version that Tandem is compatible with. Clients use it to decide which requests they may send.
@@ -62,6 +63,10 @@ async fn ready(app: App, _call: Call) -> Result<Response> {
     let cluster = &app.services.cluster;
     let (status, word) = if app.services.drain.probe() {
         (503, "stopping")
+    } else if cluster.disk_health() == DiskHealth::Stalled {
+        (503, "disk stalled")
+    } else if cluster.disk_health() == DiskHealth::Failing {
+        (503, "disk failing")
     } else if cluster.is_member() && cluster.has_manager_or_lease() {
         (200, "ok")
     } else {

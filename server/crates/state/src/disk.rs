@@ -1,6 +1,9 @@
-//! The disk usage of nodes as watermark levels, so that the cluster state changes only when a watermark is crossed.
+//! The disks of nodes in coarse terms, so that the cluster state changes only at a watermark or with a fault.
 
+use crate::ClusterState;
 use serde::{Deserialize, Serialize};
+use std::fmt;
+use tandem_common::NodeId;
 
 /// A disk watermark, named as in OpenSearch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -20,4 +23,69 @@ pub struct DiskPressure {
     pub level: DiskLevel,
     /// The free space when this level was recorded, in thousandths of the disk.
     pub free_per_mille: u32,
+}
+
+/// What is wrong with a disk, mildest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum DiskFault {
+    /// Its syncs take this many milliseconds.
+    Slow(u64),
+    /// It has no space at all.
+    Full,
+    /// A write or a sync does not return.
+    Stalled,
+    /// It returns errors.
+    Failing,
+}
+
+/// A node whose disk has a fault. It may have been removed from the cluster for that.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultyDisk {
+    /// The name of the node.
+    pub node_name: String,
+    /// Where the cluster manager asks a removed node.
+    pub transport_address: String,
+    /// The fault.
+    pub fault: DiskFault,
+}
+
+impl DiskFault {
+    /// Its name in metrics.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Slow(_) => "slow",
+            Self::Full => "full",
+            Self::Stalled => "stalled",
+            Self::Failing => "failing",
+        }
+    }
+
+    /// Whether the disk takes no documents.
+    pub fn stops_writes(self) -> bool {
+        self >= Self::Full
+    }
+
+    /// Whether the disk does not take the Raft log either, which has space set aside.
+    pub fn is_outage(self) -> bool {
+        self >= Self::Stalled
+    }
+}
+
+/// Continues the words "the disk".
+impl fmt::Display for DiskFault {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Slow(millis) => write!(to, "is slow: a sync takes {millis} ms"),
+            Self::Full => to.write_str("is completely full"),
+            Self::Stalled => to.write_str("is stalled: a write or sync does not return"),
+            Self::Failing => to.write_str("is failing: writes or syncs return errors"),
+        }
+    }
+}
+
+impl ClusterState {
+    /// Returns the fault for which the disk of a node takes no documents.
+    pub fn blocking_disk_fault(&self, node: &NodeId) -> Option<DiskFault> {
+        self.faulty_disks.get(node).map(|disk| disk.fault).filter(|fault| fault.stops_writes())
+    }
 }

@@ -63,7 +63,7 @@ pub mod view;
 pub mod workload;
 pub mod write_aliases;
 
-pub use disk::{DiskLevel, DiskPressure};
+pub use disk::{DiskFault, DiskLevel, DiskPressure, FaultyDisk};
 pub use index::{AliasMetadata, IndexMetadata, IndexOrigin, IndexState, ShardMetadata};
 pub use persistent_task::PersistentTask;
 pub use replication::{
@@ -179,6 +179,12 @@ pub struct ClusterState {
     /// Nodes that have reached a disk watermark. Other nodes are not listed.
     #[serde(default)]
     pub disks: BTreeMap<NodeId, DiskPressure>,
+    /// The nodes whose disks have a fault.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub faulty_disks: BTreeMap<NodeId, FaultyDisk>,
+    /// The last time that the cluster was revived from one node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsafe_bootstrap: Option<command::unsafe_bootstrap::UnsafeBootstrap>,
     /// Stored scripts and search templates.
     #[serde(default)]
     pub scripts: Arc<StoredScripts>,

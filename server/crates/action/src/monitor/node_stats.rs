@@ -44,6 +44,9 @@ pub struct NodeStats {
     pub memory_max: u64,
     /// The disk space of the data directory.
     pub disk: Disk,
+    /// The median duration of the latest syncs there.
+    #[serde(default)]
+    pub disk_sync_seconds: f64,
     /// The memory of all in-flight request bodies.
     pub in_flight: MemoryUse,
     /// The memory of in-flight write bodies.
@@ -222,6 +225,7 @@ pub(crate) async fn local_stats_without_shards(services: &Services) -> Result<No
         machine: stats,
         memory_max: total,
         disk,
+        disk_sync_seconds: services.cluster.disk_sync_latency().as_secs_f64(),
         volume,
         os_version,
         requests: services.requests.get(),

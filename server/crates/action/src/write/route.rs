@@ -57,26 +57,32 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         }
         let items = waiting.iter().map(|(position, item)| (*position, item.clone())).collect();
         let attempt = ShardBulk { items, ..bulk.clone() };
-        let outcomes = match primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard) {
-            Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
-            Primary::At(address) => {
-                match unless_primary_moves(
-                    &services.cluster,
-                    &bulk,
-                    &address,
-                    send(&services.cluster, context, &attempt, &address, wait_for),
-                )
-                .await
-                {
-                    Ok(outcomes) => outcomes,
-                    Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
+        let attempted = async {
+            match primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard) {
+                Primary::Here => shard_bulk::execute(services, context, attempt, wait_for).await,
+                Primary::At(address) => {
+                    match unless_primary_moves(
+                        &services.cluster,
+                        &bulk,
+                        &address,
+                        send(&services.cluster, context, &attempt, &address, wait_for),
+                    )
+                    .await
+                    {
+                        Ok(outcomes) => outcomes,
+                        Err(error) => attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect(),
+                    }
+                }
+                Primary::Nowhere => {
+                    let reason = format!("[{}][{}] primary shard is not active", bulk.index.name, bulk.shard);
+                    let error = Error::NoShardAvailable { reason };
+                    attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect()
                 }
             }
-            Primary::Nowhere => {
-                let reason = format!("[{}][{}] primary shard is not active", bulk.index.name, bulk.shard);
-                let error = Error::NoShardAvailable { reason };
-                attempt.items.into_iter().map(|(position, _)| (position, Err(error.clone()))).collect()
-            }
+        };
+        let outcomes = match services.cluster.unless_withdrawn(Box::pin(attempted)).await {
+            Ok(outcomes) => outcomes,
+            Err(error) => waiting.keys().map(|position| (*position, Err(error.clone()))).collect(),
         };
         let left = context.remaining();
         for (position, outcome) in outcomes {

@@ -15,6 +15,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::INITIAL_CLUSTER_MANAGER_NODES;
 use tandem_common::{Backoff, Error, Result, Tasks, feature_level, log};
 use tandem_proto::cluster as wire;
+use tandem_state::command::unsafe_bootstrap::cluster_uuid_in;
 use tandem_state::{ClusterState, DiscoveryNode};
 
 /// The timeout of a discovery request.
@@ -54,7 +55,7 @@ pub(crate) fn start(service: &ClusterService, config: DiscoveryConfig, tasks: &T
             if service.is_member() {
                 was_member = true;
                 service.contacts.joined();
-                service.peers.set_cluster_uuid(&service.state().cluster_uuid);
+                service.peers.set_cluster_uuid(&service.state().membership_id());
                 backoff.reset();
                 let mut states = service.watch();
                 // A node that was removed by mistake rejoins.
@@ -117,6 +118,13 @@ pub fn is_another_cluster(one: &str, other: &str) -> bool {
 
 /// Returns the error for a node that has data of the cluster `mine` and tries to join the cluster `theirs`.
 pub(crate) fn another_cluster(mine: &str, theirs: &str) -> Error {
+    if cluster_uuid_in(mine) == cluster_uuid_in(theirs) {
+        let reason = format!(
+            "an unsafe bootstrap has separated this node's cluster [{mine}] from [{theirs}]; stop the nodes that were left out of it, and \
+             run `tandem node detach-cluster` on each, or empty their data folders"
+        );
+        return Error::IllegalState { reason };
+    }
     Error::IllegalState {
         reason: format!(
             "This node previously joined a cluster with UUID [{mine}] and is now trying to join a different cluster with UUID [{theirs}]. \
@@ -144,7 +152,7 @@ pub(crate) fn refuse_too_old(node: &DiscoveryNode) -> Result<()> {
 /// Keeps this node out of a cluster in which a node that is too old still runs, unless the cluster has raised its level without it.
 pub(super) fn refuse_old_cluster(service: &ClusterService, response: &wire::DiscoverResponse) -> Result<()> {
     let state = service.state();
-    if state.feature_level >= feature_level::OLDEST_PEER || is_another_cluster(&state.cluster_uuid, &response.cluster_uuid) {
+    if state.feature_level >= feature_level::OLDEST_PEER || is_another_cluster(&state.membership_id(), &response.cluster_uuid) {
         return Ok(());
     }
     refuse_too_old(&read_node(&response.node)?).inspect_err(|error| service.contacts.note_awaited(Some(error.to_string())))
@@ -159,7 +167,7 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
         name: service.node.name.clone(),
         raft_id: service.node.id.raft_id(),
         address: service.node.transport_address.clone(),
-        initialized: service.raft.is_initialized().await?,
+        initialized: service.was_detached() || service.raft.is_initialized().await?,
         manager_eligible: service.node.is_manager_eligible(),
         member: false,
     };
@@ -170,7 +178,7 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
     responses.iter().try_for_each(|(_, response)| refuse_old_cluster(service, response))?;
     let found: Vec<Found> = responses.iter().map(|(found, _)| found.clone()).collect();
     let is_new = !config.alone && !me.initialized && !found.iter().any(|node| node.initialized);
-    let mut awaited = None;
+    let mut awaited = service.check_may_attach(&service.state().membership_id()).err().map(|error| error.to_string());
     if is_new {
         let voters = if config.initial_nodes.is_empty() && config.seed_hosts.len() > 1 {
             let seeds = probe_seeds(service, config).await;
@@ -188,11 +196,15 @@ async fn run_round(service: &ClusterService, config: &DiscoveryConfig, was_membe
         }
     }
     service.contacts.note_awaited(awaited);
-    let mine = service.state().cluster_uuid.clone();
+    let mine = service.state().membership_id().into_owned();
     let (theirs, ours): (Vec<_>, Vec<_>) =
         responses.iter().map(|(_, response)| response).partition(|response| is_another_cluster(&mine, &response.cluster_uuid));
     let elsewhere = theirs.first().map(|response| another_cluster(&mine, &response.cluster_uuid));
-    let told = ours.into_iter().map(|response| response.manager_address.as_str()).filter(|address| !address.is_empty());
+    let told = ours
+        .into_iter()
+        .filter(|response| service.check_may_attach(&response.cluster_uuid).is_ok())
+        .map(|response| response.manager_address.as_str())
+        .filter(|address| !address.is_empty());
     let mut managers: BTreeSet<String> = told.map(str::to_owned).collect();
     if me.initialized || config.alone {
         // A sole voter is elected at once. Otherwise the next round follows soon.

@@ -60,7 +60,13 @@ impl Check {
 }
 
 /// Waits until the process at `address` has failed, and returns the reason.
-async fn await_failure(service: &ClusterService, address: &str, check: Check, is_it: impl Fn(&DiscoveryNode) -> bool) -> &'static str {
+async fn await_failure(
+    service: &ClusterService,
+    address: &str,
+    check: Check,
+    is_it: impl Fn(&DiscoveryNode) -> bool,
+    on_heartbeat: impl Fn(&wire::Beat),
+) -> &'static str {
     loop {
         let CheckSettings { interval: silence, timeout: limit, .. } = check.settings(service);
         // A suspended process keeps its connections open but does not respond.
@@ -74,7 +80,7 @@ async fn await_failure(service: &ClusterService, address: &str, check: Check, is
                 }
                 loop {
                     match clock::timeout(check.settings(service).interval, beats.next()).await {
-                        Some(Some(Ok(wire::Beat {}))) => {}
+                        Some(Some(Ok(beat))) => on_heartbeat(&beat),
                         Some(_) => break "disconnected",
                         None => break "followers check retry count exceeded",
                     }
@@ -112,9 +118,14 @@ async fn probe(service: &ClusterService, address: &str, check: Check) -> Option<
 
 /// Probes `address` and returns the node that responds, if any.
 pub(super) async fn ask(service: &ClusterService, address: &str, limit: Duration) -> Option<DiscoveryNode> {
+    discover(service, address, limit).await.map(|(node, _)| node)
+}
+
+/// As [`ask`], with the whole response.
+pub(crate) async fn discover(service: &ClusterService, address: &str, limit: Duration) -> Option<(DiscoveryNode, wire::DiscoverResponse)> {
     let node = tandem_common::json::to_bytes(&*service.node).ok()?;
     let response = service.peers.discover(address, wire::DiscoverRequest { node }, limit).await.ok()?;
-    serde_json::from_slice(&response.node).ok()
+    Some((serde_json::from_slice(&response.node).ok()?, response))
 }
 
 /// Starts both directions of fault detection.
@@ -146,7 +157,8 @@ async fn watch_members(service: ClusterService, tasks: Tasks) {
 
 async fn watch_member(service: ClusterService, node: DiscoveryNode) {
     let is_it = |found: &DiscoveryNode| found.id == node.id && found.session == node.session;
-    let reason = await_failure(&service, &node.transport_address, Check::Follower, is_it).await;
+    let reason =
+        await_failure(&service, &node.transport_address, Check::Follower, is_it, |beat| service.disks.note_heartbeat(&node.id, beat)).await;
     log::warn!(node = node.name, reason, "a node has left the cluster");
     let left = NodeLeft { node: node.id, session: node.session, reason: reason.to_owned() };
     if let Err(error) = service.submit(&Context::background(ACTION), Command::NodeLeft(left)).await {
@@ -177,7 +189,7 @@ async fn watch_manager(service: ClusterService) {
         tokio::select! {
             biased;
             () = other_leader => continue,
-            reason = await_failure(&service, &address, Check::Leader, |found| found.id.raft_id() == leader.id) => {
+            reason = await_failure(&service, &address, Check::Leader, |found| found.id.raft_id() == leader.id, |_| ()) => {
                 log::warn!(reason, "the cluster manager has failed");
             }
         }

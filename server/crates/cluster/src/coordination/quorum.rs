@@ -4,12 +4,15 @@
 //! win. It therefore keeps probing the voters, with a request that resets no election timer.
 
 use super::fault_detection;
+use crate::disk_health;
 use crate::service::ClusterService;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_common::Tasks;
 use tandem_common::env::clock;
+use tandem_proto::cluster::DiscoverResponse;
+use tandem_state::DiskFault;
 
 /// How long a voter has to answer a probe.
 const PROBE_LIMIT: Duration = Duration::from_millis(500);
@@ -31,22 +34,22 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Whether a quorum answers a probe.
 async fn is_reachable(service: &ClusterService) -> bool {
-    answers(service, BTreeSet::from([service.node.id.raft_id()])).await
+    answers(service, BTreeSet::from([service.node.id.raft_id()]), |_| true).await
 }
 
-/// Whether the other voters that answer a probe are a quorum without this node.
-pub(super) async fn remains_without_this_node(service: &ClusterService) -> bool {
-    answers(service, BTreeSet::new()).await
+/// Whether the other voters that answer a probe, and whose disks work, are a quorum without this node.
+pub(crate) async fn remains_without_this_node(service: &ClusterService) -> bool {
+    answers(service, BTreeSet::new(), |response| !disk_health::decode(&response.disk_fault).is_some_and(DiskFault::is_outage)).await
 }
 
-async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>) -> bool {
+async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>, counts: fn(&DiscoverResponse) -> bool) -> bool {
     let (configurations, (mut others, _)) = (service.raft.voting_configurations(), service.raft.members());
     others.remove(&service.node.id.raft_id());
-    let probe = |id| async move { fault_detection::ask(service, &service.address_of(id)?, PROBE_LIMIT).await };
+    let probe = |id| async move { fault_detection::discover(service, &service.address_of(id)?, PROBE_LIMIT).await };
     let mut probes: FuturesUnordered<_> = others.into_iter().map(probe).collect();
     while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
         let Some(response) = probes.next().await else { return false };
-        heard.extend(response.map(|node| node.id.raft_id()));
+        heard.extend(response.filter(|(_, response)| counts(response)).map(|(node, _)| node.id.raft_id()));
     }
     true
 }

@@ -39,7 +39,7 @@ async fn other_managers(service: &ClusterService, config: &DiscoveryConfig) -> B
     let (state, known) = (service.state(), service.manager_address().ok().flatten());
     responses
         .into_iter()
-        .filter(|(_, response)| !is_another_cluster(&state.cluster_uuid, &response.cluster_uuid))
+        .filter(|(_, response)| !is_another_cluster(&state.membership_id(), &response.cluster_uuid))
         .map(|(_, response)| response.manager_address)
         .filter(|address| !address.is_empty() && Some(address) != known.as_ref())
         .collect()

@@ -2,7 +2,7 @@
 //!
 //! Every log entry records how far each node had acknowledged the log, so a restarting node asks its peers for its own position.
 
-use super::discovery::{DiscoveryConfig, is_another_cluster, probe_all, refuse_old_cluster};
+use super::discovery::{DiscoveryConfig, another_cluster, is_another_cluster, probe_all, refuse_old_cluster};
 use super::quorum::is_majority;
 use crate::raft::{LogPosition, Owed, not_discovered};
 use crate::service::ClusterService;
@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result, log};
+use tandem_state::command::unsafe_bootstrap::cluster_uuid_in;
 
 /// How long to wait for each further response once a quorum has responded.
 const LAST_WAIT: Duration = Duration::from_millis(300);
@@ -24,9 +25,10 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
     let (voters, _) = service.raft.members();
     // Entries that the node knows it has lost are no rollback.
     let lost = service.raft.lost();
-    let (remembered, cluster_uuid) = (service.raft.remembered().max(lost), service.state().cluster_uuid.clone());
+    let (remembered, cluster_uuid) = (service.raft.remembered().max(lost), service.state().membership_id().into_owned());
     let mut heard = BTreeSet::from([service.node.id.raft_id()]);
     let mut confirmed = None;
+    let mut separated = None;
     // The voters may have changed, so a peer that has a cluster manager counts as a quorum.
     let mut managed = false;
     let mut responses = pin!(probe_all(service, config));
@@ -38,9 +40,12 @@ pub(super) async fn take_part(service: &ClusterService, config: &DiscoveryConfig
             if enough {
                 break;
             }
-            return Err(not_discovered());
+            return Err(separated.unwrap_or_else(not_discovered));
         };
         if is_another_cluster(&cluster_uuid, &response.cluster_uuid) {
+            if cluster_uuid_in(&cluster_uuid) == cluster_uuid_in(&response.cluster_uuid) {
+                separated = Some(another_cluster(&cluster_uuid, &response.cluster_uuid));
+            }
             continue;
         }
         refuse_old_cluster(service, &response)?;

@@ -8,11 +8,13 @@
 //! Zero-filled space for thousands of changes is preallocated after the end of the log. On a full disk, the cluster can therefore still
 //! elect a cluster manager and commit the changes that free space. If the preallocated space runs out too, writes wait.
 //!
+//! After an I/O error the contents of the file are unknown. Writes then wait until a new file has been written from memory.
+//!
 //! openraft purges the log while it still installs the snapshot that replaces it. A purge is therefore written only once the snapshot is
 //! durable, at the latest before the next entry.
 
 use super::snapshot_file::SnapshotFile;
-use super::{LogPosition, TypeConfig, lost_entries, once_there_is_space};
+use super::{LogPosition, TypeConfig, lost_entries, once_the_disk_works};
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{Entry, LogId, LogIdOptionExt as _, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageError, StorageIOError, Vote};
 use parking_lot::Mutex;
@@ -26,6 +28,7 @@ use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::sync_queue::SyncQueue;
 use tandem_common::{Error, Result, checked_file, log};
+use tokio::sync::RwLock;
 
 const MAGIC: u32 = 0x5441_4c47;
 const HEADER: usize = 20;
@@ -52,6 +55,8 @@ enum Frame<'a> {
 #[derive(Clone)]
 pub(super) struct LogStore {
     inner: Arc<Mutex<Inner>>,
+    /// Held while `inner` is locked over I/O. Readers wait here, so that a stalled disk blocks no thread of the runtime.
+    turn: Arc<RwLock<()>>,
     syncs: SyncQueue,
     lost: Option<LogPosition>,
 }
@@ -72,7 +77,7 @@ struct Inner {
     vote: Option<Vote<u64>>,
     /// The last committed entry.
     committed: Option<LogId<u64>>,
-    /// Set by a failed write or sync. The file's contents are then unknown, so further writes are rejected.
+    /// Set by a failed write or sync. The file's contents are then unknown, so it has to be replaced.
     failed: bool,
 }
 
@@ -140,7 +145,7 @@ impl LogStore {
             inner.purge_in_memory(last);
         }
         let lost = lost_entries::beyond(folder, inner.end())?.map(LogPosition::from);
-        Ok(Self { inner: Arc::new(Mutex::new(inner)), syncs: SyncQueue::of(folder), lost })
+        Ok(Self { inner: Arc::new(Mutex::new(inner)), turn: Arc::default(), syncs: SyncQueue::of(folder), lost })
     }
 }
 
@@ -224,7 +229,7 @@ impl Inner {
     /// Appends frames, which are durable after the next sync.
     ///
     /// # Errors
-    /// [`Error::DiskFull`] leaves the log unchanged. Any other error is fatal.
+    /// [`Error::DiskFull`] leaves the log unchanged. After any other error, call [`Self::repair`].
     fn append_frames(&mut self, frames: &[Frame<'_>]) -> Result<()> {
         if self.failed {
             return Err(Error::Io { reason: "the raft log has failed".into() });
@@ -321,12 +326,24 @@ impl Inner {
             encode(&frame, durable, &mut bytes)?;
         }
         let path = self.folder.join("log");
-        fs::write_durably(&path, &bytes)?;
-        self.file = File::open(&path)?;
+        let replaced = fs::write_durably(&path, &bytes).and_then(|()| File::open(&path)).map_err(Error::from);
+        self.file = replaced.inspect_err(|error| self.failed |= !matches!(error, Error::DiskFull { .. }))?;
+        self.failed = false;
         let length = bytes.len() as u64;
         (self.length, self.durable, self.reserved) = (length, length, length);
         self.reserve(length);
         Ok(())
+    }
+
+    /// Replaces a file that has failed. The memory has all that was acknowledged.
+    fn repair(&mut self) -> Result<()> {
+        if !self.failed {
+            return Ok(());
+        }
+        if self.purged.is_some_and(|upto| !self.snapshot.covers(upto)) {
+            return Err(Error::Io { reason: "the raft log has failed, and waits for its snapshot to be written".into() });
+        }
+        self.compact()
     }
 
     /// Writes the vote twice. If the first frame gets corrupted, the second keeps it from being mistaken for a torn write.
@@ -356,10 +373,31 @@ impl LogStore {
         self.lost
     }
 
-    /// Runs `work` on the log through the sync queue, retrying while the disk is full.
+    /// Whether a write is under way, during which openraft does nothing else.
+    pub(super) fn is_writing(&self) -> bool {
+        self.turn.try_read().is_err()
+    }
+
+    /// Returns the entries from an index on.
+    pub(super) fn entries_from(&self, index: u64) -> Vec<Entry<TypeConfig>> {
+        self.inner.lock().entries.range(index..).map(|(_, entry)| entry.clone()).collect()
+    }
+
+    /// Returns the term of the last vote.
+    pub(super) fn voted_term(&self) -> u64 {
+        self.inner.lock().vote.map_or(0, |vote| vote.leader_id.term)
+    }
+
+    /// Stores a vote while Raft does not run. Blocking.
+    pub(super) fn store_vote(&self, vote: Vote<u64>) -> Result<()> {
+        self.inner.lock().save_vote(vote)
+    }
+
+    /// Runs `work` on the log through the sync queue, retrying while the disk is full or failing.
     async fn run<T: Send + 'static>(&self, work: impl Fn(&mut Inner) -> Result<T> + Send + Sync + 'static) -> Result<T> {
-        let work = Arc::new(work);
-        once_there_is_space("the raft log", || {
+        let work = Arc::new(move |inner: &mut Inner| inner.repair().and_then(|()| work(inner)));
+        let _turn = self.turn.write().await;
+        once_the_disk_works("the raft log", || {
             let (inner, work) = (Arc::clone(&self.inner), Arc::clone(&work));
             self.syncs.run_ahead(move || work(&mut inner.lock()))
         })
@@ -387,6 +425,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         &mut self,
         range: RB,
     ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
+        let _turn = self.turn.read().await;
         Ok(self.inner.lock().entries.range(range).map(|(_, entry)| entry.clone()).collect())
     }
 }
@@ -415,14 +454,15 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     /// Not synced: after a power failure, the commit index may lag until a leader updates it.
     async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Result<(), StorageError<u64>> {
         let inner = Arc::clone(&self.inner);
+        let _turn = self.turn.write().await;
         let saved = self.syncs.run_ahead(move || {
             let mut inner = inner.lock();
             inner.committed = committed;
             committed.map_or(Ok(()), |committed| inner.append_frames(&[Frame::Committed(committed)]))
         });
         match saved.await {
-            // A full disk is harmless here: the next commit frame supersedes this one.
-            Ok(()) | Err(Error::DiskFull { .. }) => Ok(()),
+            // The next commit frame supersedes this one, and the next entry repairs the file.
+            Ok(()) | Err(Error::DiskFull { .. } | Error::Io { .. }) => Ok(()),
             Err(error) => Err(write_error(&error)),
         }
     }

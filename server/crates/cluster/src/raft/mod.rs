@@ -13,6 +13,8 @@ mod identity;
 mod log_store;
 mod lost_entries;
 mod network;
+pub mod offline;
+mod pacing;
 mod participation;
 mod runtime;
 mod snapshot_file;
@@ -42,6 +44,7 @@ use tokio::sync::watch;
 use trial::{Trials, Tried};
 
 pub(crate) use identity::Identity;
+pub(crate) use pacing::SLOW_WRITE;
 pub(crate) use participation::{LogPosition, Owed};
 
 /// A submitted command. The id makes retries idempotent.
@@ -88,31 +91,38 @@ const ELECTION_MIN: u64 = 400;
 const ELECTION_MAX: u64 = 600;
 /// The timeout for a small message.
 const CALL_LIMIT: Duration = Duration::from_secs(1);
+/// The timeout for a vote, which the voter has to write first.
+const VOTE_TIMEOUT: Duration = pacing::WRITE_MAX;
 /// The timeout for a snapshot chunk. The response to the last chunk waits until the snapshot is installed.
 const SNAPSHOT_CHUNK_LIMIT: Duration = Duration::from_secs(60);
 
-/// The retry interval while the disk is full.
-const SPACE_RETRY: Duration = Duration::from_millis(250);
+/// The retry interval while the disk is full or failing.
+const DISK_RETRY: Duration = Duration::from_millis(250);
 /// The shutdown timeout. Raft does not stop while it waits for disk space.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
-/// Retries `attempt` while the disk is full. Failing would take the node out of the cluster, along with data that is still readable.
-async fn once_there_is_space<T, A: Future<Output = Result<T>>>(what: &str, attempt: impl FnMut() -> A) -> Result<T> {
+/// Retries `attempt` while the disk is full or failing. Giving up would end the process, whose data may still be readable.
+async fn once_the_disk_works<T, A: Future<Output = Result<T>>>(what: &str, attempt: impl FnMut() -> A) -> Result<T> {
     let mut told = false;
-    let is_full = |error: &Error| {
-        let Error::DiskFull { reason } = error else { return false };
+    let is_of_disk = |error: &Error| {
+        let (reason, awaited) = match error {
+            Error::DiskFull { reason } => (reason, "space on the disk"),
+            Error::Io { reason } => (reason, "the disk to work again"),
+            _ => return false,
+        };
         if !std::mem::replace(&mut told, true) {
-            log::error!(what, reason, "waiting for space on the disk");
+            log::error!(what, reason, "waiting for {awaited}");
         }
         true
     };
-    retry(Backoff::constant(SPACE_RETRY), attempt, is_full).await
+    retry(Backoff::constant(DISK_RETRY), attempt, is_of_disk).await
 }
 
 /// This node's Raft instance.
 #[derive(Clone)]
 pub(crate) struct RaftNode {
     raft: Raft<TypeConfig>,
+    log: LogStore,
     state: watch::Receiver<Arc<ClusterState>>,
     confirmed: watch::Receiver<Confirmed>,
     part: Arc<Participation>,
@@ -171,8 +181,8 @@ impl RaftNode {
         let network = network::Network { peers, part: Arc::clone(&part), state: state.clone() };
         let trials = Arc::new(Trials::new(machine.publish_applied.subscribe()));
         let latest = Arc::clone(&machine.latest);
-        let raft = Raft::new(me, config, network, log, machine).await.map_err(fatal)?;
-        let raft = Self { raft, state, latest, confirmed, part, trials, remembered, lost, led, me, proposer: rng::next_u64() };
+        let raft = Raft::new(me, config, network, log.clone(), machine).await.map_err(fatal)?;
+        let raft = Self { raft, log, state, latest, confirmed, part, trials, remembered, lost, led, me, proposer: rng::next_u64() };
         if !raft.is_initialized().await? {
             raft.take_part(false, None).await;
         }
@@ -197,8 +207,8 @@ impl RaftNode {
     /// Lets this node take part in Raft. If the cluster is `leaderless` and this node led before its restart, it stands for election at
     /// once. `owed` is a position that the node acknowledged but no longer has in its log.
     pub(crate) async fn take_part(&self, leaderless: bool, owed: Option<Owed>) {
-        self.raft.runtime_config().elect(owed.is_none());
         self.part.take(owed);
+        self.update_election_timer();
         if leaderless && self.led {
             self.elect().await;
         }
@@ -211,6 +221,10 @@ impl RaftNode {
 
     /// Whether this node has any Raft state.
     pub(crate) async fn is_initialized(&self) -> Result<bool> {
+        // openraft answers only between two writes, and a probe must not wait for the disk.
+        if self.raft_term() > 0 {
+            return Ok(true);
+        }
         self.raft.is_initialized().await.map_err(fatal)
     }
 
@@ -236,14 +250,14 @@ impl RaftNode {
     pub(crate) fn is_manager(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
-        metrics.state == ServerState::Leader && !has_lost_quorum(&metrics)
+        metrics.state == ServerState::Leader && !self.has_lost_quorum(&metrics) && !self.part.is_withdrawn()
     }
 
     /// Returns the current term if this node is the leader but has no recent acknowledgement from a quorum.
     pub(crate) fn term_without_quorum(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow();
-        let unacknowledged = metrics.millis_since_quorum_ack.is_none() || has_lost_quorum(&metrics);
+        let unacknowledged = metrics.millis_since_quorum_ack.is_none() || self.has_lost_quorum(&metrics);
         (metrics.state == ServerState::Leader && unacknowledged).then_some(metrics.current_term)
     }
 
@@ -254,8 +268,34 @@ impl RaftNode {
 
     /// Stops leading and standing for election for good, so that the other voters elect one of them.
     pub(crate) fn resign(&self) {
-        self.raft.runtime_config().elect(false);
         self.part.resign();
+        self.update_election_timer();
+    }
+
+    /// As [`Self::resign`], until it is called with `false`.
+    pub(crate) fn set_withdrawn(&self, is_withdrawn: bool) {
+        self.part.set_withdrawn(is_withdrawn);
+        self.update_election_timer();
+    }
+
+    /// Sets how long a write to the log takes here or in a quorum, and stands for election if the [stretched timeout](pacing) is over.
+    pub(crate) async fn pace_elections(&self, write: Duration) {
+        self.part.pacing.lock().set_write_duration(write);
+        self.update_election_timer();
+        if self.leader().is_some_and(|leader| leader.is_me) {
+            self.part.pacing.lock().note_heartbeat();
+        }
+        if self.part.pacing.lock().has_expired() && !self.log.is_writing() {
+            self.elect().await;
+        }
+    }
+
+    fn update_election_timer(&self) {
+        self.raft.runtime_config().elect(self.part.may_stand() && !self.part.pacing.lock().is_slow());
+    }
+
+    fn has_lost_quorum(&self, metrics: &openraft::RaftMetrics<u64, BasicNode>) -> bool {
+        metrics.millis_since_quorum_ack.is_some_and(|millis| Duration::from_millis(millis) > self.part.pacing.lock().quorum_timeout())
     }
 
     /// The raft leader, if one is known.
@@ -320,9 +360,10 @@ impl RaftNode {
 
     /// Stands for election now, unless this node still lacks entries that it acknowledged.
     pub(crate) async fn elect(&self) {
-        if self.part.owes() || self.part.has_resigned() {
+        if self.part.owes() || self.part.has_resigned() || self.part.pacing.lock().is_election_running() {
             return;
         }
+        self.part.pacing.lock().note_election();
         if let Err(error) = self.raft.trigger().elect().await {
             log::debug!(%error, "an election was not begun");
         }
@@ -373,6 +414,11 @@ impl RaftNode {
     pub(crate) async fn answer(&self, kind: RaftKind, message: &[u8], data: Vec<u8>) -> Result<Vec<u8>> {
         self.part.taken().await?;
         let broken = |error: serde_json::Error| Error::illegal_argument(format!("a message of Raft cannot be read: {error}"));
+        if kind == RaftKind::Vote {
+            self.part.pacing.lock().note_election();
+        } else {
+            self.part.pacing.lock().note_heartbeat();
+        }
         let response = match kind {
             RaftKind::Append | RaftKind::Append2 | RaftKind::Append3 | RaftKind::Append5 => {
                 serde_json::to_vec(&self.raft.append_entries(serde_json::from_slice(message).map_err(broken)?).await)
@@ -391,13 +437,12 @@ impl RaftNode {
             }
         };
         if self.part.settle(self.raft.metrics().borrow().last_applied.map(LogPosition::from)) {
-            self.raft.runtime_config().elect(true);
+            self.update_election_timer();
         }
         response.map_err(broken)
     }
 
-    /// Waits for a fatal Raft error, such as a failed log or snapshot write, and returns it. A node whose durable state is unknown must not
-    /// continue.
+    /// Waits for a fatal Raft error, such as an entry that cannot be applied, and returns it.
     pub(crate) async fn failed(&self) -> Error {
         let mut metrics = self.raft.metrics();
         let reason = loop {
@@ -435,10 +480,6 @@ impl RaftNode {
             None => log::warn!("raft did not stop in time"),
         }
     }
-}
-
-fn has_lost_quorum(metrics: &openraft::RaftMetrics<u64, BasicNode>) -> bool {
-    metrics.millis_since_quorum_ack.is_some_and(|millis| millis > 2 * ELECTION_MAX)
 }
 
 fn refused(error: &dyn std::fmt::Display) -> Error {

@@ -4,7 +4,7 @@
 //! prevent that, a slow append stays in flight across openraft's calls. Until it completes, each call returns a heartbeat's response.
 
 use super::participation::Participation;
-use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, not_discovered};
+use super::{CALL_LIMIT, HEARTBEAT, SNAPSHOT_CHUNK_LIMIT, TypeConfig, VOTE_TIMEOUT, not_discovered};
 use crate::transport::Peers;
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt as _, Shared};
@@ -82,7 +82,11 @@ impl Link {
         if part.is_muted(vote.leader_id.term) {
             return Err(not_discovered());
         }
-        let limit = if kind == RaftKind::Snapshot5 { SNAPSHOT_CHUNK_LIMIT } else { CALL_LIMIT };
+        let limit = match kind {
+            RaftKind::Snapshot5 => SNAPSHOT_CHUNK_LIMIT,
+            RaftKind::Vote => VOTE_TIMEOUT,
+            _ => CALL_LIMIT,
+        };
         // A stored level may be lower until it is raised. Nodes that are too old for this release must refuse the message even then.
         let feature_level = state.borrow().feature_level.max(OLDEST_PEER);
         let message = to_bytes(message)?;
@@ -184,6 +188,7 @@ impl RaftNetwork<TypeConfig> for Connection {
     }
 
     async fn vote(&mut self, rpc: VoteRequest<u64>, _: RPCOption) -> RpcResult<VoteResponse<u64>> {
+        self.link.network.part.pacing.lock().note_election();
         self.link.receive(self.link.send(RaftKind::Vote, rpc.vote, &rpc, Bytes::new())).await
     }
 

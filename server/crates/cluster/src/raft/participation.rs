@@ -6,6 +6,7 @@
 //! A node whose log was purged for a snapshot that it never stored needs no operator, and does not vote at all until then.
 
 use super::not_discovered;
+use super::pacing::Pacing;
 use openraft::LogId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -57,11 +58,21 @@ pub(super) struct Participation {
     muted: Mutex<Option<u64>>,
     /// Set when the node is about to stop. It still votes and takes entries, but neither leads nor stands for election.
     resigned: AtomicBool,
+    /// The same, for as long as its disk does not work.
+    withdrawn: AtomicBool,
+    pub(super) pacing: Mutex<Pacing>,
 }
 
 impl Participation {
     pub(super) fn silent() -> Self {
-        Self { takes: watch::channel(false).0, owed: Mutex::new(None), muted: Mutex::new(None), resigned: AtomicBool::new(false) }
+        Self {
+            takes: watch::channel(false).0,
+            owed: Mutex::new(None),
+            muted: Mutex::new(None),
+            resigned: AtomicBool::new(false),
+            withdrawn: AtomicBool::new(false),
+            pacing: Mutex::new(Pacing::new()),
+        }
     }
 
     pub(super) fn take(&self, owed: Option<Owed>) {
@@ -96,7 +107,20 @@ impl Participation {
     }
 
     pub(super) fn has_resigned(&self) -> bool {
-        self.resigned.load(Ordering::Relaxed)
+        self.resigned.load(Ordering::Relaxed) || self.is_withdrawn()
+    }
+
+    pub(super) fn set_withdrawn(&self, is_withdrawn: bool) {
+        self.withdrawn.store(is_withdrawn, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_withdrawn(&self) -> bool {
+        self.withdrawn.load(Ordering::Relaxed)
+    }
+
+    /// Whether this node may stand for election.
+    pub(super) fn may_stand(&self) -> bool {
+        self.is_taken() && !self.owes() && !self.has_resigned()
     }
 
     pub(super) fn owes(&self) -> bool {

@@ -7,12 +7,12 @@ use super::snapshot_file::SnapshotFile;
 use super::{Batch, BatchOutcome, Confirmed, Identity, LogPosition, TypeConfig};
 use openraft::storage::RaftStateMachine;
 use openraft::{
-    BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
+    BasicNode, Entry, EntryPayload, ErrorSubject, ErrorVerb, LogId, Membership, OptionalSend, RaftSnapshotBuilder, Snapshot, SnapshotMeta,
     StorageError, StoredMembership,
 };
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::Cursor;
 use std::path::Path;
 use std::sync::Arc;
@@ -25,10 +25,12 @@ use tandem_state::command::chunk::PartialCommands;
 use tandem_state::command::{Command, Facts};
 use tokio::sync::watch;
 
+pub(super) const SNAPSHOT_FILE: &str = "snapshot.json";
+
 /// The cluster state and its log position.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Applied {
-    last: Option<LogId<u64>>,
+    pub(super) last: Option<LogId<u64>>,
     membership: StoredMembership<u64, BasicNode>,
     #[serde(with = "tandem_state::encoding")]
     pub(super) state: ClusterState,
@@ -91,7 +93,7 @@ impl StateMachine {
         publish_confirmed: watch::Sender<Confirmed>,
     ) -> Result<Self> {
         fs::create_folders(folder)?;
-        let path = folder.join("snapshot.json");
+        let path = folder.join(SNAPSHOT_FILE);
         let applied = SnapshotFile::read(&path)?.map(|bytes| Applied::decode(&bytes)).transpose()?.unwrap_or_default();
         let file = SnapshotFile::new(path, applied.last);
         let machine = Self {
@@ -110,6 +112,10 @@ impl StateMachine {
     /// Returns the position of the last applied entry.
     pub(super) fn end(&self) -> Option<LogPosition> {
         self.applied.last.map(LogPosition::from)
+    }
+
+    pub(super) fn into_applied(self) -> Applied {
+        self.applied
     }
 
     pub(super) fn snapshot_file(&self) -> SnapshotFile {
@@ -135,7 +141,15 @@ impl StateMachine {
 }
 
 impl Applied {
-    fn apply(&mut self, entry: Entry<TypeConfig>) -> BatchOutcome {
+    /// Replaces the membership, as if by the entry `last`. The voter adds its address when it joins.
+    pub(super) fn make_sole_voter(&mut self, voter: u64, last: LogId<u64>) {
+        let membership = Membership::new(vec![BTreeSet::from([voter])], BTreeMap::from([(voter, BasicNode::default())]));
+        self.membership = StoredMembership::new(Some(last), membership);
+        self.last = Some(last);
+        self.confirmed.clear();
+    }
+
+    pub(super) fn apply(&mut self, entry: Entry<TypeConfig>) -> BatchOutcome {
         self.last = Some(entry.log_id);
         match entry.payload {
             EntryPayload::Blank => BatchOutcome::default(),

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, rng};
 use tandem_common::json::to_bytes;
-use tandem_common::{Backoff, Context, Error, Result, Tasks, budget, planted, retry};
+use tandem_common::{Backoff, Context, Error, Result, Subject, Tasks, budget, planted, retry};
 use tandem_proto::cluster as wire;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
@@ -156,8 +156,9 @@ impl ClusterService {
     /// # Errors
     /// This node is not the cluster manager, which fails the whole request.
     #[tandem_common::boxed]
-    pub async fn answer_submit(&self, _context: &Context, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
-        if !self.is_manager() {
+    pub async fn answer_submit(&self, context: &Context, request: wire::SubmitRequest) -> Result<wire::SubmitResponse> {
+        // A node that an unsafe bootstrap has left out may still take this one for its cluster manager.
+        if !self.is_manager() || matches!(context.subject, Subject::RemoteCluster { .. }) {
             return Err(not_discovered());
         }
         let mut waiting = Vec::with_capacity(request.submissions.len());

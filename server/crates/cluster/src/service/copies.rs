@@ -1,7 +1,7 @@
 //! A node whose data folder may be a copy: it finds that out, takes a new identity on request, and keeps away from its original.
 
 use super::{ClusterConfig, ClusterService, read_node};
-use crate::raft::{Identity, RaftNode};
+use crate::raft::{Identity, RaftNode, offline};
 use crate::transport::Peers;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,6 +11,7 @@ use tandem_common::settings::catalogue::{NEW_IDENTITY, RAFT_SNAPSHOT_ENTRIES};
 use tandem_common::{Context, Error, Result, Tasks, blocking, feature_level, log};
 use tandem_proto::cluster as wire;
 use tandem_state::command::NewIncarnation;
+use tandem_state::command::unsafe_bootstrap::cluster_uuid_in;
 use tandem_state::{ClusterState, DiscoveryNode};
 
 /// The file that holds the birthmark of the folder that it was written in.
@@ -29,6 +30,8 @@ pub(crate) struct Origin {
     pub(super) new_uuid: Option<String>,
     /// Whether it has not joined a cluster of that UUID yet.
     pub(super) is_taking_identity: bool,
+    /// The membership id of the cluster from which it was detached.
+    detached_from: Option<String>,
 }
 
 /// Opens Raft, under a new identity if the configuration names one that the folder does not have yet.
@@ -59,7 +62,9 @@ pub(super) async fn open_raft(config: &ClusterConfig, peers: &Peers) -> Result<(
         peers.distrust_stored_addresses();
     }
     let is_taking_identity = identity.uuid.is_some() && raft.state().borrow().incarnations.is_empty();
-    Ok((raft, Origin { is_copied, new_uuid: identity.uuid, is_taking_identity }))
+    let folder = config.folder.clone();
+    let detached_from = blocking::run(move || offline::detached_from(&folder)).await?;
+    Ok((raft, Origin { is_copied, new_uuid: identity.uuid, is_taking_identity, detached_from }))
 }
 
 /// Whether the Raft folder of a node has been started with `node.new_identity`. Blocking.
@@ -100,6 +105,25 @@ pub(super) fn start(service: &ClusterService, folder: PathBuf, tasks: &Tasks) {
 }
 
 impl ClusterService {
+    /// Whether this process has started on a folder that `tandem node detach-cluster` had left.
+    pub fn was_detached(&self) -> bool {
+        self.origin.detached_from.is_some()
+    }
+
+    /// Keeps a detached node from its old cluster, whose votes it has forgotten, and from unrelated ones, which do not know its shards.
+    pub(crate) fn check_may_attach(&self, membership_id: &str) -> Result<()> {
+        let Some(old) = &self.origin.detached_from else { return Ok(()) };
+        let uuid = cluster_uuid_in(old);
+        if cluster_uuid_in(membership_id) == uuid && membership_id != uuid && membership_id != old {
+            return Ok(());
+        }
+        let reason = format!(
+            "this node was detached from the cluster [{old}], and joins only what `tandem node unsafe-bootstrap` has made of that since; \
+             run it on one surviving node, which may be this one"
+        );
+        Err(Error::IllegalState { reason })
+    }
+
     /// Returns the incarnation that begins if this cluster manager admits a node. One that has not joined yet was elected from the disks
     /// alone, so no running process vouches that they are the latest.
     pub(super) async fn new_incarnation(&self) -> Result<Option<NewIncarnation>> {

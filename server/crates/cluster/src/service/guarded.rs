@@ -8,14 +8,17 @@ use tandem_state::standby::SAVED_OBJECTS_INDEX;
 
 /// Returns the indices or data streams that a command changes or creates and that need a lead.
 pub(super) fn indices(state: &ClusterState, command: &Command) -> Vec<String> {
-    if state.leads.groups.is_empty() {
+    if state.leads.groups.is_empty() && state.unsafe_bootstrap.is_none() {
         return Vec::new();
     }
     let (mut names, is_tidying) = changed_by(state, command);
     // The group of a standby always covers this name.
     names.extend(needs_lead_over_standby(state, command).then(|| SAVED_OBJECTS_INDEX.to_owned()));
     // Once the other cluster leads, an operator must be able to open or delete an index that could not follow it.
-    names.retain(|name| state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open));
+    names.retain(|name| {
+        (!is_tidying && state.check_validated(name).is_err())
+            || state.lead_over(name).is_some_and(|seat| !is_tidying || seat.is_holder() || seat.record().phase != Phase::Open)
+    });
     names
 }
 

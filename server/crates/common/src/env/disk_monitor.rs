@@ -123,14 +123,12 @@ impl InFlight {
             Some(None | Some(Errno::NOENT | Errno::EXIST | Errno::NOTEMPTY | Errno::OPNOTSUPP)) => {}
             Some(Some(Errno::MFILE | Errno::NFILE | Errno::NOMEM)) => {}
             Some(Some(_)) => calls.device_errors += 1,
-            None if call.kind.is_sync() => {
+            // On many file systems the sync of an unchanged folder does not reach the device.
+            None if call.kind == Kind::Sync => {
                 let now = clock::now();
                 calls.last_sync_at = Some(now);
-                // On many file systems the sync of an unchanged folder does not reach the device.
-                if call.kind == Kind::Sync {
-                    calls.sync_durations.pop_front();
-                    calls.sync_durations.push_back(now.saturating_duration_since(call.began));
-                }
+                calls.sync_durations.pop_front();
+                calls.sync_durations.push_back(now.saturating_duration_since(call.began));
             }
             None => {}
         }

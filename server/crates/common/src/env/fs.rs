@@ -69,6 +69,15 @@ impl File {
         Self::existing(path, std::fs::OpenOptions::new().read(true).write(true))
     }
 
+    /// Opens a file for reading and writing, and creates it if there is none. The disk monitor times both.
+    pub fn open_or_create(path: &Path) -> io::Result<File> {
+        match timed(path, Kind::Write, || std::fs::OpenOptions::new().read(true).write(true).open(path)) {
+            Ok(inner) => Ok(File::new(inner, path, disk::of(path).map_or(0, |disk| disk.opened(path)))),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Self::create_new(path),
+            Err(error) => Err(with_path(path, "open")(error)),
+        }
+    }
+
     /// Opens a file for reading.
     pub fn open_read(path: &Path) -> io::Result<File> {
         Self::existing(path, std::fs::OpenOptions::new().read(true))

@@ -52,6 +52,14 @@ fn write_error(path: &Path, error: &io::Error) -> io::Error {
 }
 
 impl User {
+    /// Returns the owner of a file or folder.
+    ///
+    /// # Errors
+    /// The path does not exist.
+    pub fn owner(path: &Path) -> io::Result<Self> {
+        path.metadata().map(|metadata| Self { uid: metadata.uid(), gid: metadata.gid() })
+    }
+
     /// Reads `UID:GID`.
     pub fn parse(text: &str) -> Option<Self> {
         // The kernel interprets `u32::MAX` as "no change".

@@ -53,7 +53,9 @@ pub(crate) fn assess(state: &ClusterState, group: &Group, lease: NodeLease) -> L
 pub(crate) fn refusal(state: &ClusterState, group: &Group, lease: NodeLease) -> Option<(Leadership, String)> {
     let name = &group.name;
     let peer = &group.peer.name;
-    if let Some(seat) = state.seat(name).filter(|seat| state.enforces_lead(*seat))
+    if let Some(reason) = state.unvalidated_reason(group) {
+        Some((Leadership::NoQuorum, reason))
+    } else if let Some(seat) = state.seat(name).filter(|seat| state.enforces_lead(*seat))
         && let Err(blocked) = lease.leader_lease
     {
         Some((Leadership::by_lease(seat, group, lease), seat.explain(blocked)))

@@ -9,6 +9,7 @@
 pub(crate) mod activity;
 pub(crate) mod coverage;
 pub(crate) mod data_loss;
+mod disks;
 pub(crate) mod election;
 mod events;
 pub(crate) mod findings;

@@ -39,7 +39,7 @@ const TRANSIENT_KINDS: [&str; 14] = [
     "no_evidence",
 ];
 /// The kinds whose messages name no index, user, file or setting, so that anybody who may ask for the status may read them.
-const PUBLIC_KINDS: [&str; 14] = [
+const PUBLIC_KINDS: [&str; 17] = [
     "upgrade_pending",
     "no_standby",
     "two_leaders",
@@ -53,6 +53,9 @@ const PUBLIC_KINDS: [&str; 14] = [
     "follower_lag",
     "follower_disconnected",
     "disk_full",
+    "disk_slow",
+    "disk_stalled",
+    "disk_failing",
     "deletions_not_replicated",
 ];
 
@@ -330,6 +333,10 @@ fn merge_problems(mut problems: Vec<Problem>, leader: &Member<'_>, standby: &Mem
                 | "leader_changing"
                 | "leader_unavailable"
                 | "disk_full"
+                | "disk_slow"
+                | "disk_stalled"
+                | "disk_failing"
+                | "unsafe_bootstrap"
                 | "read_only"
                 | "witness_lost"
                 | "archive_behind"

@@ -132,6 +132,11 @@ impl Finder<'_> {
                 let message = format!("writes to the group {name} are paused while its leader changes");
                 self.list.add(Critical, "leader_changing", &message, "This ends by itself, normally within seconds.");
             }
+            Leadership::NoQuorum if self.state.unvalidated_reason(self.group).is_some() => {
+                let message = format!("{here} takes no writes to the group {name}: it was revived from one node, and may lack data");
+                let advice = format!("Fail over to {peer}. If that is lost or further behind, run `tandem replication keep` at {here}.");
+                self.list.add(Critical, "unsafe_bootstrap", &message, &advice);
+            }
             Leadership::NoQuorum => {
                 let message =
                     format!("{here} takes no writes to the group {name}, because neither {peer} nor the witness renews its lease");

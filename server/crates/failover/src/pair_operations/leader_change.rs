@@ -28,7 +28,8 @@ const SWITCHOVER_DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long any other step of a switchover may wait. It is short, so that the leader does not change hours after the request.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
 /// The kinds of problem that a standby still has as the leader.
-const OUTLAST_FAILOVER: [&str; 5] = ["disk_full", "read_only", "not_covered", "metadata_differs", "preflight_failed"];
+const OUTLAST_FAILOVER: [&str; 8] =
+    ["disk_full", "disk_slow", "disk_stalled", "disk_failing", "read_only", "not_covered", "metadata_differs", "preflight_failed"];
 /// How long one request waits for a switchover.
 const POLL_TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -109,6 +109,7 @@ async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpos
     };
     let state = services.cluster.state();
     let mut report = site::report(&state, state.group(&group.name)?, &seen, archive);
+    report.add_faulty_disks(&state, group, services.cluster.faulty_disks().into_values());
     report.add_lost_writes(&state, group, lost_writes.unwrap_or(0));
     Ok(report)
 }

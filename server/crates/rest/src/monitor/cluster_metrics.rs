@@ -33,6 +33,7 @@ const OF_NODE: &[NodeSeries] = &[
     ("memory_maps_limit", "The limit on memory maps, vm.max_map_count.", |of| of.node.machine.memory_maps.max as f64),
     ("disk_size_bytes", "The size of the disk of the data folder.", |of| of.node.disk.total as f64),
     ("disk_available_bytes", "The available space on that disk.", |of| of.node.disk.available as f64),
+    ("disk_sync_seconds", "The median duration of the latest syncs on that disk.", |of| of.node.disk_sync_seconds),
     ("http_connections", "The open connections of clients.", |of| of.node.connections_open as f64),
     ("pending_tasks", "The changes of the cluster state that wait on the node.", |of| of.node.pending_changes as f64),
     ("shards", "The shard copies of the node.", |of| of.copies as f64),
@@ -81,6 +82,10 @@ pub(crate) async fn render(services: &Services, context: &Context) -> Result<Str
         samples.extend(stats.ok().map(|stats| NodeSample { name, shards: stats.shard_sums(&node.id, &indices), node: stats, copies }));
     }
     write_series(&mut text, "tandem_node_up", "gauge", "Whether a member has answered the scraped node.", up);
+    let faults = services.cluster.faulty_disks();
+    let faults =
+        faults.iter().map(|(id, disk)| (labels(&[("node", &name_of(&disk.node_name, id.as_str())), ("fault", disk.fault.as_str())]), 1));
+    write_series(&mut text, "tandem_node_disk_fault", "gauge", "1 for a disk that is slow, full, stalled or failing.", faults);
     nodes(&mut text, &samples);
     snapshots(&mut text, &services.listings.latest(&state));
     Ok(text)

@@ -1,7 +1,7 @@
 //! The deciders' view of the nodes: their shard copies and their ongoing recoveries.
 
 use super::rules::Rules;
-use crate::{ClusterState, CopyState, DiscoveryNode, DiskPressure, IndexMetadata, ShardRouting};
+use crate::{ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, IndexMetadata, ShardRouting};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, NodeId, Settings};
 
@@ -18,6 +18,8 @@ pub(crate) struct NodeView {
     /// The primaries that the node is opening or creating.
     pub(crate) initial_primaries: usize,
     pub(crate) disk: Option<DiskPressure>,
+    /// The fault for which its disk takes no documents.
+    pub(crate) disk_fault: Option<DiskFault>,
 }
 
 /// A number of copies, and how many of them are primaries.
@@ -92,6 +94,7 @@ impl RoutingNodes {
             outgoing: 0,
             initial_primaries: 0,
             disk: state.disks.get(&node.id).copied(),
+            disk_fault: state.blocking_disk_fault(&node.id),
         };
         let (rules, data) = (Rules::of(&settings), || state.nodes.values().filter(|node| node.is_data()));
         let count_values = |attribute: &String| {

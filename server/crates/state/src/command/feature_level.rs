@@ -22,6 +22,9 @@ impl Command {
         if matches!(self, Command::UpdateRemotes(_)) {
             state.require_feature_level(feature_level::PAIR_OPERATIONS, "the addresses of remote clusters")?;
         }
+        if matches!(self, Command::UpdateFaultyDisks(_)) {
+            state.require_feature_level(feature_level::DISK_FAULTS, "the faults of disks")?;
+        }
         if matches!(self, Command::Promotion(_)) {
             state.require_feature_level(feature_level::PROMOTION_RECORDS, "the records of promotions")?;
         }

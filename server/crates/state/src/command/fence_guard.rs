@@ -97,7 +97,14 @@ impl Command {
 
     /// What has happened to a node or a shard cannot be refused. These are also the commands that come in thousands.
     fn reports_a_fact(&self) -> bool {
-        matches!(self, Command::NodeJoined(_) | Command::NodeLeft(_) | Command::ShardStarted(_) | Command::ShardFailed(_))
+        matches!(
+            self,
+            Command::NodeJoined(_)
+                | Command::NodeLeft(_)
+                | Command::ShardStarted(_)
+                | Command::ShardFailed(_)
+                | Command::UpdateFaultyDisks(_)
+        )
     }
 
     fn stated_release(&self) -> Option<FenceRelease> {

@@ -27,6 +27,8 @@ pub fn take_identity(state: &mut ClusterState, uuid: &str, facts: &mut Facts) {
     uuid.clone_into(&mut state.cluster_uuid);
     state.incarnations = Arc::default();
     state.disks.clear();
+    state.faulty_disks.clear();
+    state.unsafe_bootstrap = None;
     for node in std::mem::take(&mut state.nodes).keys() {
         unassign_all(state, node, UnassignedReason::NodeRestarting, "the cluster has taken a new identity", facts);
     }

@@ -15,6 +15,7 @@ mod create_index;
 pub mod delay;
 mod delete_index;
 mod disks;
+mod faulty_disks;
 mod feature_level;
 mod fence_guard;
 pub mod groups;
@@ -54,6 +55,7 @@ pub mod streams;
 pub mod synchronous;
 mod templates;
 pub mod trust;
+pub mod unsafe_bootstrap;
 mod update_settings;
 mod voting;
 pub mod workload;
@@ -66,6 +68,7 @@ pub use chunk::Chunk;
 pub use create_index::CreateIndex;
 pub use delete_index::DeleteIndex;
 pub use disks::UpdateDisks;
+pub use faulty_disks::UpdateFaultyDisks;
 pub use fence_guard::FenceRelease;
 pub use identity::{take_identity, without_connections};
 pub use index_state::SetIndexState;
@@ -126,6 +129,8 @@ pub enum Command {
     PutTemplate(PutTemplate),
     /// Records which nodes are above a disk watermark.
     UpdateDisks(UpdateDisks),
+    /// Records which disks have a fault.
+    UpdateFaultyDisks(UpdateFaultyDisks),
     /// Deletes templates.
     DeleteTemplates(DeleteTemplates),
     /// Opens or closes indices.
@@ -254,6 +259,7 @@ impl Command {
             Command::Channel(_) => ("NORMAL", "notification-channels".into()),
             Command::Archive(_) => ("NORMAL", "archive".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
+            Command::UpdateFaultyDisks(_) => ("IMMEDIATE", "fs-health-monitor".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
             Command::StartReplication(_)
             | Command::PauseReplication(_)
@@ -307,6 +313,7 @@ impl Command {
         if had_copies_as_standby && state.followed_standby_group().is_none() {
             std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
         }
+        unsafe_bootstrap::release_followed_groups(state);
         crate::allocation::release_old_indices(state);
         Ok(())
     }
@@ -327,6 +334,7 @@ impl Command {
             Command::UpdateIndexSettings(command) => command.apply(state, facts),
             Command::UpdateAliases(command) => command.apply(state).map(|()| sources::release_aliases(state)),
             Command::ChangeVotingExclusions(command) => command.apply(state),
+            Command::UpdateFaultyDisks(command) => command.apply(state, facts),
             Command::UpdateDisks(command) => command.apply(state, facts),
             Command::PutTemplate(command) => command.apply(state),
             Command::DeleteTemplates(command) => command.apply(state),

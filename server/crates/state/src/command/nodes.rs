@@ -62,6 +62,8 @@ impl NodeJoined {
         if known != Some(self.node.session) {
             unassign_all(state, &self.node.id, UnassignedReason::NodeRestarting, "a new process of the node has joined", facts);
         }
+        // A node joins only while its disk works.
+        state.faulty_disks.retain(|node, disk| *node != self.node.id || !disk.fault.is_outage());
         state.nodes.insert(self.node.id.clone(), self.node.clone());
         let level_before = state.feature_level;
         state.feature_level = state.nodes.values().map(|node| node.feature_level).min().unwrap_or(FEATURE_LEVEL);

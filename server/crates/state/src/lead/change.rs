@@ -89,6 +89,7 @@ impl Leads {
                 vote.store(Arc::new(Record { phase: Phase::TakenByHand, ..forced(me, vote) }));
                 let settled = Some(Arc::clone(&vote.record));
                 (lead.settled, lead.wanted, lead.is_yielding, lead.is_forced, lead.is_claimed) = (settled, None, false, true, true);
+                lead.is_unvalidated = false;
             }
             Change::ForceOff => {
                 let (vote, _) = self.contending(id, |_| true)?;
@@ -149,6 +150,7 @@ impl Leads {
         }
         if let Ok((_, lead)) = self.contending(&record.id, |vote| vote.record.holder != me) {
             (lead.settled, lead.wanted, lead.is_yielding, lead.is_forced) = (None, None, false, false);
+            lead.is_unvalidated = false;
             lead.is_enforced |= record.is_automatic();
         }
         Ok(())

@@ -59,6 +59,9 @@ pub struct Lead {
     pub is_forced: bool,
     /// Whether a `_promote` request is waiting for the lead.
     pub is_claimed: bool,
+    /// Whether this cluster was the holder at an unsafe bootstrap. It only listens, until it is deposed or an operator chooses it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unvalidated: bool,
 }
 
 impl Leads {

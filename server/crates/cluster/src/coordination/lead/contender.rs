@@ -92,7 +92,7 @@ impl Contender {
 
     /// Whether the epoch was won in this cluster's name, by another copy or after its disks were copied. It must not act as the holder.
     pub fn is_stranger(&self, seat: Seat<'_>) -> bool {
-        seat.is_holder() && self.own_and_named(seat).is_some_and(|(own, named)| own.has_missed(named.mark))
+        seat.is_holder() && (seat.lead.is_unvalidated || self.own_and_named(seat).is_some_and(|(own, named)| own.has_missed(named.mark)))
     }
 
     /// Returns why a voter has refused the last request, if that was because of a copy.

@@ -12,6 +12,12 @@ settings! {
     DESTRUCTIVE_REQUIRES_NAME: bool = "action.destructive_requires_name", "false", Bool;
     /// The limit on open shard copies in the cluster, per data node.
     MAX_SHARDS_PER_NODE: usize = "cluster.max_shards_per_node", "1000", int(1);
+    /// Whether each node checks its disk, and gives up its work while that is stalled, failing or completely full.
+    FS_HEALTH_ENABLED: bool = "monitor.fs.health.enabled", "true", Bool;
+    /// A disk that makes no progress for this long, at least 1s, is stalled. OpenSearch's default is 60s.
+    FS_STALL_THRESHOLD: Option<Duration> = "monitor.fs.health.healthy_timeout_threshold", "5s", Time;
+    /// A disk on which most syncs take this long is reported as slow. OpenSearch's default is 5s.
+    FS_SLOW_THRESHOLD: Option<Duration> = "monitor.fs.health.slow_path_logging_threshold", "500ms", Time;
     /// After this long without a heartbeat from a node, the cluster manager probes it.
     FOLLOWER_CHECK_INTERVAL: Option<Duration> = "cluster.fault_detection.follower_check.interval", "1s", Time;
     /// The timeout of one probe of a node.

@@ -147,7 +147,6 @@ mod warned {
             Node: "indices.time_series_index.default_index_merge_policy", "default", Text;
             Node: "ingest.grok.watchdog.*", "", Text;
             Node: "ingest.user_agent.cache_size", "1000", Text;
-            Node: "monitor.fs.health.refresh_interval", "60s", Text;
             Node: "monitor.fs.refresh_interval", "1s", Text;
             Node: "monitor.os.refresh_interval", "1s", Text;
             Node: "monitor.process.refresh_interval", "1s", Text;

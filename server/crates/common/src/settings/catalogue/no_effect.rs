@@ -206,8 +206,6 @@ not_obeyed! {
         ClusterDynamic: "cluster.routing.weighted.fail_open", "true", Bool;
         ClusterDynamic: "cluster.routing.weighted.strict", "true", Bool;
         ClusterDynamic: "cluster.snapshot.info.max_concurrent_fetches", "5", int(1);
-        ClusterDynamic: "monitor.fs.health.enabled", "true", Bool;
-        ClusterDynamic: "monitor.fs.health.healthy_timeout_threshold", "60s", Time;
         ClusterDynamic: "script.max_compilations_rate", "use-context", Text;
         ClusterDynamic: "script.context.*.cache_expire", "0ms", Text;
         ClusterDynamic: "script.context.*.cache_max_size", "100", Text;

@@ -10,6 +10,8 @@ settings! {
     CLUSTER_NAME: String = "cluster.name", "tandem", Text;
     /// The name of the node. Default: the host name; on a data folder from before feature level 7, the start of the node id.
     NODE_NAME: String = "node.name", "", Text;
+    /// How often the node probes a disk that seems healthy. OpenSearch's default is 60s.
+    FS_HEALTH_INTERVAL: Option<Duration> = "monitor.fs.health.refresh_interval", "5s", Time;
     /// The roles of the node.
     NODE_ROLES: Vec<String> = "node.roles", "cluster_manager,data,ingest,remote_cluster_client", List;
     /// With false the node lacks the role cluster_manager. Not together with node.roles.

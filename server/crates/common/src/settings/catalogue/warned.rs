@@ -11,7 +11,6 @@ not_obeyed! {
         ClusterDynamic: "gateway.slow_write_logging_threshold", "10s", Time;
         ClusterDynamic: "http.tracer.exclude", "", List;
         ClusterDynamic: "http.tracer.include", "", List;
-        ClusterDynamic: "monitor.fs.health.slow_path_logging_threshold", "5s", Time;
         ClusterDynamic: "transport.slow_operation_logging_threshold", "5s", Time;
         ClusterDynamic: "transport.tracer.exclude", "internal:coordination/fault_detection/*,cluster:monitor/nodes/liveness", List;
         ClusterDynamic: "transport.tracer.include", "", List;

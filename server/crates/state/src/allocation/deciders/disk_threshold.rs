@@ -1,5 +1,5 @@
 //! A node above the low disk watermark gets no more copies, except new primaries. Above the high watermark, its copies move away. The
-//! cluster manager reports disk usage as watermark levels.
+//! cluster manager reports disk usage as watermark levels. A disk that takes no writes gets no copy while another does.
 
 use super::{LazyDecision, no, yes};
 use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
@@ -11,6 +11,11 @@ pub(super) fn may_move(routing_nodes: &RoutingNodes, _: &IndexMetadata) -> bool 
 }
 
 pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
+    if let Some(fault) = node.disk_fault
+        && routing_nodes.nodes.values().any(|other| other.disk_fault.is_none())
+    {
+        return no(move || format!("the disk of the node {fault}"));
+    }
     if let Some(said) = not_looked_at(routing_nodes) {
         return said;
     }

@@ -71,6 +71,7 @@ fn without_incarnations(change: &Change) -> Change {
 }
 
 fn keep(state: &mut ClusterState, facts: &Facts) {
+    super::unsafe_bootstrap::revalidate(state);
     let incarnations = Arc::make_mut(&mut state.incarnations);
     incarnations.kept_millis = facts.at_millis.max(incarnations.kept_millis + 1);
     let incarnation = incarnations.current().number;

@@ -1,0 +1,31 @@
+//! Names the disks of a cluster that are slow, stalled or failing.
+
+use super::labels::ClusterLabels;
+use super::problems::ProblemList;
+use super::site::SiteReport;
+use tandem_api::problem::Severity::Warning;
+use tandem_state::groups::Group;
+use tandem_state::{ClusterState, DiskFault, FaultyDisk};
+
+impl SiteReport {
+    /// Adds a problem for each faulty disk. What it does to writes and to protection has problems of its own.
+    pub(crate) fn add_faulty_disks(&mut self, state: &ClusterState, group: &Group, disks: impl Iterator<Item = FaultyDisk>) {
+        let here = ClusterLabels::new(state, &group.peer).here;
+        let mut list = ProblemList::new(&here);
+        for FaultyDisk { node_name, fault, .. } in disks {
+            let repair = "Repair or replace the disk. The node returns by itself once the disk works.";
+            let (kind, advice) = match fault {
+                DiskFault::Slow(_) if group.is_followed() && !group.options.synchronous => {
+                    ("disk_slow", "Replication may lag. Take other load off the disk, or replace it.")
+                }
+                DiskFault::Slow(_) => ("disk_slow", "Writes wait for this disk. Take other load off it, or replace it."),
+                DiskFault::Stalled => ("disk_stalled", repair),
+                DiskFault::Failing => ("disk_failing", repair),
+                // The watermarks report it.
+                DiskFault::Full => continue,
+            };
+            list.add(Warning, kind, &format!("the disk of node [{node_name}] of {here} {fault}"), advice);
+        }
+        self.problems.extend(list.found);
+    }
+}
