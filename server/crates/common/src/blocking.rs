@@ -13,6 +13,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
+use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::{JoinError, JoinHandle};
 
@@ -195,6 +196,15 @@ fn simulated(wait: Duration, work: Work) -> JoinHandle<()> {
         }
         crate::env::disk::condition::run_simulated(work).await;
     })
+}
+
+/// Runs file work that cannot be awaited, as in a destructor. A network thread first hands its other tasks to another thread.
+pub fn in_place(work: impl FnOnce()) {
+    if Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::MultiThread) {
+        tokio::task::block_in_place(work);
+    } else {
+        work();
+    }
 }
 
 /// Spawns a named thread. The caller controls its lifetime.

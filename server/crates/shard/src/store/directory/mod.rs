@@ -28,7 +28,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, Contents, File, WeakContents};
-use tandem_common::{Error, Result, checked_file, log, planted};
+use tandem_common::{Error, Result, blocking, checked_file, log, planted};
 use tantivy::schema::Schema;
 use tokio::sync::watch;
 
@@ -97,10 +97,12 @@ pub(crate) struct FilesLease {
 
 impl Drop for FilesLease {
     fn drop(&mut self) {
-        self.directory.inner.state.lock().leased.remove(&self.number);
-        if let Err(error) = self.directory.remove_unreferenced() {
-            log::warn!(%error, "cannot remove the files of a released lease");
-        }
+        blocking::in_place(|| {
+            self.directory.inner.state.lock().leased.remove(&self.number);
+            if let Err(error) = self.directory.remove_unreferenced() {
+                log::warn!(%error, "cannot remove the files of a released lease");
+            }
+        });
     }
 }
 
