@@ -64,6 +64,19 @@ tests:
           - {labels: '{alertname="TandemClusterRed"}', value: 1}
           - {labels: '{alertname="TandemDiskFilling"}', value: 1}
           - {labels: '{alertname="TandemSnapshotFailed"}', value: 1}
+  - name: a slow disk and a stalled one raise one alert each
+    interval: 1m
+    input_series:
+      - {series: 'tandem_node_disk_sync_seconds{job="tandem-west",node="a"}', values: 1x10}
+      - {series: 'tandem_node_disk_sync_seconds{job="tandem-west",node="b"}', values: 0x10}
+      - {series: 'tandem_node_disk_fault{job="tandem-west",node="a",fault="slow"}', values: 1x10}
+      - {series: 'tandem_node_disk_fault{job="tandem-west",node="b",fault="stalled"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="TandemDiskSlow"}', value: 1}
+          - {labels: '{alertname="TandemDiskFailed"}', value: 1}
   - name: an archive that falls behind, loses its past, fails its check and then misses the next raises one alert each
     interval: 1m
     input_series:

@@ -38,6 +38,19 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.node }} of {{ $labels.job }} has {{ $value | humanizePercentage }} left."
           action: "Add space or delete indices before the flood stage blocks writes."
+      - alert: TandemDiskSlow
+        expr: max by (job, node) (tandem_node_disk_sync_seconds) and on (job, node) tandem_node_disk_fault{fault="slow"}
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A sync on the disk of {{ $labels.node }} of {{ $labels.job }} takes {{ $value | humanizeDuration }}."
+          action: "Writes wait for it. Take other load off the disk, or replace it."
+      - alert: TandemDiskFailed
+        expr: max by (job, node, fault) (tandem_node_disk_fault{fault!="slow"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.node }} of {{ $labels.job }} is {{ $labels.fault }}."
+          action: "Repair or replace the disk. The node returns by itself once it works."
       - alert: TandemOpenFiles
         expr: max by (job, node) (tandem_node_open_files / (tandem_node_open_files_limit > 0)) > 0.8
         for: 5m
