@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct ShardEvents {
     checkpoints: AtomicU64,
     failures: AtomicU64,
+    full_disks: AtomicU64,
 }
 
 impl ShardEvents {
@@ -18,6 +19,15 @@ impl ShardEvents {
     /// How often a shard has failed. A failure is counted once the shard reports it.
     pub fn failures(&self) -> u64 {
         self.failures.load(Ordering::SeqCst)
+    }
+
+    /// How often a shard has run out of disk space.
+    pub fn full_disks(&self) -> u64 {
+        self.full_disks.load(Ordering::SeqCst)
+    }
+
+    pub(crate) fn count_full_disk(&self) {
+        self.full_disks.fetch_add(1, Ordering::SeqCst);
     }
 
     pub(crate) fn count_checkpoint(&self) {

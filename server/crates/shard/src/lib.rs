@@ -515,6 +515,7 @@ impl Inner {
     fn note_space(&self, full: bool, part: &AtomicBool) {
         if part.swap(full, Ordering::AcqRel) != full {
             if full {
+                self.buffer.events().count_full_disk();
                 log::warn!(shard = %self.shard, "the disk is full; writes are rejected");
             } else {
                 log::info!(shard = %self.shard, "the disk has space again");
@@ -564,6 +565,24 @@ impl Inner {
             self.wait(deadline, what, |progress| progress.cuts > cuts || reached(progress)).await?;
             if self.log.cuts() == cuts {
                 return Ok(());
+            }
+        }
+    }
+
+    /// As [`Self::wait_for_operation`], but gives up if the disk stays full. A waiting write holds up its client and any switchover.
+    async fn wait_for_write(&self, deadline: Instant, operation: (SeqNo, PrimaryTerm), reached: impl Fn(&Progress) -> bool) -> Result<()> {
+        /// How long a sequenced write waits for space.
+        const SPACE_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
+        loop {
+            let until = deadline.min(clock::now() + SPACE_WAIT);
+            match self.wait_for_operation(until, "the write", operation, &reached).await {
+                Err(Error::Timeout { .. }) if until < deadline => {}
+                outcome => return outcome,
+            }
+            if self.work.log_full.load(Ordering::Acquire) {
+                // The operation stays queued, so this must not be a 429, which says that nothing was written.
+                let reason = format!("{} has no disk space for its translog; the write may or may not last", self.shard);
+                return Err(Error::named("unavailable_shards_exception", 503, reason));
             }
         }
     }

@@ -50,7 +50,9 @@ impl PinnedCommit {
         }
         let (shard, _) = services.indices.active_primary(&self.shard)?;
         match shard.leases().into_iter().find(|lease| lease.id == self.lease_id) {
-            Some(lease) => shard.renew_lease(&lease.id, lease.retaining_seq_no, &lease.source).await.map(drop),
+            Some(lease) => {
+                super::leases::unless_disk_is_full(shard.renew_lease(&lease.id, lease.retaining_seq_no, &lease.source).await.map(drop))
+            }
             None => Ok(()),
         }
     }

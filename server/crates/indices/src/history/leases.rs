@@ -18,6 +18,9 @@ use tandem_state::{ClusterState, IndexMetadata};
 const FRESH_MAX: Duration = Duration::from_secs(7 * 60 + 30);
 /// A lease is fresh for at most `1 / FRESH_SHARE` of its period.
 const FRESH_SHARE: u32 = 20;
+/// How long the renewal of an existing lease waits for the disk.
+const STORE_WAIT: Duration = Duration::from_secs(2);
+
 /// The id and the source of the lease that a promoted group holds for its old leader.
 pub(crate) const PROMOTION: &str = "promotion";
 
@@ -87,6 +90,22 @@ pub async fn renew(services: &HistoryServices, context: &Context, request: wire:
     let limit = follower.and_then(|follower| first_after_fork(&shard.history().lineage, &follower));
     let asked = SeqNo(request.retaining_seq_no);
     let retaining = limit.map_or(asked, |limit| limit.min(asked));
+    // Serving history must not depend on this node's disk. A lease that cannot be advanced only retains more than it needs to.
+    let is_retained = shard.leases().iter().any(|lease| lease.id == request.lease_id && lease.retaining_seq_no <= retaining);
+    let storing = store(services, &shard, &request, retaining, limit);
+    let stored = if is_retained { clock::timeout(STORE_WAIT, storing).await.unwrap_or(Ok(())) } else { storing.await };
+    unless_disk_is_full(stored)?;
+    Ok(wire::RenewLeaseResponse { held_at_fork: limit.is_some() })
+}
+
+/// Moves the lease of a request to `retaining`. `limit` is the fork that it must not pass.
+async fn store(
+    services: &HistoryServices,
+    shard: &IndexShard,
+    request: &wire::RenewLeaseRequest,
+    retaining: SeqNo,
+    limit: Option<SeqNo>,
+) -> Result<()> {
     match shard.renew_lease(&request.lease_id, retaining, &request.lease_source).await {
         Err(Error::RetentionLeaseNotFound { .. }) if shard.history().lowest_retained <= retaining => {
             shard.add_lease(&request.lease_id, retaining, &request.lease_source).await?;
@@ -100,11 +119,19 @@ pub async fn renew(services: &HistoryServices, context: &Context, request: wire:
             other?;
         }
     }
-    if has_rejoined(&services.cluster.state(), &shard, &request.lease_id) {
+    if has_rejoined(&services.cluster.state(), shard, &request.lease_id) {
         // If this fails, the next renewal tries again.
         shard.remove_lease(PROMOTION).await.ok();
     }
-    Ok(wire::RenewLeaseResponse { held_at_fork: limit.is_some() })
+    Ok(())
+}
+
+/// Ignores that a lease could not be stored for lack of space. The next renewal tries again.
+pub(super) fn unless_disk_is_full(stored: Result<()>) -> Result<()> {
+    match stored {
+        Err(Error::DiskFull { .. }) => Ok(()),
+        other => other,
+    }
 }
 
 /// Removes a retention lease. A missing one is not an error.

@@ -516,7 +516,7 @@ impl IndexShard {
                 planted!(AcknowledgedBeforeCopies, committed = committed.max(progress.local));
                 written || committed >= seq_no
             };
-            inner.wait_for_operation(deadline, "the write", (seq_no, op_term), reached).await?;
+            inner.wait_for_write(deadline, (seq_no, op_term), reached).await?;
             if is_early {
                 let mut last = inner.work.last_acknowledged_early.lock();
                 *last = seq_no.max(*last);
@@ -526,6 +526,11 @@ impl IndexShard {
         inner.counters.indexing.add(batch.indexed, if batch.indexed > 0 { took } else { Duration::ZERO });
         inner.counters.delete.add(batch.deleted, if batch.indexed == 0 { took } else { Duration::ZERO });
         Ok(batch.results)
+    }
+
+    /// Whether it refuses operations because the disk is full.
+    pub fn is_out_of_space(&self) -> bool {
+        self.inner.check_space().is_err()
     }
 
     /// Returns the primary term if this copy is an active primary, including the primary of a follower index.
