@@ -2,6 +2,8 @@
 
 mod command;
 mod contexts;
+mod fallback;
+mod handover;
 mod operations;
 mod operator;
 mod reconnects;

@@ -99,6 +99,8 @@ pub const REFRESH_IN_SYNC: u32 = 11;
 pub const PROTECTION_STATUS: u32 = 12;
 /// The cluster state lists the disks that are slow, full, stalled or failing.
 pub const DISK_FAULTS: u32 = 12;
+/// Nodes report their condition for a handover, and a damaged index is retired as such.
+pub const HANDOVER: u32 = 12;
 /// A command that lifts a write fence is refused unless it states the cause.
 pub const FENCE_GUARD: u32 = 12;
 /// Maintenance windows, and the calls by which either cluster fails over, switches over or removes a pair.

@@ -23,6 +23,7 @@ pub mod lead;
 pub mod lost_writes;
 #[cfg(test)]
 mod model_check;
+mod node_condition;
 pub mod operations;
 pub mod pair_operations;
 pub mod pair_status;
@@ -33,6 +34,7 @@ pub mod readiness;
 pub mod rehearsal;
 pub mod relay;
 pub mod requests;
+pub mod shutdown;
 pub mod standby;
 pub mod synchronous;
 mod two_leaders;

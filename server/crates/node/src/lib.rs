@@ -230,6 +230,7 @@ impl Node {
     pub async fn leave(&self) {
         self.services.indices.stop_reconciling();
         self.services.cluster.leave().await;
+        tandem_failover::shutdown::tell_leaders(&self.services).await;
     }
 
     /// Flushes and closes every shard, and stops every task.

@@ -44,6 +44,8 @@ pub enum RetiredReason {
     NotOnLeader,
     /// The leader's index of this name shares no history with it.
     OtherHistory,
+    /// A shard of it has no usable copy. From feature level 12.
+    Damaged,
     /// Its mapping cannot be merged with the leader's, with the error.
     Conflict(String),
     /// The index that it followed was restored from a snapshot.
@@ -58,6 +60,7 @@ impl std::fmt::Display for RetiredReason {
             Self::Deleted => f.write_str("its leader index was deleted"),
             Self::NotOnLeader => f.write_str("the leader has no such index"),
             Self::OtherHistory => f.write_str("it shares no history with the leader's index of that name"),
+            Self::Damaged => f.write_str("a shard of it was lost or damaged, so it was copied anew"),
             Self::Conflict(error) => write!(f, "its mapping conflicts with the leader's: {error}"),
             Self::Restored => f.write_str("its leader index was restored from a snapshot"),
             Self::LeftBehind => f.write_str("its leader index was closed, red or left out, and the migration has gone on without it"),

@@ -9,8 +9,8 @@ use crate::service::ClusterService;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tandem_common::Tasks;
 use tandem_common::env::clock;
+use tandem_common::{NodeId, Tasks};
 use tandem_proto::cluster::DiscoverResponse;
 use tandem_state::DiskFault;
 
@@ -34,22 +34,33 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
 
 /// Whether a quorum answers a probe.
 async fn is_reachable(service: &ClusterService) -> bool {
-    answers(service, BTreeSet::from([service.node.id.raft_id()]), |_| true).await
+    answers(service, BTreeSet::from([service.node.id.raft_id()]), &|_, _| true).await
 }
 
 /// Whether the other voters that answer a probe, and whose disks work, are a quorum without this node.
 pub(crate) async fn remains_without_this_node(service: &ClusterService) -> bool {
-    answers(service, BTreeSet::new(), |response| !disk_health::decode(&response.disk_fault).is_some_and(DiskFault::is_outage)).await
+    service.has_quorum_without(&[]).await
 }
 
-async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>, counts: fn(&DiscoverResponse) -> bool) -> bool {
+impl ClusterService {
+    /// Whether the voters that answer a probe, and whose disks work, are a quorum without this node and these others.
+    #[tandem_common::boxed]
+    pub async fn has_quorum_without(&self, others: &[NodeId]) -> bool {
+        let counts = |node: &NodeId, response: &DiscoverResponse| {
+            !others.contains(node) && !disk_health::decode(&response.disk_fault).is_some_and(DiskFault::is_outage)
+        };
+        answers(self, BTreeSet::new(), &counts).await
+    }
+}
+
+async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>, counts: &(dyn Fn(&NodeId, &DiscoverResponse) -> bool + Sync)) -> bool {
     let (configurations, (mut others, _)) = (service.raft.voting_configurations(), service.raft.members());
     others.remove(&service.node.id.raft_id());
     let probe = |id| async move { fault_detection::discover(service, &service.address_of(id)?, PROBE_LIMIT).await };
     let mut probes: FuturesUnordered<_> = others.into_iter().map(probe).collect();
     while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
         let Some(response) = probes.next().await else { return false };
-        heard.extend(response.filter(|(_, response)| counts(response)).map(|(node, _)| node.id.raft_id()));
+        heard.extend(response.filter(|(node, response)| counts(&node.id, response)).map(|(node, _)| node.id.raft_id()));
     }
     true
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::lead::{Clones, Objection, Standing};
+use tandem_cluster::lead::{Clones, Fault, Objection, Standing};
 use tandem_common::units::iso_time;
 use tandem_state::ClusterState;
 use tandem_state::groups::Group;
@@ -27,6 +27,10 @@ pub struct Report {
     pub standing: Option<Standing>,
     /// Why its indices are not ready.
     pub unfit: Option<String>,
+    /// Why it could not take all writes.
+    pub fault: Option<(Fault, String)>,
+    /// Whether it lets its lease expire for that reason.
+    pub is_handing_over: bool,
     /// Whether it would take over now if failover were not in observe mode.
     pub would_take_over: bool,
     /// Why the last promotion or rejoin failed.

@@ -67,7 +67,7 @@ pub(crate) fn has_all_primaries(state: &ClusterState, index: &IndexMetadata) -> 
 }
 
 /// Whether a shard that has had a copy has no active primary.
-pub(super) fn has_lost_primary(state: &ClusterState, index: &IndexMetadata) -> bool {
+pub(crate) fn has_lost_primary(state: &ClusterState, index: &IndexMetadata) -> bool {
     active_primaries(state, index).zip(&index.shards).any(|(is_active, shard)| !is_active && !shard.in_sync.is_empty())
 }
 

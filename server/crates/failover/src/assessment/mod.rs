@@ -12,6 +12,7 @@ pub(crate) mod data_loss;
 mod disks;
 pub(crate) mod election;
 mod events;
+pub(crate) mod faults;
 pub(crate) mod findings;
 pub(crate) mod fitness;
 pub(crate) mod labels;

@@ -167,7 +167,7 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
             Critical,
             "leader_unavailable",
             &message,
-            &format!("Bring back the missing nodes. The doctor at {here} explains each shard."),
+            &format!("Bring back the missing nodes. The doctor at {here} explains each shard. If one is lost for good, `tandem dr failover --dry-run` says what the standby lacks."),
         );
     }
 }

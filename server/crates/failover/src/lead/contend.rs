@@ -2,16 +2,18 @@
 //! the steps that it returns.
 
 use super::Report;
+use super::standby_fitness::HeardFitness;
 use super::voting::Voters;
 use super::{Reports, background, calls, commit, situation, voting};
+use crate::assessment::faults::{self, NodeConditions};
 use crate::assessment::fitness;
-use crate::{groups, peers, synchronous};
+use crate::{groups, node_condition, peers, synchronous};
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_cluster::lead::{Contender, Reply, Request, Situation, Standing, Step};
+use tandem_cluster::lead::{Contender, Reply, Request, Situation, StandbyFitness, Standing, Step};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
@@ -35,6 +37,7 @@ enum Job {
     Compare,
     Fence,
     Lag,
+    Nodes,
     Promote,
     Rejoin,
 }
@@ -47,6 +50,7 @@ enum Done {
     Compared(Option<Version>),
     /// When the lag was requested, and its value.
     Lag(Instant, Option<Duration>),
+    Nodes(NodeConditions),
     Job(Job, Result<()>),
 }
 
@@ -58,6 +62,7 @@ struct Task<'a> {
     contender: Contender,
     situation: Situation,
     lag: Option<(Instant, Duration)>,
+    nodes: NodeConditions,
     report: Report,
     /// When the last request was sent to which the witness knew no newer record.
     witness_asked: Option<Instant>,
@@ -78,6 +83,7 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
         contender: Contender::default(),
         situation: Situation::default(),
         lag: None,
+        nodes: NodeConditions::new(),
         report: Report::default(),
         witness_asked: None,
         running: FuturesUnordered::new(),
@@ -113,6 +119,39 @@ impl<'a> Task<'a> {
 
         self.situation = situation::from_state(state, self.group, clock::wall_millis(), self.situation);
         self.report.unfit = if self.situation.is_fit { None } else { group.and_then(|group| fitness::unfitness(state, group)) };
+        self.find_fault(state);
+    }
+
+    fn find_fault(&mut self, state: &ClusterState) {
+        self.report.fault = state.groups.get(self.group).and_then(|group| faults::find(state, group, &self.nodes));
+        self.situation.fault = self.report.fault.as_ref().map(|(fault, _)| *fault);
+    }
+
+    fn own_fitness(&self, record: &Record) -> StandbyFitness {
+        let would_be_elected = self.report.objections.is_empty() && self.report.voters.get(&record.terms.witness.uuid) == Some(&None);
+        if self.situation.fault.is_some()
+            || self.situation.is_in_maintenance
+            || !would_be_elected
+            || node_condition::is_stopping(self.services)
+        {
+            StandbyFitness::Unfit
+        } else if self.nodes.values().any(|node| node.is_low_on_disk) {
+            StandbyFitness::LowOnDisk
+        } else {
+            StandbyFitness::Fit
+        }
+    }
+
+    fn report_handover(&mut self, seat: Seat<'_>) {
+        let is_handing_over = self.contender.is_handing_over();
+        if is_handing_over
+            && !self.report.is_handing_over
+            && let Some((_, reason)) = &self.report.fault
+        {
+            let to = seat.record().name_of(seat.other());
+            log::warn!(group = self.group, to, reason, "this cluster cannot take all writes, and lets its standby take over");
+        }
+        self.report.is_handing_over = is_handing_over;
     }
 
     fn poll(&mut self, seat: Seat<'_>) {
@@ -124,12 +163,18 @@ impl<'a> Task<'a> {
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
         }
+        self.situation.own_fitness = self.own_fitness(record);
+        self.situation.standby_fitness = services.memory::<HeardFitness>().get(record).map(|(fitness, _)| fitness);
+        if self.try_begin(Job::Nodes, now) {
+            self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
+        }
         if let Some(lease) = self.contender.lease(record).filter(|_| seat.is_holder()) {
             services.cluster.extend_lead(self.id, lease);
         }
         for step in self.contender.poll(seat, &self.situation, now) {
             self.start(step, seat, now);
         }
+        self.report_handover(seat);
         let standing = Standing::of(seat, &self.situation);
         let would =
             record.terms.mode == Mode::Observe && !seat.is_holder() && standing.may_stand() && self.contender.could_win(record, now);
@@ -217,6 +262,13 @@ impl<'a> Task<'a> {
                 self.lag = lag.map(|lag| (asked, lag));
                 (Job::Lag, 500)
             }
+            Done::Nodes(nodes) => {
+                if nodes != self.nodes {
+                    self.nodes = nodes;
+                    self.find_fault(&self.services.cluster.state());
+                }
+                (Job::Nodes, 500)
+            }
             Done::Job(Job::Commit, outcome) => (Job::Commit, if outcome.is_ok() { 0 } else { 20 }),
             Done::Job(job, outcome) => {
                 let failure = outcome.err().map(|error| error.to_string());
@@ -242,6 +294,10 @@ async fn send(services: &CcrServices, me: &str, request: &Request) -> Result<Rep
 
 /// Makes the indices of a former leader follow the holder of `record`.
 async fn rejoin(services: &CcrServices, record: &Record) -> Result<()> {
+    // The new leader would begin to wait for a standby that is about to go.
+    if node_condition::of_cluster(services).await.values().any(|node| node.is_stopping) {
+        return Ok(());
+    }
     let me = services.cluster.state().cluster_uuid.clone();
     let leader = peers::connection_to(services, record.other(&me), record.terms.lease).await?;
     groups::follow_again(services, &background(WORK_LIMIT), &record.group, leader.alias(), record.terms.roles.clone()).await

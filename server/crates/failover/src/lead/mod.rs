@@ -14,9 +14,11 @@ pub(crate) mod maintenance;
 mod promote;
 mod reconnect_check;
 mod rejoin_check;
+mod release;
 pub mod requests;
 mod serve;
 pub(crate) mod situation;
+mod standby_fitness;
 pub mod status;
 mod voting;
 

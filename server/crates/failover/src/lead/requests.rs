@@ -27,6 +27,8 @@ tandem_action::requests! {
 
     /// A request to the voter from the cluster with this UUID.
     RequestVote(caller: String, request: Request) -> Reply, "Lead/Vote" => "Lead/Vote" { voting::decide(services, &caller, &request).await }
+    /// Hands a group over before a shutdown. Needs feature level 12.
+    HandOver(group: String) -> (), "Lead/HandOver" => "Lead/HandOver" { super::release::before_shutdown(services, context, &group).await }
     /// The report of the task for the lead record with this id, if the task runs.
     GetReport(id: String) -> Option<Report>, "Lead/Report" => "Lead/Report" { Ok(services.memory::<Reports>().get(&id)) }
 }

@@ -7,6 +7,7 @@ use crate::peers::calls::CALL_LIMIT;
 use crate::{lead, peers, readiness};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_api::protection::ReplicaState;
 use tandem_cluster::ClusterService;
 use tandem_common::{Context, Error, Result, Settings, join_in_batches};
 use tandem_following::CcrServices;
@@ -14,6 +15,7 @@ use tandem_following::api::{self, StartRequest};
 use tandem_following::rules::{self, RuleRequest};
 use tandem_state::lead::Record;
 use tandem_state::operations::{Definition, Kind, Operation, Pair, Pairs, Report, Scope, Start, Step};
+use tandem_state::view::SyncState;
 use tandem_state::{ClusterState, DeltaOutcome, FollowRule, ShardDelta, node_filters};
 
 /// A follower that is at most this many seconds behind is close enough to stop the writes for the rest.
@@ -129,7 +131,7 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
     let listed = readiness::list_leader(services, context, (&operation.alias, &operation.peer), operation.scope.roles()).await?;
     let state = services.cluster.state();
     let source = readiness::Source::Leader(tandem_common::env::clock::now());
-    let replicas = match &operation.scope {
+    let mut replicas = match &operation.scope {
         Scope::Group(definition) => {
             let group = state.followed_group(&definition.group.name)?;
             readiness::refuse_halted(&state, group)?;
@@ -142,6 +144,10 @@ pub(super) async fn catch_up(services: &CcrServices, context: &Context, operatio
             replica::assess_each(&state, &names, &readiness::streams(services, &names, source).await, readiness::LAG_MAX)
         }
     };
+    // The leader may have lost a shard of which this cluster has every acknowledged write. The drain makes sure.
+    if operation.kind == Kind::Switchover && operation.scope.group().is_some() {
+        replicas.0.retain(|name, replica| replica.state != ReplicaState::Disconnected || state.sync_state(name) != Some(SyncState::InSync));
+    }
     if let Some((index, why)) = replicas.blockers().first_key_value() {
         return Ok(Attempt::Waiting(format!("[{index}] {why}")));
     }

@@ -1,12 +1,14 @@
-//! What a full disk in either cluster means for a switch. Pure.
+//! What a full disk in either cluster means for a switch.
 //!
 //! A cluster with a full disk cannot lead. It can hand over, which is how its writers get going again: its indices then do not join as
 //! synchronous followers until they have room, so no write of the new leader waits for them.
 
 use crate::assessment::fitness::{block_set_by_hand, is_on_full_disk};
+use crate::node_condition;
 use tandem_common::{Error, Result};
-use tandem_state::ClusterState;
+use tandem_following::CcrServices;
 use tandem_state::operations::Scope;
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// Returns an index of the scope that is on a full disk.
 fn without_room<'a>(state: &'a ClusterState, scope: &Scope) -> Option<&'a str> {
@@ -34,8 +36,14 @@ pub(super) fn refuse_to_hand_over(state: &ClusterState, scope: &Scope) -> Result
 }
 
 /// Returns the warning for a handover after which this cluster cannot follow until it has room, if it is one.
-pub(super) fn handover_warning(state: &ClusterState, scope: &Scope, successor: &str) -> Option<String> {
-    let (here, index) = (&state.cluster_name, without_room(state, scope)?);
+pub(super) async fn handover_warning(services: &CcrServices, state: &ClusterState, scope: &Scope, successor: &str) -> Option<String> {
+    let nodes = node_condition::of_cluster(services).await;
+    let has_no_space = |index: &IndexMetadata| {
+        state.shards(&index.uuid).iter().flatten().filter_map(|copy| nodes.get(copy.node.as_ref()?)).any(|node| node.is_full)
+    };
+    let mut full = state.indices.values().filter(|index| is_on_full_disk(state, index) || has_no_space(index));
+    let index = &full.find(|index| scope.covers(state, &index.name))?.name;
+    let here = &state.cluster_name;
     Some(format!(
         "A disk of {here} is full, and holds [{index}]. Until there is room, {successor} acknowledges writes that {here} does not have. \
          The switch does not wait for that."

@@ -1,20 +1,22 @@
 //! The old leader's half of a switch: whether it agrees to one, and its steps.
 
 use super::{ACTION, Attempt, api, follow, full_disk, plan, submit};
+use crate::assessment::fitness;
 use crate::peers::calls::{self, CALL_LIMIT, GetStatus, Handover, Status, Stopped};
-use crate::{peers, readiness};
+use crate::{node_condition, peers, readiness};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::requests::primary_stats;
 use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
-use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
-use tandem_common::{Context, Error, ErrorKind, Result, Subject, log};
+use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, TRANSLOG_DURABILITY};
+use tandem_common::{Context, Error, ErrorKind, Result, SeqNo, Subject, log};
 use tandem_following::{CcrServices, drain, names, write_aliases};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_state::command::operations::OperationCommand;
 use tandem_state::groups::Peer;
 use tandem_state::operations::{Kind, Operation, Report, Scope, Step};
+use tandem_state::synchronous::PartState;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, resolve};
 
 /// How long a leader waits for its follower's word. It is short, because the wait delays lifting the fence.
@@ -38,7 +40,7 @@ pub(super) async fn begin(services: &CcrServices, context: &Context, state: &Clu
     let alias = connection(services, state, caller, asked.alias.as_deref()).await?;
     check_witness(services, state, &asked.scope).await?;
     let mut steps = vec![Step::StopWrites, Step::HandOver, Step::Follow];
-    let full_disk = full_disk::handover_warning(state, &asked.scope, &caller.name);
+    let full_disk = full_disk::handover_warning(services, state, &asked.scope, &caller.name).await;
     if full_disk.is_none() {
         steps.push(Step::CatchUp);
         if matches!(&asked.scope, Scope::Group(definition) if definition.group.options.synchronous) {
@@ -109,11 +111,24 @@ fn check_led(state: &ClusterState, caller: &Peer, asked: &Handover) -> Result<()
         if !state.is_leader_index(index) {
             return refuse(format!("[{}] is a follower there", index.name));
         }
+        if fitness::has_lost_primary(state, index) && !is_safe_in_follower(state, &asked.scope, index, caller) {
+            let reason = format!(
+                "cluster [{here}] cannot hand over: [{}] has a primary shard that is not active, and [{}] may lack its last writes. Bring the \
+                 shard back, or accept that loss with a failover",
+                index.name, caller.name
+            );
+            return Err(Error::UnavailableShards { reason });
+        }
         if let Some(group) = state.group_of(index).filter(|group| Some(group.name.as_str()) != asked.scope.group()) {
             return refuse(format!("[{}] belongs to replication group [{}]", index.name, group.name));
         }
     }
     Ok(())
+}
+
+/// Whether the follower of a group has every acknowledged write of an index, so that the leader's shards need not tell.
+fn is_safe_in_follower(state: &ClusterState, scope: &Scope, index: &IndexMetadata, follower: &Peer) -> bool {
+    scope.group().is_some() && state.synchronous.part(&index.uuid, &follower.uuid).is_some_and(|part| part.state == PartState::Complete)
 }
 
 fn members<'a>(state: &'a ClusterState, scope: &Scope) -> Vec<&'a Arc<IndexMetadata>> {
@@ -181,12 +196,21 @@ pub(super) async fn stopped(services: &CcrServices, state: &ClusterState, operat
     let members = members(state, &operation.scope);
     let primaries =
         primary_stats(services, &Context::background(ACTION), state, members.iter().map(|index| index.uuid.clone()).collect()).await;
+    let nodes = node_condition::of_cluster(services).await;
     let describe = |index: &&Arc<IndexMetadata>| {
-        // The global checkpoint would not do: under `async` durability it is below acknowledged writes.
+        let is_safe = is_safe_in_follower(state, &operation.scope, index, &operation.peer);
+        // Under `async` durability, acknowledged writes may be above the global checkpoint.
+        let acknowledges_early = !is_safe && TRANSLOG_DURABILITY.get(&index.settings).eq_ignore_ascii_case("async");
         let last = |shard| {
-            let copy = primaries.get(&(index.uuid.clone(), shard)).filter(|_| state.is_primary_started(&index.uuid, shard));
-            let reason = || format!("[{}][{shard}] has no active primary in the leader", index.name);
-            copy.map(|copy| copy.stats.max_seq_no).ok_or_else(|| Error::UnavailableShards { reason: reason() })
+            let is_started = state.is_primary_started(&index.uuid, shard);
+            let is_full = state.primary_node(&index.uuid, shard).and_then(|node| nodes.get(node)).is_some_and(|node| node.is_full);
+            match primaries.get(&(index.uuid.clone(), shard)).filter(|_| is_started) {
+                // The operations that wait for space cannot be sent, and their requests have failed.
+                Some(copy) if is_full && !acknowledges_early => Ok(copy.stats.global_checkpoint),
+                Some(copy) => Ok(copy.stats.max_seq_no),
+                None if is_safe && !is_started => Ok(SeqNo::NONE.0),
+                None => Err(Error::UnavailableShards { reason: format!("[{}][{shard}] has no active primary in the leader", index.name) }),
+            }
         };
         let is_open = state.is_replicable(index);
         Ok(Stopped {

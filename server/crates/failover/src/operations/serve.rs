@@ -5,7 +5,7 @@ use crate::group_api::prerequisites;
 use crate::peers::calls::{self, Call, Replacement, Request as _, Status};
 use crate::peers::pair::PairCall;
 use crate::readiness::{self, trials};
-use crate::{deleted, lost_writes, standby, two_leaders};
+use crate::{deleted, lost_writes, standby, synchronous, two_leaders};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -91,6 +91,9 @@ async fn answer(
             standby_group(services, context, state, caller, &role)?;
             calls::RestoreOnLeader::reply(&deleted::restore_for_standby(services, context, command, user).await?)
         }
+        Call::StandbyStops(group) => {
+            calls::StandbyStops::reply(&synchronous::requests::announce_shutdown(services, state, caller, &group).await?)
+        }
         Call::CompareSplits(report) => calls::CompareSplits::reply(&two_leaders::answer(services, context, caller, report).await?),
         Call::ReplayLost(batch) => calls::ReplayLost::reply(&lost_writes::answer(services, context, *batch).await?),
         Call::Describe(group) => calls::Describe::reply(&rebuilt::describe(services, context, state, caller, &group)?),
@@ -103,7 +106,7 @@ async fn answer(
             calls::Replace::reply(&())
         }
         Call::BeginHandover(asked) => {
-            let (id, warning) = (asked.id.clone(), full_disk::handover_warning(state, &asked.scope, &caller.name));
+            let (id, warning) = (asked.id.clone(), full_disk::handover_warning(services, state, &asked.scope, &caller.name).await);
             if state.operations.get(&id).is_err() {
                 handover::begin(services, context, state, caller, *asked).await?;
             }

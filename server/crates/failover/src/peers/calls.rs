@@ -82,6 +82,8 @@ calls! {
     Abandon(id: String) -> (), "Abandon";
     /// How far an operation is.
     GetStatus(id: String) -> Status, "Status";
+    /// The caller is the standby of this group, and shuts down. Needs feature level 12.
+    StandbyStops(group: String) -> (), "StandbyStops";
     /// Exchanges what the two clusters know of their splits. Needs feature level 11.
     CompareSplits(report: Report) -> Report, "CompareSplits";
     /// The digests of the definitions, for a follower with this `leader_cluster_role`.

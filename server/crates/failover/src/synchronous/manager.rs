@@ -3,16 +3,16 @@
 
 use super::decide::Case;
 use super::requests::{Goal, reports};
-use super::{ACTION, command};
+use super::{ACTION, command, together};
 use crate::activity;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Context, IndexUuid, Result, log};
 use tandem_following::CcrServices;
-use tandem_state::command::synchronous::SynchronousCommand;
+use tandem_state::command::synchronous::{SetFollowerPart, SynchronousCommand};
 use tandem_state::groups::Waited;
-use tandem_state::synchronous::{FollowerIndex, FollowerPart, PartState};
+use tandem_state::synchronous::{FollowerIndex, PartState};
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// The minimum pause between two rounds, however often the cluster state changes.
@@ -123,16 +123,14 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
             awaited.insert(part.epoch, since);
             awaited_for = clock::now().saturating_duration_since(since);
         }
-        let change = case.change(&index.uuid, reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for);
-        if changes.len() < CHANGES_MAX
-            && let Some(change) = change
-        {
-            log(index, &key, case.part, change.next.as_ref().map(|(next, _)| *next));
-            changes.push(change);
-        }
+        changes.extend(case.change(&index.uuid, reports.get(&index.uuid).map(Vec::as_slice).unwrap_or_default(), awaited_for));
+    }
+    together::amend(state, &mut changes, clock::wall_millis());
+    for some in changes.chunks(CHANGES_MAX) {
+        some.iter().for_each(|change| log(state, change));
+        services.cluster.submit(&context, command(SynchronousCommand::SetFollowerParts(some.to_vec()))).await?;
     }
     if !changes.is_empty() {
-        services.cluster.submit(&context, command(SynchronousCommand::SetFollowerParts(changes))).await?;
         return Ok(Found::Work);
     }
     Ok(match goals.iter().map(|(_, goal)| *goal).max() {
@@ -142,9 +140,12 @@ async fn round(services: &CcrServices, state: &ClusterState, activity: Option<u6
     })
 }
 
-fn log(index: &IndexMetadata, key: &str, part: Option<&FollowerPart>, next: Option<PartState>) {
-    let (index, follower) = (&index.name, part.map_or(key, |part| part.shown(key)));
-    match (part.map(|part| part.state), next) {
+fn log(state: &ClusterState, change: &SetFollowerPart) {
+    let Some(IndexMetadata { name: index, .. }) = state.index_by_uuid(&change.index).map(|index| &**index) else { return };
+    let key = change.cluster.as_str();
+    let part = state.synchronous.part(&change.index, key);
+    let follower = part.map_or(key, |part| part.shown(key));
+    match (part.map(|part| part.state), change.next.as_ref().map(|(next, _)| *next)) {
         (Some(PartState::Complete), Some(PartState::Alone)) => {
             log::warn!(index, follower, "a synchronous follower does not confirm; writes are acknowledged without it");
         }

@@ -14,7 +14,9 @@ mod proof;
 pub mod requests;
 mod serve;
 pub mod settings;
+mod stalls;
 mod status;
+mod together;
 
 pub use crate::assessment::sync::GroupSynchronous;
 pub(crate) use follower::{check_promote, check_stop, delete_rule, drop_note, give_up, give_up_copy, keep_note, put_rule};

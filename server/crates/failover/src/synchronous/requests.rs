@@ -1,14 +1,16 @@
 //! Collects the confirmed checkpoints of followers from the primaries.
 
+use super::stalls;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SeqNo, Subject};
+use tandem_common::{Context, Error, IndexUuid, NodeId, Result, SeqNo, Subject, log};
 use tandem_following::CcrServices;
 use tandem_indices::history::confirmations::{Awaited, Link, WaitStats};
 use tandem_state::ClusterState;
+use tandem_state::groups::Peer;
 use tandem_state::synchronous::{FollowerIndex, PartState};
 
 /// How long a primary waits for its followers to confirm all its operations.
@@ -23,6 +25,28 @@ tandem_action::requests! {
     GetReports(version: u64, goals: Vec<(IndexUuid, Goal)>) -> Vec<ShardReport>, "Synchronous/Report" => "Synchronous/Reports" {
         local_reports(services, version, &goals).await
     }
+    /// The standby of this group shuts down. Needs feature level 12.
+    RecordShutdown(group: String) -> (), "Synchronous/Shutdown" => "Synchronous/Shutdown" {
+        stalls::record_shutdown(services, group);
+        Ok(())
+    }
+}
+
+/// Tells the nodes that `caller`, the standby of a group, shuts down. It stays in sync until a write would wait for it. A node that
+/// misses this waits as usual.
+///
+/// # Errors
+/// The caller is not the standby.
+#[tandem_common::boxed]
+pub(crate) async fn announce_shutdown(services: &CcrServices, state: &ClusterState, caller: &Peer, group: &str) -> Result<()> {
+    if !state.groups.get(group).is_some_and(|group| !group.is_followed() && group.peer.uuid == caller.uuid) {
+        return Err(Error::illegal_argument(format!("cluster [{}] is not the standby of replication group [{group}]", caller.name)));
+    }
+    log::info!(group, standby = caller.name, "the standby shuts down");
+    let context = Context::background(super::ACTION);
+    tandem_common::join_all(state.nodes.keys().map(|node| ask(services, &context, node, RecordShutdown(group.to_owned()), CATCH_UP_WAIT)))
+        .await;
+    Ok(())
 }
 
 /// The kind of report, from the cheapest to the slowest.
@@ -101,7 +125,12 @@ async fn local_reports(services: &CcrServices, version: u64, goals: &[(IndexUuid
             running.push(report(services, &state, uuid, shard, *goal));
         }
     }
-    Ok(tandem_common::join_all(running).await.into_iter().flatten().collect())
+    let mut reports: Vec<ShardReport> = tandem_common::join_all(running).await.into_iter().flatten().collect();
+    if reports.iter().any(|report| !report.stalls.is_empty()) {
+        let longest = stalls::since_own_fault(services).await;
+        reports.iter_mut().flat_map(|report| report.stalls.values_mut()).for_each(|stall| *stall = longest.min(*stall));
+    }
+    Ok(reports)
 }
 
 /// A write reads the synchronous followers after it is sequenced. So every write that did not wait as `state` requires is at or below
@@ -109,7 +138,8 @@ async fn local_reports(services: &CcrServices, version: u64, goals: &[(IndexUuid
 #[tandem_common::boxed]
 async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, number: u32, goal: Goal) -> Option<ShardReport> {
     let (shard, primary_term) = services.indices.active_primary(&(uuid.clone(), number)).ok()?;
-    if state.index_by_uuid(uuid)?.shards.get(number as usize)?.primary_term != primary_term {
+    let index = state.index_by_uuid(uuid)?;
+    if index.shards.get(number as usize)?.primary_term != primary_term {
         return None;
     }
     let (followers, max_seq_no, began) = (services.history.confirmations.of(&shard), shard.max_seq_no(), clock::now());
@@ -135,7 +165,10 @@ async fn report(services: &CcrServices, state: &ClusterState, uuid: &IndexUuid, 
         .parts_of(uuid)
         .filter(|(_, part)| part.state.holds_writes())
         .filter_map(|(key, part)| Some((key.clone(), followers.unconfirmed_for(key, Awaited::Part(key, part).confirmed(&links))?)));
-    let stalls: BTreeMap<String, Duration> = stalls.collect();
+    let mut stalls: BTreeMap<String, Duration> = stalls.collect();
+    for (key, stall) in &mut stalls {
+        *stall = stalls::after_shutdown(services, state, index, key, &links).unwrap_or_default().max(*stall);
+    }
     let link = |link: Link| LinkReport {
         has_answered: link.heard > began,
         confirmed: link.confirmed,

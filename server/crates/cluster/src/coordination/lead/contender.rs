@@ -2,6 +2,7 @@
 //! record. Otherwise it waits to stand for election.
 
 use super::election::Election;
+use super::handover::{Fault, Handover, StandbyFitness};
 use super::introduction::Introduction;
 use super::renewal::Renewals;
 use super::{Ask, Clones, Held, Objection, Reply, Request, Standing};
@@ -13,8 +14,6 @@ use tandem_common::planted;
 use tandem_state::incarnation::Presence;
 use tandem_state::lead::{Change, Mode, Named, Phase, Record, Seat, Terms, Version};
 
-/// How long the holder may be without any active primary before it hands the lead to an heir.
-const STALL_LIMIT: Duration = Duration::from_secs(30);
 /// How long the winner of an election may take to promote its indices before it releases the lead.
 const PROMOTION_LIMIT: Duration = Duration::from_secs(60);
 /// How long a `_promote` claim lasts beyond the time for an election. It must expire, because the requesting node may have died.
@@ -43,6 +42,12 @@ pub struct Situation {
     pub compared: Option<Version>,
     /// Whether the maintenance window of the stored record is active, by this cluster's wall clock.
     pub is_in_maintenance: bool,
+    /// Why this cluster cannot take all writes.
+    pub fault: Option<Fault>,
+    /// How fit this cluster is to take over.
+    pub own_fitness: StandbyFitness,
+    /// What the other cluster has just said about that.
+    pub standby_fitness: Option<StandbyFitness>,
 }
 
 /// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
@@ -74,7 +79,7 @@ pub struct Contender {
     newest: Option<Arc<Record>>,
     /// The epoch and phase of the record, and when they were first seen.
     phase: Option<(u64, Phase, Instant)>,
-    unfit_since: Option<Instant>,
+    handover: Handover,
     claimed_since: Option<Instant>,
 }
 
@@ -109,9 +114,11 @@ impl Contender {
     pub fn poll(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
         let mut steps = self.steps(seat, situation, now);
         let stands_as_heir = Standing::of(seat, situation) == Standing::Heir;
+        let has_just_handed_over = situation.own_fitness != StandbyFitness::Unfit && self.handover.is_recent(now);
+        let fitness = if has_just_handed_over { StandbyFitness::JustHandedOver } else { situation.own_fitness };
         for step in &mut steps {
             if let Step::Send(request) = step {
-                request.caller = self.introduction.caller(&request.to, stands_as_heir);
+                request.caller = self.introduction.caller(&request.to, stands_as_heir, fitness);
             }
         }
         steps
@@ -120,6 +127,7 @@ impl Contender {
     fn steps(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
         let record = &seat.vote.record;
         self.note_times(seat, situation, now);
+        self.consider_handover(seat, situation, now);
         if let Some(newer) = self.newest.as_ref().filter(|newest| newest.version() > record.version()) {
             return vec![Step::Commit(Change::Learn(Arc::clone(newer)))];
         }
@@ -135,7 +143,9 @@ impl Contender {
         }
         if seat.is_holder() {
             steps.extend(self.hold(seat, situation, now));
-            steps.extend(self.renewals.due(record, now).into_iter().map(Step::Send));
+            if !self.is_handing_over() {
+                steps.extend(self.renewals.due(record, now).into_iter().map(Step::Send));
+            }
         } else if record.terms.mode == Mode::Off && (situation.follows || !seat.lead.is_enforced) {
             return vec![Step::Commit(Change::Leave)];
         } else if record.phase == Phase::Open && record.terms.rejoin && seat.lead.is_enforced && !situation.follows {
@@ -167,6 +177,19 @@ impl Contender {
     /// Whether a quorum would vote for this cluster now.
     pub fn could_win(&self, record: &Record, now: Instant) -> bool {
         self.election.has_quorum(record, now)
+    }
+
+    /// Whether this cluster lets its lease expire, so that the standby takes over.
+    pub fn is_handing_over(&self) -> bool {
+        self.handover.is_running()
+    }
+
+    fn consider_handover(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) {
+        let record = seat.record();
+        let is_in_sync = seat.is_settled() && record.heirs.contains(seat.other()) && situation.is_complete;
+        let is_allowed = is_in_sync && record.is_automatic() && !situation.is_in_maintenance;
+        let fault = situation.fault.filter(|_| seat.open_epoch().is_ok());
+        self.handover.update(fault, situation.standby_fitness.filter(|_| is_allowed), record.terms.lease, now);
     }
 
     fn own_and_named(&self, seat: Seat<'_>) -> Option<(&Presence, Named)> {
@@ -233,7 +256,6 @@ impl Contender {
         if self.phase.is_none_or(|(epoch, phase, _)| (epoch, phase) != (record.epoch, record.phase)) {
             self.phase = Some((record.epoch, record.phase, now));
         }
-        self.unfit_since = (!situation.is_fit).then(|| self.unfit_since.unwrap_or(now));
         self.claimed_since = seat.lead.is_claimed.then(|| self.claimed_since.unwrap_or(now));
         self.highest_epoch = self.highest_epoch.max(seat.vote.epoch);
     }
@@ -282,8 +304,6 @@ impl Contender {
             Some(propose(record, next))
         } else if lead.is_yielding {
             fence.or_else(|| Some(propose(record, self.signed(seat.me, Record { phase: Phase::Released, ..record.revised() }))))
-        } else if is_heir && record.is_automatic() && !situation.is_in_maintenance && lasts(self.unfit_since, STALL_LIMIT, now) {
-            Some(Step::Commit(Change::Yield(record.epoch)))
         } else if record.old_witness.is_some() {
             Some(propose(record, Record { old_witness: None, ..record.revised() }))
         } else if let Some(terms) = wanted {
@@ -306,7 +326,7 @@ impl Contender {
             // After a release, give the other contender time to win first.
             Phase::Released => seat.lead.is_claimed || self.phase_lasts(record.terms.lease * 2, now),
             // A voter that has voted in a failed election no longer grants leases in this epoch.
-            _ => self.highest_epoch > record.epoch,
+            _ => self.highest_epoch > record.epoch && !self.is_handing_over(),
         };
         if seat.is_holder() && !is_needed {
             return;

@@ -19,14 +19,27 @@ struct Running {
 
 impl Running {
     fn first(uuid: &'static str) -> Self {
-        Self { uuid, caller: Caller { presence: Presence::default(), nonce: None, voter: None, stands_as_heir: true } }.started_as(1)
+        Self {
+            uuid,
+            caller: Caller {
+                presence: Presence::default(),
+                nonce: None,
+                voter: None,
+                stands_as_heir: true,
+                fitness: super::StandbyFitness::Fit,
+            },
+        }
+        .started_as(1)
     }
 
     /// Returns the incarnation that starts from the disks as they are now.
     fn started_as(&self, id: u64) -> Self {
         let mut presence = Presence { address: format!("at-{id}"), ..self.caller.presence.clone() };
         Arc::make_mut(&mut presence.incarnations).begin(id, presence.version);
-        Self { uuid: self.uuid, caller: Caller { presence, nonce: None, voter: None, stands_as_heir: true } }
+        Self {
+            uuid: self.uuid,
+            caller: Caller { presence, nonce: None, voter: None, stands_as_heir: true, fitness: super::StandbyFitness::Fit },
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! The requests from a contender to a voter, and the replies. They are sent as JSON, so the names must not change between releases.
 
+use super::StandbyFitness;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use tandem_common::{Error, Result};
@@ -31,6 +32,9 @@ pub struct Caller {
     pub voter: Option<Mark>,
     /// Whether it stands for election because the record names it as an heir.
     pub stands_as_heir: bool,
+    /// Whether the leader should hand over to it.
+    #[serde(default)]
+    pub fitness: StandbyFitness,
 }
 
 /// The kinds of request.

@@ -7,6 +7,7 @@ mod contender;
 #[cfg(test)]
 mod copy_tests;
 mod election;
+mod handover;
 mod introduction;
 mod lease;
 mod messages;
@@ -20,6 +21,7 @@ mod voter;
 
 pub use contender::{Contender, Situation, Step};
 pub use election::Standing;
+pub use handover::{Fault, StandbyFitness};
 pub use lease::{Held, may_acknowledge, may_serve};
 pub use messages::{Ask, Caller, Clones, Objection, Remarks, Reply, Request};
 pub use voter::{Decision, Voter};

@@ -193,10 +193,14 @@ fn during_maintenance_a_standby_stands_only_by_hand() {
 }
 
 #[test]
-fn during_maintenance_a_leader_without_primaries_does_not_yield() {
-    for is_in_maintenance in [false, true] {
-        let situation = Situation { is_complete: true, is_in_maintenance, ..Situation::default() };
+fn a_faulty_leader_keeps_renewing_during_maintenance_and_without_an_in_sync_standby() {
+    let renewals = |situation: Situation| {
         let steps = steps_with_willing_voters("east", &Change::Claim(false), &situation);
-        assert_eq!(steps.contains(&Step::Commit(Change::Yield(1))), !is_in_maintenance);
-    }
+        steps.iter().filter(|step| matches!(step, Step::Send(Request { ask: Ask::Renew(_), .. }))).count()
+    };
+    let healthy = Situation { is_complete: true, standby_fitness: Some(super::StandbyFitness::Fit), ..Situation::default() };
+    let faulty = Situation { fault: Some(super::Fault::ShardLost), ..healthy };
+    assert!(renewals(faulty) < renewals(healthy));
+    assert_eq!(renewals(Situation { is_in_maintenance: true, ..faulty }), renewals(healthy));
+    assert_eq!(renewals(Situation { is_complete: false, ..faulty }), renewals(healthy));
 }

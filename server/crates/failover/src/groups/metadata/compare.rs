@@ -2,9 +2,11 @@
 
 use super::streams::local_stream;
 use super::watch::{LeaderIndex, LeaderState};
+use crate::assessment::faults;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::IndexUuid;
+use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::settings::catalogue::DELETE_WITH_LEADER;
 use tandem_following::resync::has_seen_restore;
 use tandem_state::delay::held_name;
@@ -48,7 +50,7 @@ pub(super) enum Here<'a> {
     Nothing,
     /// The delayed follower of a deleted index. The new follower begins under this provisional name.
     Predecessor(String),
-    /// A regular index, or the follower of another leader at the same address. It may share history with the leader index.
+    /// A regular index, a damaged member, or the follower of another leader at the same address. It may share history with the leader index.
     Other(&'a IndexMetadata),
 }
 
@@ -90,6 +92,10 @@ pub(super) fn compare<'a>(
                 found.unfollowed.insert(name.clone(), reason.to_owned());
             }
             (Some(listed), Some(_)) if was_restored(entry, listed) => remove(Some(RetiredReason::Restored)),
+            (Some(listed @ LeaderIndex { metadata: Some(leader), .. }), Some(index)) if needs_repair(state, group, entry, now_millis) => {
+                followed.insert(&entry.leader_uuid);
+                found.wanted.push(Wanted { listed, leader, name: name.clone(), here: Here::Other(index) });
+            }
             (Some(listed), Some(index)) => {
                 followed.insert(&entry.leader_uuid);
                 found.member(listed, index, entry);
@@ -100,6 +106,19 @@ pub(super) fn compare<'a>(
         found.newcomer(state, group, listed, is_first);
     }
     found
+}
+
+/// Whether a member of a standby has lost a shard, and is to be copied anew. The leader acknowledges writes alone during that copy, so for
+/// a strict index a person decides.
+pub(super) fn needs_repair(state: &ClusterState, group: &Group, entry: &ReplicationEntry, now_millis: i64) -> bool {
+    let is_automatic = group.options.standby && entry.is_running() && state.maintenance_until(&group.name, now_millis).is_none();
+    let Some(index) = state.index_by_uuid(&entry.follower_uuid).filter(|_| is_automatic) else { return false };
+    let is_strict = || {
+        let has_own_limit = index.settings.get(ALONE_AFTER.key).is_some();
+        let limit = if has_own_limit { ALONE_AFTER.get(&index.settings) } else { group.options.alone_after.limit };
+        limit.is_none() && state.cached_sync(&index.name).is_some_and(|sync| sync.is_awaited)
+    };
+    faults::is_beyond_recovery(state, index, now_millis) && !state.holds_back(index) && !is_strict()
 }
 
 /// Whether a restore has replaced the documents of the leader index since the member last took its metadata.

@@ -4,13 +4,14 @@ use super::super::submit;
 use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
 use super::{awaited, replacements, streams};
-use crate::standby;
+use crate::assessment::faults::{self, NodeCondition};
+use crate::{node_condition, standby};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, IndexUuid, Result, Settings, join_in_batches};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, feature_level, join_in_batches};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::resync::{self, Leader};
 use tandem_following::retired::highest_op_terms;
@@ -260,6 +261,19 @@ impl Planner<'_> {
 
     /// Returns why an existing index cannot follow by delta resync, if it cannot.
     async fn obstacle(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<Option<RetiredReason>> {
+        if faults::is_beyond_recovery(self.state, here, clock::wall_millis()) {
+            // A new copy would fail in the same way.
+            if !node_condition::of_cluster(self.services).await.values().all(NodeCondition::can_write) {
+                return Err(Error::ShardNotReady {
+                    reason: format!("[{}] has lost a shard, and is copied anew once all disks work", here.name),
+                });
+            }
+            return Ok(Some(if self.state.feature_level >= feature_level::HANDOVER {
+                RetiredReason::Damaged
+            } else {
+                RetiredReason::OtherHistory
+            }));
+        }
         let is_comparable =
             here.shards.len() == leader.index.shards.len() && here.all_shards_have_started() && leader.index.all_shards_have_started();
         if !is_comparable || !resync::shares_history(self.services, self.context, self.state, here, leader).await? {

@@ -2,6 +2,7 @@
 
 use super::super::{moment_task, submit};
 use super::awaited::{give_up_absent, has_outsider};
+use super::compare::needs_repair;
 use super::plan::{Plan, plan};
 use super::watch::{Cursor, LeaderIndex, LeaderState, known, watch};
 use crate::{standby, synchronous, two_leaders};
@@ -90,6 +91,10 @@ async fn round(services: &CcrServices, state: &ClusterState, group: &Group, curs
             }
         }
         None if group.is_unsettled() || cursor.is_deferred || cursor.awaits_other_copy.is_some() => cursor.seen = 0,
+        // Only time may have passed.
+        None if state.followers_of(group).iter().any(|(_, entry)| needs_repair(state, group, entry, clock::wall_millis())) => {
+            cursor.seen = 0
+        }
         None => {}
     }
     Ok(())

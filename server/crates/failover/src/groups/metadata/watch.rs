@@ -1,6 +1,7 @@
 //! The follower's call of `Region.WatchGroup`.
 
 use super::super::{alone_after, leader_calls};
+use super::compare::needs_repair;
 use super::prefixes;
 use crate::standby;
 use std::collections::BTreeMap;
@@ -75,7 +76,7 @@ pub(super) fn known(state: &ClusterState, group: &Group) -> BTreeMap<String, u64
         let exists = !entry.has_failed() && state.routing.contains_key(&entry.follower_uuid);
         // Settings version 0 asks for changed overrides to be applied. A delay does that by itself.
         let has_overrides = entry.taken_over.settings > 0 || group.may_hold_back();
-        let is_kept = exists && !has_seen_restore(entry);
+        let is_kept = exists && !has_seen_restore(entry) && !needs_repair(state, group, entry, tandem_common::env::clock::wall_millis());
         if is_kept && has_overrides && !entry.is_marked_deleted() { entry.taken.as_ref().map_or(0, |taken| taken.digest) } else { 0 }
     };
     let followers = state.replications.iter().filter(|(name, entry)| group.would_start(name, entry));

@@ -247,7 +247,7 @@ impl World {
             is_copy: cluster.contender.is_copy(seat),
             hears_other: cluster.voter.has_heard(seat.vote, seat.other()),
             compared: cluster.compared,
-            is_in_maintenance: false,
+            ..Situation::default()
         };
         if let Ok(epoch) = seat.open_epoch() {
             let unasked = seat.needs_no_grants().then(|| Held { epoch, until: now + seat.record().terms.lease });
