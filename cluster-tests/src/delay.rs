@@ -1,4 +1,4 @@
-//! Delays the packets that enter a network namespace.
+//! Delays the packets that enter a network namespace, by a latency and by the time that they take on a thin link.
 //!
 //! An NFQUEUE rule hands each packet to this process, which accepts it later.
 
@@ -17,6 +17,10 @@ use std::time::{Duration, Instant};
 pub(crate) const QUEUE: u16 = 0;
 /// The capacity of the queue. The kernel drops further packets.
 const PACKETS_MAX: u32 = 65_535;
+/// The kernel reports the length of a packet only if it copies a part of it.
+const COPIED_BYTES: u16 = 20;
+/// A packet that would wait longer for bandwidth is dropped, as by a router whose buffer is full.
+const BACKLOG_MAX: Duration = Duration::from_millis(200);
 /// The polling interval while the queue is idle.
 const PAUSE: Duration = Duration::from_millis(1);
 
@@ -28,7 +32,7 @@ pub(crate) struct Delay {
 
 impl Delay {
     /// Opens the queue. Add the NFQUEUE rule afterwards.
-    pub(crate) fn begin(namespace: &str, by: Duration) -> io::Result<Self> {
+    pub(crate) fn begin(namespace: &str, by: Duration, megabits_per_second: Option<u64>) -> io::Result<Self> {
         let path = format!("/run/netns/{namespace}");
         let stop = Arc::new(AtomicBool::new(false));
         let (begun, has_begun) = mpsc::channel();
@@ -38,7 +42,7 @@ impl Delay {
             let failure = queue.as_ref().err().map(|error| io::Error::new(error.kind(), format!("the queue of {path}: {error}")));
             let _ = begun.send(failure);
             if let Ok(mut queue) = queue {
-                hold_back(&mut queue, by, &seen);
+                hold_back(&mut queue, by, megabits_per_second, &seen);
             }
         });
         let delay = Self { stop, thread: Some(thread) };
@@ -64,19 +68,30 @@ fn open(namespace: &str) -> io::Result<Queue> {
     setns(File::open(namespace)?, CloneFlags::CLONE_NEWNET)?;
     let mut queue = Queue::open()?;
     queue.bind(QUEUE)?;
-    queue.set_copy_range(QUEUE, 0)?;
+    queue.set_copy_range(QUEUE, COPIED_BYTES)?;
     queue.set_queue_max_len(QUEUE, PACKETS_MAX)?;
     queue.set_nonblocking(true);
     Ok(queue)
 }
 
-fn hold_back(queue: &mut Queue, by: Duration, stop: &AtomicBool) {
+fn hold_back(queue: &mut Queue, by: Duration, megabits_per_second: Option<u64>, stop: &AtomicBool) {
     let mut held = VecDeque::new();
+    let mut free_at = Instant::now();
     loop {
         let over = stop.load(Ordering::Relaxed);
         while let Ok(mut packet) = queue.recv() {
+            let now = Instant::now();
+            free_at = free_at.max(now);
+            if free_at > now + BACKLOG_MAX {
+                packet.set_verdict(Verdict::Drop);
+                let _ = queue.verdict(packet);
+                continue;
+            }
+            if let Some(rate) = megabits_per_second {
+                free_at += Duration::from_micros(packet.get_original_len() as u64 * 8 / rate);
+            }
             packet.set_verdict(Verdict::Accept);
-            held.push_back((Instant::now() + by, packet));
+            held.push_back((free_at + by, packet));
         }
         while held.front().is_some_and(|(due, _)| over || *due <= Instant::now()) {
             let Some((_, packet)) = held.pop_front() else { break };

@@ -135,15 +135,21 @@ impl Network {
     /// # Errors
     /// The kernel lacks NFQUEUE, or the rules cannot be added or removed.
     pub fn delayed<T>(&self, node: usize, by: Duration, meanwhile: impl FnOnce() -> T) -> io::Result<T> {
-        let held = Delay::begin(&self.namespace(node), by)?;
         let others: Vec<usize> = (0..self.count).filter(|other| *other != node).collect();
-        let queue = delay::QUEUE.to_string();
-        self.tables(node, &["-I", "INPUT", "-s", &self.addresses(&others), "-j", "NFQUEUE", "--queue-num", &queue])?;
+        let held = self.throttle(&others, node, by, None)?;
         let outcome = meanwhile();
         // Remove the rule first, so that no packet goes to a queue without a reader.
         self.heal()?;
         drop(held);
         Ok(outcome)
+    }
+
+    /// Delays the packets from some nodes to another, and may limit their bandwidth. Call `heal` before dropping the result.
+    pub(crate) fn throttle(&self, from: &[usize], to: usize, by: Duration, megabits_per_second: Option<u64>) -> io::Result<Delay> {
+        let held = Delay::begin(&self.namespace(to), by, megabits_per_second)?;
+        let queue = delay::QUEUE.to_string();
+        self.tables(to, &["-I", "INPUT", "-s", &self.addresses(from), "-j", "NFQUEUE", "--queue-num", &queue])?;
+        Ok(held)
     }
 
     /// Runs `meanwhile` while all packets between `node` and the other nodes are duplicated. Also returns the number of duplicates.

@@ -9,6 +9,7 @@
 pub mod convergence;
 pub mod forecasts;
 pub mod leases;
+pub mod liveness;
 pub mod loss;
 pub mod metadata;
 pub mod prefix;
@@ -60,6 +61,10 @@ pub enum Kind {
     TwoLeaders,
     /// The system did not make progress after the faults were healed.
     Stuck,
+    /// Writes paused for too long, although a healthy cluster and a quorum existed.
+    Unavailable,
+    /// The leader changed without need, or stayed although it could not serve.
+    WrongFailoverCount,
 }
 
 /// A violated guarantee, with the evidence.

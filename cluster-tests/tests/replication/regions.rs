@@ -4,7 +4,7 @@
 //! `REGIONS_SEED` chooses other orders of the faults. Each test prints its counts, so that runs can be summed.
 
 use crate::NODE;
-use tandem_cluster_tests::chaos::regions::{Fault, Mode, Plan, processes};
+use tandem_cluster_tests::chaos::regions::{Fault, GrayFault, Mode, Plan, processes};
 
 /// The number of rounds in which each fault occurs once.
 const ROUNDS: usize = 12;
@@ -65,4 +65,22 @@ fn clusters_of_three_lose_nothing_though_failover_is_switched_on_while_a_node_is
     let mut plan = Plan::with_processes(seed(6), Mode::Strict, [3, 3], ROUNDS / 2);
     plan.faults.splice(0..0, [Fault::SwitchedOnWhileCutOff, Fault::LinkCutThenPrimaryLost]);
     keeps_its_promises(&Plan { lease_millis: 4_000, pause_millis: 150, ..plan });
+}
+
+/// `GRAY_SEED` selects one fault, by the same numbers as in the simulation.
+#[test]
+#[ignore = "nightly"]
+fn writes_resume_after_every_gray_failure() {
+    let seeds: Vec<u64> = match std::env::var("GRAY_SEED") {
+        Ok(text) => vec![text.parse().expect("GRAY_SEED is a number")],
+        Err(_) => (1..=GrayFault::all().len() as u64).map(seed).collect(),
+    };
+    let mut failed = Vec::new();
+    for seed in seeds {
+        let plan = Plan { pause_millis: 200, ..Plan::with_gray_fault(seed) };
+        let report = processes::run(NODE, &plan, &[]);
+        eprintln!("{report}");
+        failed.extend(report.violations.first().map(|violation| format!("GRAY_SEED={seed}, {:?}: {violation}", plan.gray)));
+    }
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
 }

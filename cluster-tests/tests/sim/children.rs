@@ -117,19 +117,24 @@ pub(crate) fn run_with(seed: u64, variables: &[(&str, &str)]) -> Child {
 
 /// Runs the single-seed test once a processor is free.
 pub(crate) fn run_test(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
+    run_test_within(LIMIT, test, seed, variables)
+}
+
+/// Like `run_test`, with another timeout.
+pub(crate) fn run_test_within(timeout: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let (count, changed) = &RUNNING;
     let mut running = changed
         .wait_while(count.lock().unwrap_or_else(PoisonError::into_inner), |running| *running >= AT_ONCE)
         .unwrap_or_else(PoisonError::into_inner);
     *running += 1;
     drop(running);
-    let child = run_now(test, seed, variables);
+    let child = run_now(timeout, test, seed, variables);
     *count.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
     changed.notify_one();
     child
 }
 
-fn run_now(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
+fn run_now(timeout: Duration, test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
     let folder = tempfile::tempdir().unwrap();
     let (outcome, said) = (folder.path().join("outcome"), folder.path().join("said"));
     let mut process = Command::new(std::env::current_exe().unwrap())
@@ -144,7 +149,7 @@ fn run_now(test: &str, seed: u64, variables: &[(&str, &str)]) -> Child {
         .unwrap();
     let began = Instant::now();
     while process.try_wait().unwrap().is_none() {
-        if began.elapsed() > LIMIT {
+        if began.elapsed() > timeout {
             process.kill().unwrap();
         }
         std::thread::sleep(LOOK_INTERVAL);

@@ -6,6 +6,7 @@
 //! for the nodes' logs, with simulated timestamps.
 #![allow(clippy::disallowed_methods, reason = "these tests stand outside of the server, with real processes, files and threads")]
 
+mod bandwidth;
 mod calendar;
 mod children;
 mod entropy;

@@ -1,5 +1,6 @@
 //! The environment of simulated nodes: turmoil's network, one random number generator, and a simulated wall clock.
 
+use crate::bandwidth::LimitedStream;
 use crate::calendar::BEGINNING;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -83,7 +84,7 @@ impl simulation::World for TurmoilWorld {
     fn connect(&self, address: SocketAddr) -> Later<'_, io::Result<Box<dyn Stream>>> {
         Box::pin(async move {
             let stream = turmoil::net::TcpStream::connect(address).await?;
-            Ok(Box::new(stream) as Box<dyn Stream>)
+            Ok(Box::new(LimitedStream::new(stream)?) as Box<dyn Stream>)
         })
     }
 
@@ -134,7 +135,7 @@ impl Listener for TurmoilListener {
     fn accept(&self) -> Later<'_, io::Result<(Box<dyn Stream>, SocketAddr)>> {
         Box::pin(async move {
             let (stream, from) = self.0.accept().await?;
-            Ok((Box::new(stream) as Box<dyn Stream>, from))
+            Ok((Box::new(LimitedStream::new(stream)?) as Box<dyn Stream>, from))
         })
     }
 

@@ -1,10 +1,11 @@
 //! The workload: writers that stay with one region whether or not it leads, and one thread per region that polls whether it leads.
+//! With a gray failure there is also an application, which knows both regions.
 
 use super::operator::{self, INDEX};
 use super::plan::Plan;
 use super::{Addresses, Region};
 use crate::checkers::regions::{Attempt, Claim, Documents};
-use crate::client::{Client, Request};
+use crate::client::{Client, Request, Response};
 use crate::history::{Micros, Outcome, RunClock, Span, Written};
 use crate::random::Random;
 use serde_json::Value;
@@ -22,6 +23,11 @@ const CREATE_ATTEMPTS_MAX: usize = 3;
 const GRACE: Duration = Duration::from_millis(500);
 /// The interval between two leadership probes.
 const PROBE_PAUSE: Duration = Duration::from_millis(80);
+/// The same with a gray failure, whose lease and run are much longer.
+const GRAY_PROBE_PAUSE: Duration = Duration::from_millis(500);
+/// The application's `timeout`. It is short, so that a measured pause is that of the clusters and not that of the client.
+const APPLICATION_TIMEOUT: Duration = Duration::from_millis(2_500);
+const APPLICATION_PAUSE: Duration = Duration::from_millis(250);
 /// The pause of a thread that has nothing to do.
 const IDLE_PAUSE: Duration = Duration::from_millis(100);
 /// The factor by which a writer's pause grows between faults and after a rejected request.
@@ -51,6 +57,10 @@ pub(super) struct History {
     pub(super) claims: Vec<Claim>,
     /// For each contender, the send time of the newest request that it has acknowledged.
     pub(super) acknowledged_at: [Micros; 2],
+    /// When the application's writes were acknowledged, in ascending order.
+    pub(super) application_acknowledged: Vec<Micros>,
+    /// For each contender, its response to the application's latest failed write.
+    pub(super) last_errors: [String; 2],
     /// How many threads have ended.
     pub(super) ended: usize,
 }
@@ -88,7 +98,7 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
             Pace::Finished => break,
             Pace::Full if number >= WRITERS && plan.mode.has_witness() => {
                 shared.probe(region, client);
-                PROBE_PAUSE
+                if plan.gray.is_some() { GRAY_PROBE_PAUSE } else { PROBE_PAUSE }
             }
             Pace::Light | Pace::Full if number < WRITERS => {
                 let writer = Writer { shared, region, client, id: format!("{number}-{count}") };
@@ -97,6 +107,33 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
             }
             _ => IDLE_PAUSE,
         };
+    }
+    shared.history().ended += 1;
+}
+
+/// Writes to one node until a write fails, and then moves on to the next node of the other region.
+pub(super) fn run_application(shared: &Shared, addresses: &Addresses) {
+    let mut failures = 0_usize;
+    for count in 0_u64.. {
+        let region = Region::CONTENDERS[failures % 2];
+        let nodes = &addresses[region as usize];
+        let client = &nodes[failures / 2 % nodes.len()].client;
+        client.pause(APPLICATION_PAUSE);
+        let pace = shared.history().pace;
+        match pace {
+            Pace::Finished => break,
+            Pace::Idle => continue,
+            Pace::Light | Pace::Full => {}
+        }
+        let writer = Writer { shared, region, client, id: format!("application-{count}") };
+        let (outcome, response) = writer.attempt("_doc", APPLICATION_TIMEOUT);
+        let mut history = shared.history();
+        if outcome.written().is_some() {
+            history.application_acknowledged.push(shared.clock.now());
+        } else {
+            history.last_errors[region as usize] = response.map_or_else(|| "no response".to_owned(), |response| response.to_string());
+            failures += 1;
+        }
     }
     shared.history().ended += 1;
 }
@@ -116,16 +153,16 @@ struct Writer<'a> {
 impl Writer<'_> {
     /// Writes without a condition, so that a second application shows as a second version.
     fn index(&self, timeout: Duration) -> Outcome {
-        self.attempt("_doc", timeout)
+        self.attempt("_doc", timeout).0
     }
 
     /// Creates the document, retrying while the outcome is unknown. A conflict on a retry acknowledges an earlier attempt.
     fn create(&self) -> Outcome {
-        let mut outcomes = (0..CREATE_ATTEMPTS_MAX).map(|_| self.attempt("_create", IMPATIENCE));
+        let mut outcomes = (0..CREATE_ATTEMPTS_MAX).map(|_| self.attempt("_create", IMPATIENCE).0);
         outcomes.find(|outcome| *outcome != Outcome::Unknown).unwrap_or(Outcome::Unknown)
     }
 
-    fn attempt(&self, endpoint: &str, timeout: Duration) -> Outcome {
+    fn attempt(&self, endpoint: &str, timeout: Duration) -> (Outcome, Option<Response>) {
         let request = Request {
             method: "PUT".into(),
             target: format!("/{INDEX}/{endpoint}/{}?timeout={}ms", self.id, timeout.as_millis()),
@@ -143,13 +180,13 @@ impl Writer<'_> {
             if is_refused && response.status == 503 { Outcome::Refused } else { Outcome::of(response.status.into(), Written::of(&answer)) }
         });
         let is_alone =
-            response.is_some_and(|response| response.header("warning").is_some_and(|text| text.contains("acknowledged without")));
+            response.as_ref().is_some_and(|response| response.header("warning").is_some_and(|text| text.contains("acknowledged without")));
         let mut history = self.shared.history();
         history.documents.entry(self.id.clone()).or_default().push(Attempt { cluster: self.region.name(), span, outcome, is_alone });
         if outcome.written().is_some() {
             let newest = &mut history.acknowledged_at[self.region as usize];
             *newest = sent.max(*newest);
         }
-        outcome
+        (outcome, response)
     }
 }

@@ -3,7 +3,7 @@
 use super::clients::{Pace, Shared};
 use super::operator::{Answer, LOOK_PAUSE_MIN, Operator};
 use super::plan::{Fault, Plan};
-use super::{Act, Addresses, Counts, Region, Report, Stage, THREADS};
+use super::{Act, Addresses, Counts, Region, Report, Stage};
 use crate::checkers::forecasts::{self, NoLoss};
 use crate::checkers::regions::{self, Promise};
 use crate::checkers::{Kind, Violation};
@@ -13,6 +13,8 @@ use std::time::Duration;
 
 /// The timeout for any state that the clusters must reach without intervention.
 const LIMIT: Duration = Duration::from_secs(60);
+/// The same with a gray failure, after which disk checks and retries with long intervals have to run.
+const GRAY_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Executes a [`Plan`] on real or simulated clusters.
 pub(super) struct Director<'a> {
@@ -25,7 +27,7 @@ pub(super) struct Director<'a> {
     /// Whether automatic failover is enabled for the group yet.
     pub(super) has_failover: bool,
     stage: &'a mut dyn Stage,
-    report: Report,
+    pub(super) report: Report,
     /// When the present round began. Earlier writes may have been lost by right.
     round_began: Micros,
     no_loss_claims: Vec<NoLoss>,
@@ -52,7 +54,7 @@ impl<'a> Director<'a> {
         self.note(&format!("{:?}", self.plan));
         let played = self.set_up().and_then(|()| self.rounds());
         self.shared.history().pace = Pace::Finished;
-        while self.shared.history().ended < THREADS - 1 {
+        while self.shared.history().ended < self.plan.threads() - 1 {
             self.pass(LOOK_PAUSE_MIN);
         }
         self.judge_leaders();
@@ -82,6 +84,9 @@ impl<'a> Director<'a> {
     /// Returns whether the last fault was healed.
     fn rounds(&mut self) -> Answer<bool> {
         let plan = self.plan;
+        if let Some(fault) = plan.gray {
+            self.gray_round(fault)?;
+        }
         for (number, fault) in plan.faults.iter().enumerate() {
             self.shared.history().pace = Pace::Full;
             self.round_began = self.shared.clock.now();
@@ -207,9 +212,10 @@ impl<'a> Director<'a> {
         Ok(())
     }
 
-    /// Repeats `attempt` until it succeeds, for a minute at most.
+    /// Repeats `attempt` until it succeeds or times out.
     pub(super) fn retry_until_ok<T>(&self, what: &str, attempt: impl FnMut() -> Answer<T>) -> Answer<T> {
-        self.operator.insist_for(LIMIT, attempt).map_err(|problem| format!("{what} takes more than {LIMIT:?}: {problem}"))
+        let timeout = if self.plan.gray.is_some() { GRAY_TIMEOUT } else { LIMIT };
+        self.operator.insist_for(timeout, attempt).map_err(|problem| format!("{what} takes more than {timeout:?}: {problem}"))
     }
 
     pub(super) fn act(&mut self, act: Act) {

@@ -4,17 +4,20 @@
 //! - *Types to know*: [`Plan`], [`Fault`], [`Stage`], [`Report`].
 //! - **Invariants**: every choice derives from the seed. [`crate::checkers::regions`] checks only the recorded responses and the final
 //!   documents. Time passes only through [`Client::pause`], so that a simulation can run the threads one at a time.
-//! - *How it fails*: violations go into the report. An expected state that is not reached within a minute is also a violation.
+//! - *How it fails*: violations go into the report. An expected state that is not reached in time is also a violation.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
 mod clients;
 mod director;
 mod forecast;
+mod gray_plan;
+mod gray_round;
 pub(super) mod operator;
 mod plan;
 pub mod processes;
 mod rounds;
 
+pub use gray_plan::{GrayFault, GrayKind};
 pub use plan::{Fault, Mode, Plan, changed_by};
 
 use crate::checkers::Violation;
@@ -24,9 +27,10 @@ use clients::{Pace, Shared, WRITERS};
 use std::fmt;
 use std::ops::AddAssign;
 use std::time::Duration;
+use tandem_common::env::disk::DiskCondition;
 
-/// The threads of a run: the director, the writers, and one leadership probe per contender.
-pub const THREADS: usize = 1 + WRITERS + 2;
+/// The threads of every run: the director, the writers, and one leadership probe per contender.
+const THREADS: usize = 1 + WRITERS + 2;
 
 /// One of the clusters of a stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,6 +104,10 @@ pub enum Act {
     Isolate(Region, usize),
     /// Sets the latency between two regions. Only simulated.
     Delay(Region, Region, Duration),
+    /// The links between a region and all others get this one-way latency and bandwidth. Only one region at a time.
+    Throttle { region: Region, delay: Duration, megabits_per_second: u64 },
+    /// The disk of one node has a fault until it is healed.
+    SetDisk(Region, usize, DiskCondition),
     /// Sets the delay of each disk operation in a region. Only simulated.
     SlowDisks(Region, Duration),
     /// Sets the offset of a region's wall clock, in milliseconds. Only simulated; processes get their offsets when they start.
@@ -169,19 +177,23 @@ pub struct Report {
     pub events: Vec<String>,
 }
 
-/// Runs a plan. `addresses` has one entry for each of the [`THREADS`], the first for the calling thread.
+/// Runs a plan. `addresses` has one entry for each of [`Plan::threads`], the first for the calling thread.
 ///
 /// # Panics
 /// When `addresses` has too few entries.
 pub fn play(plan: &Plan, stage: &mut dyn Stage, addresses: Vec<Addresses>, clock: RunClock) -> Report {
-    assert_eq!(addresses.len(), THREADS);
+    assert_eq!(addresses.len(), plan.threads());
     let shared = Shared::new(clock);
     let mut addresses = addresses.into_iter();
     let own = addresses.next().expect("there are several");
     std::thread::scope(|scope| {
         for (number, nodes) in addresses.enumerate() {
             let shared = &shared;
-            scope.spawn(move || clients::run(shared, plan, number, &nodes));
+            if number < THREADS - 1 {
+                scope.spawn(move || clients::run(shared, plan, number, &nodes));
+            } else {
+                scope.spawn(move || clients::run_application(shared, &nodes));
+            }
         }
         let _finisher = Finisher(&shared);
         director::Director::new(plan, stage, &own, &shared).play()

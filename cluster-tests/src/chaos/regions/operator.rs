@@ -126,7 +126,7 @@ impl<'a> Operator<'a> {
             definition["standby"] = json!(true);
             definition["forward_requests"] = json!(self.plan.forwards);
             if self.plan.mode.falls_back() {
-                definition["alone_after"] = json!(format!("{}ms", self.plan.lease_millis / 3));
+                definition["alone_after"] = json!(format!("{}ms", self.plan.alone_after_millis()));
             }
         }
         definition
@@ -177,6 +177,15 @@ impl<'a> Operator<'a> {
     /// Describes the failover state of a region, for a report.
     pub(in crate::chaos) fn describe(self, region: Region) -> String {
         self.send(region, "GET", &format!("{GROUP}/_failover"), None).map_or_else(|error| error, |answer| answer.to_string())
+    }
+
+    /// Returns the status of the pair as each of its clusters gives it, for a report.
+    pub(super) fn describe_pair(self) -> String {
+        let statuses = Region::CONTENDERS.map(|region| {
+            let status = self.send(region, "GET", "/_plugins/_replication/_protection/_status", None);
+            status.map_or_else(|error| error, |status| format!("status at {}: {status}", region.name()))
+        });
+        statuses.join("; ")
     }
 
     /// Returns the position of the node that has the first primary.

@@ -1,6 +1,7 @@
 //! The plan derived from a seed: the cluster sizes, the group's options, the load and the faults.
 
-use super::Layout;
+use super::gray_plan::{ALONE_AFTER_MILLIS, GrayFault};
+use super::{Layout, THREADS};
 use crate::random::Random;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -134,6 +135,8 @@ pub struct Plan {
     pub faults: Vec<Fault>,
     /// Whether the last fault is healed too. If not, only the promoted cluster is checked.
     pub heals_last: bool,
+    /// A gray failure before the other faults. Its round also checks liveness.
+    pub gray: Option<GrayFault>,
 }
 
 impl Plan {
@@ -172,6 +175,7 @@ impl Plan {
             faults,
             heals_last: random.percent(30),
             is_pair: random.percent(60),
+            gray: None,
         }
     }
 
@@ -193,6 +197,7 @@ impl Plan {
             faults: choices.into_iter().cycle().take(rounds).collect(),
             heals_last: true,
             is_pair: true,
+            gray: None,
         }
     }
 
@@ -204,6 +209,16 @@ impl Plan {
     /// The lease of the group.
     pub fn lease(&self) -> Duration {
         Duration::from_millis(self.lease_millis)
+    }
+
+    /// The number of threads of a run. A gray failure adds one for the application.
+    pub fn threads(&self) -> usize {
+        THREADS + usize::from(self.gray.is_some())
+    }
+
+    /// How long the writes of a pair wait for the standby, if the leader may fall back.
+    pub(super) fn alone_after_millis(&self) -> u64 {
+        if self.gray.is_some() { ALONE_AFTER_MILLIS } else { self.lease_millis / 3 }
     }
 
     /// Whether failover is switched on only in the first round.

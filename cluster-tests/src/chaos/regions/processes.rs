@@ -1,7 +1,8 @@
 //! Runs a plan on real processes, each in its own network namespace.
 
-use super::{Act, Address, Addresses, Layout, Plan, Region, Report, Stage, THREADS};
+use super::{Act, Address, Addresses, Layout, Plan, Region, Report, Stage};
 use crate::cluster::{self, TestCluster};
+use crate::delay::Delay;
 use crate::history::RunClock;
 use crate::network::{Cut, Network};
 use crate::process::{TestNode, copy_folder};
@@ -9,6 +10,8 @@ use crate::random::Random;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Duration;
+use tandem_common::env::disk::DiskCondition;
 use tandem_tls::Authority;
 
 /// The environment variable with the wall clock offset of the test program `node`, in milliseconds.
@@ -23,6 +26,9 @@ struct Processes {
     /// The numbers of each region's nodes in the network.
     numbers: Vec<Range<usize>>,
     frozen: Option<Region>,
+    /// The packet queues of thin links.
+    throttles: Vec<Delay>,
+    faulty_disks: Vec<(Region, usize)>,
     /// The copies of the regions' disks, with a folder for each node.
     copies: BTreeMap<Region, tempfile::TempDir>,
     clone: Vec<TestNode>,
@@ -37,7 +43,9 @@ struct Processes {
 /// # Panics
 /// When the clusters do not come up, or this machine cannot have network namespaces.
 pub fn run(program: &str, plan: &Plan, variables: &[(&str, &str)]) -> Report {
-    run_on(program, &plan.layout(), variables, |stage, addresses| super::play(plan, stage, vec![addresses; THREADS], RunClock::start()))
+    run_on(program, &plan.layout(), variables, |stage, addresses| {
+        super::play(plan, stage, vec![addresses; plan.threads()], RunClock::start())
+    })
 }
 
 /// Starts the clusters of a layout, and plays any script on them.
@@ -55,8 +63,17 @@ pub fn run_on(
     let spare = staged..staged + sizes.into_iter().max().unwrap_or(0);
     let network = Network::create(spare.end)
         .unwrap_or_else(|error| panic!("regions need network namespaces, so root, and the programs ip and iptables: {error}"));
-    let mut stage =
-        Processes { clusters: Vec::new(), numbers: Vec::new(), frozen: None, copies: BTreeMap::new(), clone: Vec::new(), spare, network };
+    let mut stage = Processes {
+        clusters: Vec::new(),
+        numbers: Vec::new(),
+        frozen: None,
+        throttles: Vec::new(),
+        faulty_disks: Vec::new(),
+        copies: BTreeMap::new(),
+        clone: Vec::new(),
+        spare,
+        network,
+    };
     let mut offsets = WALL_OFFSETS;
     Random::scrambled(layout.seed).shuffle(&mut offsets);
     for ((region, size), offset) in Region::STAGED.into_iter().zip(sizes).zip(offsets.into_iter().cycle()) {
@@ -137,6 +154,17 @@ impl Processes {
         to.iter().for_each(|to| self.network.cut_from(from, *to, Cut::Silent, None).expect("a rule can be made"));
     }
 
+    fn throttle(&mut self, region: Region, delay: Duration, megabits_per_second: u64) {
+        let inside = self.numbers(region);
+        let outside: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| !inside.contains(number)).collect();
+        for (senders, receivers) in [(&inside, &outside), (&outside, &inside)] {
+            for receiver in receivers {
+                self.throttles
+                    .push(self.network.throttle(senders, *receiver, delay, Some(megabits_per_second)).expect("packets can be queued"));
+            }
+        }
+    }
+
     fn cut(&self, these: &[usize], those: &[usize]) {
         self.mute(these, those);
         self.mute(those, these);
@@ -164,12 +192,21 @@ impl Stage for Processes {
                 let others: Vec<usize> = self.numbers.iter().cloned().flatten().filter(|number| *number != isolated).collect();
                 self.cut(&[isolated], &others);
             }
+            Act::Throttle { region, delay, megabits_per_second } => self.throttle(region, delay, megabits_per_second),
+            Act::SetDisk(region, node, condition) => {
+                self.nodes(region)[node].set_disk(condition);
+                self.faulty_disks.push((region, node));
+            }
             Act::Freeze(region) => {
                 self.nodes(region).iter().for_each(TestNode::pause);
                 self.frozen = Some(region);
             }
             Act::Heal => {
                 self.network.heal().expect("rules can be removed");
+                self.throttles.clear();
+                for (region, node) in std::mem::take(&mut self.faulty_disks) {
+                    self.nodes(region)[node].set_disk(DiskCondition::Healthy);
+                }
                 if let Some(region) = self.frozen.take() {
                     self.nodes(region).iter().for_each(TestNode::resume);
                 }

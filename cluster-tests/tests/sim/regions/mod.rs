@@ -17,6 +17,7 @@
 //! | `CachedSyncStateTrusted` | the leader falls back behind a cut link, and the follower is asked and then promoted: `LossMisreported` |
 //! | `ForwardedUnderNewId` | the leader is lost before it answers a write that it has shipped: `AppliedTwice` |
 
+mod gray;
 mod model;
 mod stage;
 
@@ -44,11 +45,16 @@ fn seeds() -> Vec<u64> {
 
 /// Returns the seeds that the environment names, or this check's share of them.
 fn seeds_of(parts: u64) -> Vec<u64> {
-    if let Ok(range) = std::env::var(SEEDS_VARIABLE) {
-        let (first, last) = range.split_once('-').expect("the seeds are given as first-last");
-        return (first.parse().unwrap()..=last.parse().unwrap()).collect();
+    if let Some(seeds) = given_seeds() {
+        return seeds;
     }
     share::part(parts).map_or_else(|| SEEDS.collect(), |part| SHARED_SEEDS.filter(|seed| seed % parts == part).collect())
+}
+
+fn given_seeds() -> Option<Vec<u64>> {
+    let range = std::env::var(SEEDS_VARIABLE).ok()?;
+    let (first, last) = range.split_once('-').expect("the seeds are given as first-last");
+    Some((first.parse::<u64>().unwrap()..=last.parse().unwrap()).collect())
 }
 
 fn plan_of(seed: u64) -> Plan {
@@ -59,13 +65,16 @@ fn plan_of(seed: u64) -> Plan {
 #[test]
 #[ignore = "subprocess"]
 fn a_single_seed() {
-    let seed = children::given_seed();
+    run_in_this_process(plan_of(children::given_seed()));
+}
+
+fn run_in_this_process(plan: Plan) {
     let outcome = std::env::var(OUTCOME_VARIABLE).ok();
     // Logging costs a tenth of the time, and a seed can be run again.
     if outcome.is_none() {
         tandem_search::logging::start();
     }
-    let (report, trace) = stage::run(plan_of(seed));
+    let (report, trace) = stage::run(plan);
     let wrong: Vec<String> = report.violations.iter().map(ToString::to_string).collect();
     match outcome {
         Some(path) => {

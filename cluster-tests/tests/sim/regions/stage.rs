@@ -4,16 +4,16 @@ use crate::nodes::SimNode;
 use crate::threads::Threads;
 use crate::trace::Trace;
 use crate::world::{self, Conditions};
-use crate::{calendar, run};
+use crate::{bandwidth, calendar, run};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
-use tandem_cluster_tests::chaos::regions::{self, Act, Address, Addresses, Layout, Plan, Region, Report, Stage, THREADS};
+use tandem_cluster_tests::chaos::regions::{self, Act, Address, Addresses, Layout, Plan, Region, Report, Stage};
 use tandem_cluster_tests::client::Client;
 use tandem_cluster_tests::history::RunClock;
 use tandem_cluster_tests::random::Random;
-use tandem_common::env::disk::CrashState;
+use tandem_common::env::disk::{CrashState, DiskCondition};
 use turmoil::Sim;
 
 /// The time slice of a node. Idle steps dominate the cost, so it is long. Multi-node clusters need a shorter one, because taking a moment
@@ -51,7 +51,7 @@ struct Simulation {
 
 /// Runs a plan and also returns the trace of the clients. Call at most once per process.
 pub(super) fn run(plan: Plan) -> (Report, String) {
-    run_on(plan.layout(), THREADS, move |stage, addresses, clock| regions::play(&plan, stage, addresses, clock))
+    run_on(plan.layout(), plan.threads(), move |stage, addresses, clock| regions::play(&plan, stage, addresses, clock))
 }
 
 /// Like `run`, for any script. It gets the addresses for each of its `threads`, and must use them all.
@@ -171,6 +171,8 @@ impl Simulation {
                     .for_each(|other| self.sim.hold(isolated, other.name()));
             }
             Act::Delay(one, other, time) => self.links(one, other, |sim, one, other| sim.set_link_latency(one, other, time)),
+            Act::Throttle { region, delay, megabits_per_second } => self.throttle(region, delay, megabits_per_second),
+            Act::SetDisk(region, node, condition) => self.nodes[region as usize][node].set_disk(condition),
             Act::SlowDisks(region, time) => self.change(region, |conditions| conditions.work_delay = time),
             Act::SetWallClock(region, millis) => self.change(region, |conditions| conditions.wall_offset_millis = millis),
             // The jump ends the current step at once, so add one tick to get the full gain.
@@ -178,6 +180,17 @@ impl Simulation {
             Act::Freeze(_) => {}
             Act::Heal => self.heal(),
         }
+    }
+
+    fn throttle(&self, region: Region, delay: Duration, megabits_per_second: u64) {
+        let inside: Vec<_> = self.nodes[region as usize].iter().map(|node| self.sim.lookup(node.name())).collect();
+        let mut outside = Vec::new();
+        for other in Region::STAGED.into_iter().filter(|other| *other != region) {
+            self.links(region, other, |sim, one, other| sim.set_link_latency(one, other, delay));
+            outside.extend(self.nodes[other as usize].iter().map(|node| self.sim.lookup(node.name())));
+        }
+        bandwidth::limit(&inside, &outside, megabits_per_second);
+        bandwidth::limit(&outside, &inside, megabits_per_second);
     }
 
     fn start_clone(&mut self, region: Region) {
@@ -198,6 +211,8 @@ impl Simulation {
     }
 
     fn heal(&mut self) {
+        bandwidth::remove_limits();
+        self.nodes.iter_mut().flatten().for_each(|node| node.set_disk(DiskCondition::Healthy));
         let distance = self.distance;
         for one in Region::STAGED {
             for other in Region::STAGED.into_iter().filter(|other| *other >= one) {
