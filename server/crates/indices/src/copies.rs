@@ -14,7 +14,7 @@ use super::recovery::peer;
 use super::{IndicesService, ShardKey};
 use crate::history::operations::to_wire;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tandem_cluster::transport::ShardCalls;
 use tandem_common::env::clock::{self, Instant};
@@ -25,7 +25,7 @@ use tandem_proto::shard as wire;
 use tandem_shard::{IndexShard, RetentionLease};
 use tandem_state::command::{Command, PrimaryClaim, ShardFailed, ShardStarted};
 use tandem_state::{ClusterState, ShardRouting};
-use tokio::sync::oneshot;
+use tokio::sync::{Mutex, oneshot};
 
 /// One message holds about this many bytes of operations.
 const MESSAGE_BYTES: usize = 4 << 20;
@@ -59,6 +59,9 @@ const ACTION: Action = Action("internal:index/shard/replication");
 
 /// The streams of a node, by shard and copy.
 pub(crate) type Streams = BTreeMap<(ShardKey, AllocationId), Handle>;
+
+/// The locks under which replicas are brought in sync. Like reports, they outlive their streams.
+pub(crate) type InSyncLocks = BTreeMap<(ShardKey, AllocationId), Weak<Mutex<()>>>;
 
 /// A running stream.
 pub(crate) struct Handle {
@@ -386,11 +389,17 @@ impl Stream {
         }
         // Do the slow first refresh before the replica is in sync and can block writes.
         let shown = self.refresh_replica(SeqNo::NONE).await?;
+        // The mark of another report is provisional until its `bring_in_sync` returns, so this one must not rely on it earlier.
+        let turn = self.in_sync_lock().lock_owned().await;
+        if self.cancelled.is_cancelled() {
+            return Ok(false);
+        }
         let mut counted = self.shard.copies_in_sync().contains(&self.id);
         planted!(InSyncUnasked, counted = true);
         if !counted && !self.shard.bring_in_sync(&self.id, IN_SYNC_WAIT).await {
             return Ok(false);
         }
+        drop(turn);
         // The replica is now in sync, so all later refreshes include it.
         self.refresh_replica(shown).await?;
         let started = ShardStarted {
@@ -417,6 +426,16 @@ impl Stream {
                 Err(error)
             }
         }
+    }
+
+    /// Returns the lock that all reports of this replica share.
+    fn in_sync_lock(&self) -> Arc<Mutex<()>> {
+        let mut locks = self.indices.in_sync_locks.lock();
+        locks.retain(|_, lock| lock.strong_count() > 0);
+        let stored = locks.entry((self.key.clone(), self.id.clone())).or_default();
+        let lock = stored.upgrade().unwrap_or_default();
+        *stored = Arc::downgrade(&lock);
+        lock
     }
 
     /// Stops tracking the replica, unless this stream was replaced. A report outlives its stream, as in a promotion, and the new stream

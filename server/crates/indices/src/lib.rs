@@ -61,6 +61,7 @@ pub struct IndicesService {
     buffer: IndexBuffer,
     /// The replication streams from the local primaries to their replicas.
     streams: Mutex<copies::Streams>,
+    in_sync_locks: Mutex<copies::InSyncLocks>,
     analyzers: analyzers::SharedAnalyzers,
     /// Set at shutdown. No reconcile step starts afterwards.
     closing: AtomicBool,
@@ -150,6 +151,7 @@ impl IndicesService {
             branch_points: recovery::branch::BranchPoints::default(),
             leader_reads: history::reads::LeaderReads::default(),
             streams: Mutex::default(),
+            in_sync_locks: Mutex::default(),
             analyzers: analyzers::SharedAnalyzers::default(),
             closing: AtomicBool::new(false),
         })
