@@ -98,7 +98,8 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         }
         // Such a leader is told nothing, and the group's rule starts the members.
         group.peer = Peer { uuid: there.cluster_uuid, name: there.cluster_name };
-        let put = PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
+        let put =
+            PutGroup { group, replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None, lifts_read_only: false };
         return publish(services, context, GroupCommand::Put(put)).await.map(|()| Joined::default());
     }
     let wish = Some(std::mem::take(&mut group.options.alone_after)).filter(|_| !keeps_alone_after);
@@ -128,7 +129,13 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         }
     }
     let mut replaced = Vec::new();
-    let mut put = PutGroup { group: group.clone(), replaces: before.map(|before| before.epoch), resyncs: Vec::new(), metadata: None };
+    let mut put = PutGroup {
+        group: group.clone(),
+        replaces: before.map(|before| before.epoch),
+        resyncs: Vec::new(),
+        metadata: None,
+        lifts_read_only: false,
+    };
     if followed.is_none_or(|followed| !followed.has_members_of(&group) && !followed.is_paused()) {
         let mut plan = metadata::first_plan(services, context, &state, &group).await?;
         replaced = std::mem::take(&mut plan.standby).checked(&group)?;
@@ -142,7 +149,10 @@ async fn define(services: &CcrServices, context: &Context, request: GroupRequest
         return Ok(Joined::default());
     }
     let resynced = put.resynced().cloned().collect();
-    if lifts_read_only {
+    if lifts_read_only && state.feature_level >= feature_level::PAIR_OPERATIONS {
+        let stored = submit(services, context, GroupCommand::Put(PutGroup { lifts_read_only, ..put })).await?;
+        await_applied(services, context, &stored).await;
+    } else if lifts_read_only {
         submit(services, context, GroupCommand::Put(put)).await?;
         lift_read_only(services, context).await?;
     } else {

@@ -7,6 +7,7 @@ use crate::groups::{Group, MetadataPart, Side};
 use crate::{ClusterState, FollowRule, ReplicationEntry, ReplicationState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use tandem_common::settings::catalogue::CLUSTER_READ_ONLY;
 use tandem_common::{IndexUuid, Result, feature_level};
 
 /// Creates or changes a group that this cluster follows. If this cluster led the group, the direction of replication is reversed.
@@ -21,6 +22,9 @@ pub struct PutGroup {
     /// The leader's metadata, if the group gets new members. Its epoch and serial are not used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Box<TakeMetadata>>,
+    /// Whether `cluster.blocks.read_only` is lifted in the same step. It needs feature level 12.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lifts_read_only: bool,
 }
 
 /// Deletes a group. Its members remain as independent indices.
@@ -98,6 +102,10 @@ impl PutGroup {
                 // This makes the group, or the task of the new epoch, compare the settings.
                 entry.taken_over.settings = 0;
             }
+        }
+        if self.lifts_read_only {
+            state.persistent.remove(CLUSTER_READ_ONLY.key);
+            state.transient.remove(CLUSTER_READ_ONLY.key);
         }
         for resync in &self.resyncs {
             resync.apply(state, facts)?;
