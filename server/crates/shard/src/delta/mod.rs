@@ -35,6 +35,8 @@ const ANSWER_BYTES: usize = 1 << 20;
 /// The batch size for fetching documents by sequence number.
 const FETCH_DOCUMENTS: usize = 1024;
 
-/// The maximum number of source documents above the shared history. The source holds 16 bytes for each while its searcher is pinned, so
-/// beyond this limit a file copy is better.
-const DOCUMENTS_ABOVE_MAX: usize = 8_000_000;
+/// The maximum number of source documents above the shared history for a replica. Beyond it a file copy is better.
+const DOCUMENTS_ABOVE_MAX: u64 = 8_000_000;
+
+/// How many addresses of such documents the source holds at a time, at 16 bytes each. Each further window costs a scan of the shard.
+const ADDRESS_WINDOW: usize = if cfg!(test) { 32 } else { 8_000_000 };

@@ -1,8 +1,9 @@
 //! The source side of a delta resync: a pinned searcher, and the requests that the target makes of it.
 
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
-use super::{ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
+use super::{ADDRESS_WINDOW, ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
 use crate::{IndexShard, Inner};
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
@@ -15,7 +16,9 @@ pub struct DeltaSource {
     begin: DeltaBegin,
     searcher: ShardSearcher,
     live: SeqNoSet,
-    above: Vec<(SeqNo, DocAddress)>,
+    above: SeqNoSet,
+    /// The addresses of consecutive members of `above`, in their order.
+    window: Mutex<Vec<(SeqNo, DocAddress)>>,
     tombstones: Vec<Tombstone>,
     /// Keeps the history that the target will copy, and that its lease does not cover.
     _kept_from: Option<Arc<SeqNo>>,
@@ -61,11 +64,33 @@ impl DeltaSource {
     /// # Errors
     /// The index cannot be read.
     pub fn documents_from(&self, from: SeqNo) -> Result<DocumentChunk> {
-        let start = self.above.partition_point(|(seq_no, _)| *seq_no < from);
-        let rest = self.above.get(start..).unwrap_or_default();
+        let Some(first) = self.above.iter_from(from).next() else { return Ok(DocumentChunk { documents: Vec::new(), next: None }) };
+        let mut window = self.window.lock();
+        if window.binary_search_by_key(&first, |(seq_no, _)| *seq_no).is_err() {
+            // Free the old window first.
+            *window = Vec::new();
+            *window = self.addresses_from(first)?;
+        }
+        let start = window.partition_point(|(seq_no, _)| *seq_no < first);
+        let rest = window.get(start..).unwrap_or_default();
         let read = |(seq_no, address): &(SeqNo, DocAddress)| document_at(&self.searcher, *seq_no, *address);
-        let (documents, next) = page(rest, DeltaDocument::bytes, read)?;
-        Ok(DocumentChunk { documents, next: next.map(|(seq_no, _)| *seq_no) })
+        let (documents, _) = page(rest, DeltaDocument::bytes, read)?;
+        let next = documents.last().and_then(|last| self.above.iter_from(last.seq_no.next()).next());
+        Ok(DocumentChunk { documents, next })
+    }
+
+    /// Returns the window of addresses that begins at `first`. Blocking.
+    fn addresses_from(&self, first: SeqNo) -> Result<Vec<(SeqNo, DocAddress)>> {
+        let last = self.above.iter_from(first).take(ADDRESS_WINDOW).last().unwrap_or(first);
+        let mut addresses = Vec::new();
+        visit_live(&self.searcher, |seq_no, address| {
+            if (first..=last).contains(&seq_no) {
+                addresses.push((seq_no, address));
+            }
+            Ok(())
+        })?;
+        addresses.sort_unstable_by_key(|(seq_no, _)| *seq_no);
+        Ok(addresses)
     }
 
     /// See [`DeltaPeer::fetch`]. Blocking.
@@ -112,20 +137,29 @@ impl Inner {
             detail: format!("[{}] and [{}] have no history in common", lineage.history, request.lineage.history),
         })?;
         let mut live = SeqNoSet::default();
-        let mut above = Vec::new();
+        let mut above = SeqNoSet::default();
+        let mut window = Vec::new();
         visit_live(&searcher, |seq_no, address| {
             budget::tick();
             if seq_no <= shared {
                 live.insert(seq_no);
-            } else if above.len() < DOCUMENTS_ABOVE_MAX {
-                above.push((seq_no, address));
             } else {
-                let reason = format!("{} has more than [{DOCUMENTS_ABOVE_MAX}] documents above [{shared}]: copy its files", self.shard);
-                return Err(Error::illegal_argument(reason));
+                above.insert(seq_no);
+                if window.len() < ADDRESS_WINDOW {
+                    window.push((seq_no, address));
+                }
             }
             Ok(())
         })?;
-        above.sort_unstable_by_key(|(seq_no, _)| *seq_no);
+        if request.is_replica && above.len() > DOCUMENTS_ABOVE_MAX {
+            let reason = format!("{} has more than [{DOCUMENTS_ABOVE_MAX}] documents above [{shared}]: copy its files", self.shard);
+            return Err(Error::illegal_argument(reason));
+        }
+        // The scan is not in the order of sequence numbers, so a part of its result has gaps.
+        if above.len() > window.len() as u64 {
+            window.clear();
+        }
+        window.sort_unstable_by_key(|(seq_no, _)| *seq_no);
         let (mut tombstones, operation_id_max): (Vec<Tombstone>, u64) = {
             let sequencer = self.sequencer.lock();
             (Tombstone::all(&sequencer.versions, checkpoint), sequencer.operation_ids.highest())
@@ -138,9 +172,9 @@ impl Inner {
             mapping_version: searcher.schema.mapping().version,
             operation_id_max,
             live_shared: live.len(),
-            live_above: above.len() as u64,
+            live_above: above.len(),
         };
-        Ok(DeltaSource { begin, searcher, live, above, tombstones, _kept_from: kept_from })
+        Ok(DeltaSource { begin, searcher, live, above, window: Mutex::new(window), tombstones, _kept_from: kept_from })
     }
 }
 
