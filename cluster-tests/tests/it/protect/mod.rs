@@ -9,6 +9,7 @@ mod operator;
 mod reconnects;
 mod remedies;
 mod removal;
+mod resync;
 mod retention;
 mod silent_link;
 mod status;

@@ -18,7 +18,7 @@ use tandem_shard::{HistoryState, Lineage};
 use tandem_state::command::{Command, FollowAgain, SyncFollower, WantedDeltas};
 use tandem_state::pause_cause::{PauseCause, RESTORED};
 use tandem_state::snapshots::RESTORED_HISTORY_PREFIX;
-use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, UseRoles};
+use tandem_state::{ClusterState, IndexMetadata, IndexState, ReplicationEntry, ShardDelta, UseRoles};
 
 /// How long comparing the history of one shard may take.
 const COMPARE_LIMIT: Duration = Duration::from_secs(10);
@@ -293,7 +293,8 @@ pub(crate) async fn plan(
 ) -> Result<Option<WantedDeltas>> {
     let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| Error::IndexNotFound { index: entry.leader_index.clone() })?;
     let mut shards = Vec::new();
-    for shard in (0..follower.number_of_shards()).filter(|shard| !waits(entry, *shard)) {
+    // Force replaces a lossless resync with one that may drop operations.
+    for shard in (0..follower.number_of_shards()).filter(|shard| !waits(entry, *shard) || (force && is_lossless(entry, *shard))) {
         let compared = compare(services, context, state, &ShardPair::of(entry, shard)).await?;
         let gone = gone.contains(&shard);
         if compared.by_operations && !gone {
@@ -322,7 +323,7 @@ pub(crate) async fn plan(
 /// Builds the delta resync request for these shards.
 pub(crate) fn wanted(shards: Vec<u32>, leader: &IndexMetadata) -> WantedDeltas {
     let mapping = (!shards.is_empty()).then(|| Mapping::clone(&leader.mapping));
-    WantedDeltas { id: rng::next_u64(), shards, mapping }
+    WantedDeltas { id: rng::next_u64(), shards, mapping, is_lossless: false }
 }
 
 /// Returns the error for resuming, without force, after the leader has dropped operations that are missing here.
@@ -345,6 +346,11 @@ fn diverged_error(index: &str, level: u32) -> Error {
 /// Returns whether a shard has a pending delta resync.
 pub fn waits(entry: &ReplicationEntry, shard: u32) -> bool {
     entry.deltas.get(&shard).is_some_and(|delta| delta.wanted().is_some())
+}
+
+/// Returns whether a shard has a pending delta resync that must drop none of its operations.
+pub(crate) fn is_lossless(entry: &ReplicationEntry, shard: u32) -> bool {
+    matches!(entry.deltas.get(&shard), Some(ShardDelta::Wanted { is_lossless: true, .. }))
 }
 
 /// Runs the history comparison on the node of the shard's primary.

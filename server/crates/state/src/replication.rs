@@ -125,6 +125,9 @@ pub enum ShardDelta {
     Wanted {
         /// Identifies this resync request, so that the result of an earlier request is ignored.
         id: u64,
+        /// Whether it must drop no operation of the shard, because neither a person nor a promotion has asked for it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_lossless: bool,
     },
     /// The resync has completed.
     Done(Box<DeltaOutcome>),
@@ -134,7 +137,7 @@ impl ShardDelta {
     /// Returns the id of the pending resync request, if any.
     pub fn wanted(&self) -> Option<u64> {
         match self {
-            ShardDelta::Wanted { id } => Some(*id),
+            ShardDelta::Wanted { id, .. } => Some(*id),
             ShardDelta::Done(_) => None,
         }
     }

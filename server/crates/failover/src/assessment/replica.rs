@@ -5,7 +5,7 @@ use super::{coverage, data_loss, fitness, split_aliases};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_api::protection::{Health, IndexProtection, ReplicaState};
-use tandem_common::{IndexUuid, wording};
+use tandem_common::{Error, IndexUuid, wording};
 use tandem_following::status::Lag;
 use tandem_proto::history::WatchedIndex;
 use tandem_state::ClusterState;
@@ -94,6 +94,9 @@ pub(crate) fn assess(state: &ClusterState, name: &str, stream: Option<&Stream>, 
     let blocked = |state, why: &str| Replica { lag, ..Replica::blocked(state, why) };
     if let Some(why) = fitness::lack_of_room(state, index) {
         return blocked(ReplicaState::Blocked, &why);
+    }
+    if let Some(Error::DiskFull { reason }) = stream.and_then(|stream| stream.copy_failure.as_ref()) {
+        return blocked(ReplicaState::Blocked, &format!("cannot be resynced: {reason}"));
     }
     if let Some(copying) = copying {
         let failure = stream.and_then(|stream| stream.copy_failure.as_ref()).map(|error| format!(": {error}"));

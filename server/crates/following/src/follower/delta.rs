@@ -3,15 +3,17 @@
 //! On any error, the prepared generation is discarded and the resync starts over. Until the switch to the new generation, the shard is
 //! unchanged and serves searches.
 
+use super::auto_resync;
+use super::room::{CheckedSource, Room};
 use super::shard_task::{ACTION, ShardTask};
 use crate::calls::{lease_of, shard_ref};
+use crate::resync::is_lossless;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Context, Result, Subject, log};
+use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_indices::generations::Delta;
 use tandem_indices::history::remote_delta::RemoteDelta;
 use tandem_indices::recovery::leased_log;
-use tandem_indices::recovery::progress::RecoveryProgress;
 use tandem_shard::IndexShard;
 use tandem_shard::delta::{DeltaOptions, DeltaRequest, PreparedGeneration};
 use tandem_state::ReplicationEntry;
@@ -33,8 +35,18 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     let turn = task.services.delta_turn(&entry.leader_alias).await?;
     log::info!(index = task.index, shard = task.number, "starting a delta resync from the leader");
     let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
-    let prepared = prepare(task, entry, &shard, id, &progress).await?;
+    let room = Room { services: &task.services, key: &delta.key, progress: &progress };
+    let prepared = prepare(task, entry, &shard, id, &room).await;
     drop(turn);
+    if let Err(error @ Error::DiskFull { .. }) = &prepared
+        && is_lossless(entry, task.number)
+    {
+        log::warn!(index = task.index, shard = task.number, %error, "a resync waits for disk space");
+        task.services.follow_progress(&delta.key).unwrap_or_default().note_failure(error);
+        shard.discard_delta().await?;
+        room.wait().await;
+    }
+    let prepared = prepared?;
     progress.end();
     // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
     let delta = Delta { index: task.metadata(entry)?, ..delta };
@@ -46,8 +58,14 @@ async fn prepare(
     entry: &ReplicationEntry,
     shard: &Arc<IndexShard>,
     id: u64,
-    progress: &RecoveryProgress,
+    room: &Room<'_>,
 ) -> Result<PreparedGeneration> {
+    let progress = room.progress;
+    if is_lossless(entry, task.number) {
+        // The size is not known yet, but even the flush before the request needs room.
+        progress.begin(0, 0);
+        room.check().await?;
+    }
     let state = task.services.cluster.state();
     let remote = task.services.remotes.get(&state, &entry.leader_alias)?;
     let calls = remote.calls().await?;
@@ -59,7 +77,7 @@ async fn prepare(
     let prepared = async {
         let folder = task.services.indices.shard_folder(&(entry.follower_uuid.clone(), task.number));
         let whole_log = !leases.is_empty() && leased_log::build((&calls, &leader), (shard, folder), &pinned.described()?, leases).await?;
-        read(task, entry, shard, (id, whole_log), &pinned).await
+        read(task, entry, shard, (id, whole_log), &pinned, room).await
     };
     let prepared = pinned.kept_alive(Box::pin(prepared)).await;
     pinned.end().await;
@@ -72,10 +90,18 @@ async fn read(
     shard: &Arc<IndexShard>,
     (id, whole_log): (u64, bool),
     pinned: &RemoteDelta<'_>,
+    room: &Room<'_>,
 ) -> Result<PreparedGeneration> {
     let begin = pinned.described()?;
     task.catch_up_mapping(entry, shard, begin.mapping_version).await?;
     let (index, saved) = (task.metadata(entry)?, task.services.indices.saved_file(&task.index, task.number));
     let order = DeltaOptions { id, mapping: Arc::clone(&index.mapping), saved, whole_log };
-    shard.prepare_delta(begin, pinned, order).await
+    if !is_lossless(entry, task.number) {
+        return shard.prepare_delta(begin, pinned, order).await;
+    }
+    auto_resync::check_source(task, entry, shard, begin.shared).await?;
+    room.check().await?;
+    task.services.follow_progress(room.key).unwrap_or_default().forget_failure();
+    let source = CheckedSource { source: pinned, room };
+    shard.prepare_delta(begin, &source, order).await
 }

@@ -4,6 +4,7 @@
 //! ones. Each task belongs to one epoch of its replication. Pause, resume and stop raise the epoch, which ends all older tasks.
 
 pub mod auto_pause;
+mod auto_resync;
 mod contact;
 mod delta;
 mod fork;
@@ -11,6 +12,7 @@ mod index_task;
 pub mod listing;
 mod metadata;
 pub mod replacements;
+mod room;
 pub mod shard_task;
 mod sources;
 

@@ -7,7 +7,7 @@ mod feed;
 #[cfg(debug_assertions)]
 mod planted_bug;
 
-use super::{contact, delta, fork, metadata};
+use super::{auto_resync, contact, delta, fork, metadata};
 use crate::calls::{self, CALL_LIMIT};
 use crate::drain::has_versions;
 use crate::follow_progress::FollowProgress;
@@ -75,6 +75,9 @@ impl ShardWork for ShardTask {
 
     async fn recover(&mut self, error: Error) -> Result<()> {
         let Err(error) = self.follow_fork(error).await else { return Ok(()) };
+        if let Some(entry) = self.entry().filter(|entry| auto_resync::applies(self, entry, &error)) {
+            return auto_resync::request(self, &entry).await;
+        }
         if matches!(error, Error::IndexNotFound { .. }) && !self.is_excused(&error) {
             self.services.failover.drop_note(&self.services, &self.index, self.epoch).await;
         }
@@ -306,14 +309,14 @@ impl ShardTask {
     }
 
     /// Whether the group brings the metadata of the index. A delayed member also fetches it by itself, for its journal.
-    fn waits_for_group(&self, entry: &ReplicationEntry) -> bool {
+    pub(super) fn waits_for_group(&self, entry: &ReplicationEntry) -> bool {
         let state = self.services.cluster.state();
         entry.taken.is_some() && state.index_by_uuid(&entry.follower_uuid).is_some_and(|index| !state.holds_back(index))
     }
 
     /// Waits until the group has taken these versions of the leader's metadata, and the shard runs with them. A document must not be indexed
     /// with an older mapping or older analyzers than the leader used.
-    async fn wait_for_group(&self, shard: &IndexShard, mapping: u64, settings: u64) -> Result<()> {
+    pub(super) async fn wait_for_group(&self, shard: &IndexShard, mapping: u64, settings: u64) -> Result<()> {
         let (deadline, mut states) = (clock::now() + CALL_LIMIT, self.services.cluster.watch());
         let key = (shard.shard_id().index_uuid.clone(), self.number);
         loop {

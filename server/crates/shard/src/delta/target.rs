@@ -433,6 +433,16 @@ impl IndexShard {
         .await
     }
 
+    /// Frees the disk space of an attempt that has failed.
+    ///
+    /// # Errors
+    /// The files cannot be deleted.
+    #[tandem_common::boxed]
+    pub async fn discard_delta(&self) -> Result<()> {
+        let base = self.inner.base.clone();
+        blocking::run(move || generation::discard_next(&base)).await
+    }
+
     /// Returns the complete generation that awaits the switch, if any. It survives a crash.
     ///
     /// # Errors

@@ -110,7 +110,7 @@ impl FollowAgain {
             follower_uuid: self.follower_uuid.clone(),
             overrides: self.overrides.clone(),
             taken_over: Default::default(),
-            deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id })).collect(),
+            deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id, is_lossless: false })).collect(),
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
             leader_position: self.leader_position.clone(),
@@ -165,12 +165,16 @@ pub struct WantedDeltas {
     pub id: u64,
     /// The shards.
     pub shards: Vec<u32>,
-    /// The leader's full mapping, as in [`FollowAgain`]; `None` if `shards` is empty.
+    /// The leader's full mapping, as in [`FollowAgain`]; `None` if `shards` is empty or the resync is lossless.
     #[serde(default)]
     pub mapping: Option<Mapping>,
+    /// As in [`ShardDelta::Wanted`]. It needs feature level 12.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_lossless: bool,
 }
 
-/// Requests delta resyncs for a running follower whose leader has switched to a fork of the followed history.
+/// Requests delta resyncs for a running follower whose leader has switched to a fork of the followed history, or no longer
+/// retains the operations that its standby lacks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FollowFork {
     /// The follower index's name.
@@ -187,7 +191,7 @@ impl WantedDeltas {
             super::delay::note_resync(state, follower, &self.shards);
         }
         let entry = Arc::make_mut(entry_of(state, follower)?);
-        entry.deltas.extend(self.shards.iter().map(|shard| (*shard, ShardDelta::Wanted { id: self.id })));
+        entry.deltas.extend(self.shards.iter().map(|shard| (*shard, ShardDelta::Wanted { id: self.id, is_lossless: self.is_lossless })));
         if let (Some(mapping), Some(index)) = (&self.mapping, state.indices.get_mut(follower)) {
             let index = Arc::make_mut(index);
             // The mapping version may go back. Delayed followers of this index tell its old mappings from the new by the settings version.
@@ -341,7 +345,7 @@ mod tests {
         follow_again("f").apply(&mut state, &mut facts()).unwrap();
         let pause = PauseReplication { follower_index: "f".into(), state: ReplicationState::Paused, reason: "r".into(), epoch: Some(1) };
         Command::PauseReplication(pause).apply(&mut state, &mut facts()).unwrap();
-        let deltas = WantedDeltas { id: 9, shards: vec![1], mapping: None };
+        let deltas = WantedDeltas { id: 9, shards: vec![1], ..WantedDeltas::default() };
         Command::ResumeReplication(ResumeReplication { follower_index: "f".into(), deltas, restored_leader: None })
             .apply(&mut state, &mut facts())
             .unwrap();
