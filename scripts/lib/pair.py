@@ -8,6 +8,7 @@ from .clusters import ADMIN, LIMIT_SECONDS, Cluster, awaited
 
 REPLICATION = "/_plugins/_replication"
 GROUP = f"{REPLICATION}/_group/standby"
+STATUS = f"{REPLICATION}/_protection/_status"
 # A pause before each look, where looking costs the clusters something.
 PAUSE_SECONDS = 0.25
 

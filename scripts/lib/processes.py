@@ -99,6 +99,9 @@ class Child:
     def cpu_seconds(self) -> float:
         return cpu_seconds(self.pid)
 
+    def has_exited(self) -> bool:
+        return self.running is not None and self.running.poll() is not None
+
     def last_output(self) -> str:
         return self.log.read_text(errors="replace")[-2000:]
 

@@ -1,0 +1,1 @@
+"""Measures what each kind of fault costs an application on a protected pair."""
