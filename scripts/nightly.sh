@@ -42,6 +42,7 @@ define upgrade scripts/check/upgrade-check.sh
 define browser with_binary scripts/check/console-check.sh --browser
 define runbook with_binary scripts/demo/failover-demo.sh --groups --binary
 define clients-failover with_binary scripts/check/clients-failover.sh
+define overload with_binary scripts/check/overload.sh
 define migration scripts/check/migration-model.sh
 define archive scripts/check/archive.sh
 define archive-s3 scripts/check/archive.sh --store s3

@@ -1,0 +1,1 @@
+"""Checks that overload and rolling restarts cause no failover."""
