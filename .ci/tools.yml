@@ -5,6 +5,7 @@ dependencies:
   - actionlint
   - cargo-deny
   - etcd
+  - go-nocgo=1.26
   - kubernetes-client
   - kubernetes-helm=4
   - kubernetes-server

@@ -13,7 +13,7 @@ const { APP_CA, APP_USER: username, APP_PASSWORD: password } = process.env;
 const index = 'shop-js';
 const ROUNDS_PER_START = 5;
 
-const connect = () => new Client({ nodes, ssl: { ca: readFileSync(APP_CA) }, auth: { username, password } });
+const connect = () => new Client({ nodes, ssl: { ca: readFileSync(APP_CA) }, auth: { username, password }, requestTimeout: 10_000 });
 
 async function startUp(client) {
   const template = { settings: { number_of_replicas: 0 }, mappings: { properties: { id: { type: 'keyword' } } } };

@@ -3,25 +3,44 @@
     failover.py write RECORD URL URL     writes and searches until it is ended, and appends each acknowledged id to RECORD
     failover.py verify RECORD URL URL    finds every id of RECORD by a scroll and by a point in time
 
-It signs in as $APP_USER with $APP_PASSWORD, and trusts $APP_CA.
+It signs in as $APP_USER with $APP_PASSWORD, and trusts $APP_CA. Its data is in shop-$APP_CLIENT. That variable also chooses
+`requests` or `async` instead of urllib3. The options are those of docs/guide/clients.md.
 """
 
+import asyncio
 import itertools
 import os
 import sys
 import time
 from pathlib import Path
+from typing import TextIO
 
-from opensearchpy import OpenSearch, RequestError, helpers
+from opensearchpy import (
+    AsyncOpenSearch,
+    OpenSearch,
+    RequestError,
+    RequestsHttpConnection,
+    helpers,
+)
 
 MODE, RECORD, URLS = sys.argv[1], Path(sys.argv[2]), sys.argv[3:]
-ALIAS = "shop-py"
+CLIENT = os.environ["APP_CLIENT"]
+ALIAS = f"shop-{CLIENT}"
+OPTIONS = {
+    "ca_certs": os.environ["APP_CA"],
+    "http_auth": (os.environ["APP_USER"], os.environ["APP_PASSWORD"]),
+    "timeout": 10,
+    "retry_on_timeout": True,
+    "timeout_cutoff": 0,
+}
 ROUNDS_PER_START = 5
 STARTS_PER_INDEX = 8
 
 
 def connect() -> OpenSearch:
-    return OpenSearch(URLS, ca_certs=os.environ["APP_CA"], http_auth=(os.environ["APP_USER"], os.environ["APP_PASSWORD"]))
+    if CLIENT == "requests":
+        return OpenSearch(URLS, connection_class=RequestsHttpConnection, **OPTIONS)
+    return OpenSearch(URLS, **OPTIONS)
 
 
 def start_up(client: OpenSearch, index: str) -> None:
@@ -39,6 +58,9 @@ def start_up(client: OpenSearch, index: str) -> None:
 
 def write() -> None:
     with RECORD.open("a", buffering=1) as record:
+        if CLIENT == "async":
+            asyncio.run(write_async(record))
+            return
         for start in itertools.count():
             # A client avoids an address for a minute after a failure. A new one tries both.
             client, index = connect(), f"{ALIAS}-{start // STARTS_PER_INDEX}"
@@ -53,6 +75,15 @@ def write() -> None:
                 assert shards["failed"] == 0, shards
                 time.sleep(0.1)
             client.close()
+
+
+async def write_async(record: TextIO) -> None:
+    """Keeps one client throughout, which therefore remembers the failures of both addresses."""
+    async with AsyncOpenSearch(URLS, **OPTIONS) as client:
+        for number in itertools.count():
+            await client.index(index=ALIAS, id=str(number), body={"id": str(number)})
+            print(number, file=record)
+            await asyncio.sleep(0.1)
 
 
 def verify() -> None:

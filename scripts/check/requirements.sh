@@ -48,6 +48,7 @@ package maven mvn
 package shellcheck shellcheck
 python3 -c 'import ensurepip' 2> /dev/null || packages+=(python3-venv)
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
+  package default-jdk-headless javac
   [[ -n ${CHROMIUM:-} ]] || has chromium-browser || has google-chrome || package chromium chromium
   package debootstrap debootstrap
   package systemd systemd-analyze
@@ -104,6 +105,7 @@ if has git && ! git rev-parse --git-dir > /dev/null 2>&1; then
 fi
 if [[ ${TANDEM_ROUNDS:-} == full ]]; then
   has cargo-deny || missing+=("cargo-deny: cargo install --locked cargo-deny")
+  has go || missing+=("Go 1.21 or newer, from https://go.dev/dl")
   # These two are not installed here, because Debian's packages start a server.
   has promtool || missing+=("promtool on the PATH: the package prometheus, or promtool from Debian 13 on")
   has slapd || missing+=("OpenLDAP: sudo apt-get install slapd")
