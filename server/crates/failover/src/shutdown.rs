@@ -10,13 +10,13 @@ use tandem_common::{Action, Context, NodeId, Subject, log};
 use tandem_following::CcrServices;
 use tandem_state::groups::Group;
 use tandem_state::lead::{Phase, Seat};
-use tandem_state::{ClusterState, ShardRouting};
+use tandem_state::{ClusterState, DiscoveryNode, ShardRouting};
 
 const ACTION: Action = Action("internal:replication/shutdown");
 /// Nodes that are stopped together get their signals within this time.
 const SIGNAL_SPREAD: Duration = Duration::from_millis(100);
 /// The timeout for telling a leader that its standby stops.
-const NOTICE_LIMIT: Duration = Duration::from_secs(1);
+const NOTICE_LIMIT: Duration = Duration::from_secs(2);
 
 /// Hands the groups that this cluster leads to their standbys, if it has no quorum without the nodes that are stopping. Waits at most for
 /// `limit`. If that fails, the standby takes over when the lease has expired.
@@ -59,11 +59,11 @@ pub async fn tell_leaders(services: &CcrServices) {
 }
 
 async fn tell_leader(services: &CcrServices, state: &ClusterState, group: &Group) {
-    let me = &services.cluster.local_node().id;
-    let is_elsewhere = |copy: &ShardRouting| copy.is_started() && copy.node.as_ref() != Some(me);
+    let stopping = stopping_nodes(services).await;
+    let is_elsewhere = |copy: &ShardRouting| copy.is_started() && copy.node.as_ref().is_some_and(|node| !stopping.contains(node));
     let has_other_copies =
         open_members(state, group).iter().flat_map(|index| state.shards(&index.uuid)).all(|copies| copies.iter().any(is_elsewhere));
-    if has_other_copies && services.cluster.has_quorum_without(&[]).await {
+    if has_other_copies && services.cluster.has_quorum_without(&stopping).await {
         return;
     }
     // A leader of an earlier release refuses the call, and waits as usual.
@@ -73,6 +73,9 @@ async fn tell_leader(services: &CcrServices, state: &ClusterState, group: &Group
     }
 }
 
+/// Returns this node, and the others that are stopping.
 async fn stopping_nodes(services: &CcrServices) -> Vec<NodeId> {
-    node_condition::of_cluster(services).await.into_iter().filter(|(_, condition)| condition.is_stopping).map(|(node, _)| node).collect()
+    let conditions = node_condition::of_cluster(services).await;
+    let is_stopping = |node: &&DiscoveryNode| conditions.get(&node.id).is_some_and(|condition| condition.is_stopping);
+    services.cluster.state().nodes.values().filter(is_stopping).chain([services.cluster.local_node()]).map(|node| node.id.clone()).collect()
 }

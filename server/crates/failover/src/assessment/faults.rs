@@ -9,6 +9,7 @@ use tandem_common::NodeId;
 use tandem_common::settings::catalogue::{
     ALLOCATION_MAX_RETRIES, BLOCKS_READ_ONLY, BLOCKS_READ_ONLY_ALLOW_DELETE, BLOCKS_WRITE, NODE_LEFT_DELAY,
 };
+use tandem_state::allocation::unplaced;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, DiscoveryNode, DiskLevel, IndexMetadata, ShardRouting, Unassigned};
 
@@ -46,10 +47,12 @@ pub(crate) fn find(state: &ClusterState, group: &Group, nodes: &NodeConditions) 
     }
     let shards = open_members(state, group).into_iter().flat_map(|index| (0..index.number_of_shards()).map(move |shard| (index, shard)));
     let faulty = shards.filter_map(|(index, shard)| Some((shard_fault(state, index, shard, nodes)?, &index.name, shard)));
-    let (fault, index, shard) = faulty.min()?;
+    let Some((fault, index, shard)) = faulty.min() else {
+        return without_room(state, group).map(|index| (Fault::DiskFull, format!("no disk has room for the new index [{index}]")));
+    };
     let problem = match fault {
         Fault::DiskFailed => "is only on disks that are stalled or fail",
-        Fault::ShardLost => "has no usable copy",
+        Fault::ShardLost | Fault::ReadOnlyShardMissing => "has no usable copy",
         Fault::DiskFull => "is on a full disk",
         Fault::ShardRecovering => "is still recovering",
     };
@@ -61,7 +64,13 @@ fn shard_fault(state: &ClusterState, index: &IndexMetadata, shard: u32, nodes: &
     if !primary.is_started() {
         let has_failed = primary.unassigned.as_ref().is_some_and(|why| why.failed_attempts > 0);
         let is_recovering = !has_failed && (primary.is_assigned() || primary.is_throttled());
-        return Some(if is_recovering { Fault::ShardRecovering } else { Fault::ShardLost });
+        return Some(if is_recovering {
+            Fault::ShardRecovering
+        } else if !has_failed && is_read_only(index) {
+            Fault::ReadOnlyShardMissing
+        } else {
+            Fault::ShardLost
+        });
     }
     let copies = state.copies(&index.uuid, shard);
     let condition = |copy: &ShardRouting| copy.node.as_ref().and_then(|node| nodes.get(node)).copied().unwrap_or_default();
@@ -75,18 +84,32 @@ fn shard_fault(state: &ClusterState, index: &IndexMetadata, shard: u32, nodes: &
     } else {
         return None;
     };
-    let is_read_only = BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings);
-    (!is_read_only).then_some(fault)
+    (!is_read_only(index)).then_some(fault)
 }
 
-/// Whether a shard of an index has no copy that is likely to start again: it has failed each attempt, or its node has stayed away.
-pub(crate) fn is_beyond_recovery(state: &ClusterState, index: &IndexMetadata, now_millis: i64) -> bool {
+fn is_read_only(index: &IndexMetadata) -> bool {
+    BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings)
+}
+
+/// Returns a new index that no node takes, if all disks are above the high watermark.
+fn without_room<'a>(state: &'a ClusterState, group: &Group) -> Option<&'a str> {
+    let is_high = |node: &DiscoveryNode| state.disks.get(&node.id).is_some_and(|disk| disk.level >= DiskLevel::High);
+    if state.disks.is_empty() || !state.nodes.values().filter(|node| node.is_data()).all(is_high) {
+        return None;
+    }
+    let mut new = state.members_of(group).into_iter().filter(|index| !index.all_shards_have_started());
+    new.find(|index| unplaced::primary(state, index).is_some()).map(|index| index.name.as_str())
+}
+
+/// Whether a shard of an index has no copy that is likely to start again: it has failed each attempt, or its node has stayed away. An
+/// absence counts only within `uptime`, because the whole cluster may have been down before.
+pub(crate) fn is_beyond_recovery(state: &ClusterState, index: &IndexMetadata, now_millis: i64, uptime: Duration) -> bool {
     unassigned_primaries(state, index).any(|why| {
         if why.last_node.as_ref().is_some_and(|node| state.nodes.contains_key(node)) {
             return why.failed_attempts >= ALLOCATION_MAX_RETRIES.get(&index.settings).max(1);
         }
         let away = Duration::from_millis(u64::try_from(now_millis - why.at_millis).unwrap_or(0));
-        away >= wait_for_node(state, index) && state.nodes.values().any(DiscoveryNode::is_data)
+        away.min(uptime) >= wait_for_node(state, index) && state.nodes.values().any(DiscoveryNode::is_data)
     })
 }
 

@@ -262,10 +262,15 @@ impl<'a> Task<'a> {
                 self.lag = lag.map(|lag| (asked, lag));
                 (Job::Lag, 500)
             }
-            Done::Nodes(nodes) => {
+            Done::Nodes(answers) => {
+                // A sick node may miss a poll. One renewal in between would begin the handover anew.
+                let state = self.services.cluster.state();
+                let mut nodes = self.nodes.clone();
+                nodes.retain(|node, _| state.nodes.contains_key(node));
+                nodes.extend(answers);
                 if nodes != self.nodes {
                     self.nodes = nodes;
-                    self.find_fault(&self.services.cluster.state());
+                    self.find_fault(&state);
                 }
                 (Job::Nodes, 500)
             }

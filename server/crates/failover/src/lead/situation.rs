@@ -36,7 +36,9 @@ pub(crate) fn from_state(state: &ClusterState, name: &str, now_millis: i64, know
 /// primaries, because a primary on a removed node is fenced by its successor.
 pub(super) async fn fence(services: &CcrServices, group: &str) {
     let known_to_all = poll_until(FENCE_PAUSE, Duration::MAX, || is_known_to_all(services, group), |is_known| *is_known);
-    clock::timeout(ClusterService::STALE_NODE_LIMIT, known_to_all).await;
+    // No node gets the leader lease once this cluster yields, so it is enough that the last one has expired.
+    let yielding = services.cluster.state().seat(group).filter(|seat| seat.lead.is_yielding).map(|seat| seat.record().terms.binding());
+    clock::timeout(yielding.unwrap_or(Duration::MAX).min(ClusterService::STALE_NODE_LIMIT), known_to_all).await;
 }
 
 async fn is_known_to_all(services: &CcrServices, group: &str) -> bool {

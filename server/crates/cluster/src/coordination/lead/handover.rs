@@ -25,6 +25,8 @@ pub enum Fault {
     DiskFull,
     /// A primary recovers from its own disk.
     ShardRecovering,
+    /// The node with the only copy of a read-only shard is away. No write waits for it.
+    ReadOnlyShardMissing,
 }
 
 impl Fault {
@@ -35,6 +37,7 @@ impl Fault {
             Fault::DiskFailed => Duration::ZERO,
             Fault::ShardLost | Fault::DiskFull => Duration::from_secs(1),
             Fault::ShardRecovering => Duration::from_secs(30),
+            Fault::ReadOnlyShardMissing => Duration::from_secs(300),
         }
     }
 }
@@ -42,10 +45,10 @@ impl Fault {
 /// What an in-sync standby tells the leader about itself with each pre-vote.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StandbyFitness {
-    /// It could take every write. This is assumed of an earlier release, which does not tell.
-    #[default]
+    /// It could take every write.
     Fit,
-    /// It could, but a disk is above the high watermark.
+    /// It could, but a disk is above the high watermark. This is assumed of an earlier release, which does not tell.
+    #[default]
     LowOnDisk,
     /// It could, but has just handed over for a fault of its own.
     JustHandedOver,

@@ -118,7 +118,7 @@ pub(super) fn needs_repair(state: &ClusterState, group: &Group, entry: &Replicat
         let limit = if has_own_limit { ALONE_AFTER.get(&index.settings) } else { group.options.alone_after.limit };
         limit.is_none() && state.cached_sync(&index.name).is_some_and(|sync| sync.is_awaited)
     };
-    faults::is_beyond_recovery(state, index, now_millis) && !state.holds_back(index) && !is_strict()
+    faults::is_beyond_recovery(state, index, now_millis, std::time::Duration::MAX) && !state.holds_back(index) && !is_strict()
 }
 
 /// Whether a restore has replaced the documents of the leader index since the member last took its metadata.

@@ -10,13 +10,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
+use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, IndexUuid, Result, Settings, feature_level, join_in_batches};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Settings, feature_level, join_in_batches};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::resync::{self, Leader};
 use tandem_following::retired::highest_op_terms;
 use tandem_following::{CcrServices, analysis, mapping_trial, overrides, roles};
 use tandem_proto::history as wire;
+use tandem_shard::Lineage;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
@@ -29,8 +31,8 @@ use tandem_state::{ClusterState, IndexMetadata};
 const AT_ONCE: usize = 16;
 /// The most followers that one command creates. This bounds its size, and the time for which it holds up other changes.
 const CREATED_MAX: usize = 256;
-/// The timeout for asking the leader where an index comes from.
-const CHAIN_LIMIT: Duration = Duration::from_secs(10);
+/// The timeout for asking the leader about an index.
+const ASK_LIMIT: Duration = Duration::from_secs(10);
 
 /// A command, and what has to happen around it.
 #[derive(Default)]
@@ -238,7 +240,7 @@ impl Planner<'_> {
         // In a ring of clusters, copies of copies would be made forever.
         let (index, role) = (leader.name.clone(), roles::leader_role(rule.roles.as_ref()));
         let request = wire::DescribeIndexRequest { index, role, feature_level: self.state.feature_level, ..Default::default() };
-        let response = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, CHAIN_LIMIT).await?;
+        let response = self.services.remotes.get(self.state, &rule.leader_alias)?.describe_index(request, ASK_LIMIT).await?;
         let here = format!("{}/", self.state.cluster_uuid);
         match response.follows.iter().any(|followed| followed.starts_with(&here)) {
             true => Err(Error::illegal_argument(format!("Cannot Replicate a Replicated Index {}", leader.name))),
@@ -259,15 +261,33 @@ impl Planner<'_> {
         analysis::check_follower(self.services, self.context, leader, overrides).await
     }
 
+    /// Checks that a new copy of a damaged index can succeed: the disks here work, and every shard of the leader answers.
+    async fn check_repair(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<()> {
+        if !node_condition::of_cluster(self.services).await.values().all(NodeCondition::can_write) {
+            return Err(Error::ShardNotReady {
+                reason: format!("[{}] has lost a shard, and is copied anew once all disks work", here.name),
+            });
+        }
+        let remote = self.services.remotes.get(self.state, leader.alias)?;
+        for (shard, metadata) in (0..).zip(&leader.index.shards) {
+            let shard = wire::ShardRef {
+                index: leader.index.name.clone(),
+                index_uuid: leader.index.uuid.to_string(),
+                shard,
+                role: roles::leader_role(leader.roles),
+            };
+            let lineage = to_bytes(&Lineage::new(metadata.history.clone()))?;
+            remote
+                .compare_history(wire::CompareHistoryRequest { shard: Some(shard), lineage, max_seq_no: SeqNo::NONE.0 }, ASK_LIMIT)
+                .await?;
+        }
+        Ok(())
+    }
+
     /// Returns why an existing index cannot follow by delta resync, if it cannot.
     async fn obstacle(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<Option<RetiredReason>> {
-        if faults::is_beyond_recovery(self.state, here, clock::wall_millis()) {
-            // A new copy would fail in the same way.
-            if !node_condition::of_cluster(self.services).await.values().all(NodeCondition::can_write) {
-                return Err(Error::ShardNotReady {
-                    reason: format!("[{}] has lost a shard, and is copied anew once all disks work", here.name),
-                });
-            }
+        if faults::is_beyond_recovery(self.state, here, clock::wall_millis(), self.services.machine.uptime()) {
+            self.check_repair(here, leader).await?;
             return Ok(Some(if self.state.feature_level >= feature_level::HANDOVER {
                 RetiredReason::Damaged
             } else {
