@@ -125,6 +125,9 @@ impl<'a> Operator<'a> {
             definition["pattern"] = json!("*");
             definition["standby"] = json!(true);
             definition["forward_requests"] = json!(self.plan.forwards);
+            if self.plan.gray.is_some() {
+                definition["refuse_stale_reads"] = json!(true);
+            }
             if self.plan.mode.falls_back() {
                 definition["alone_after"] = json!(format!("{}ms", self.plan.alone_after_millis()));
             }

@@ -19,7 +19,7 @@ fn index_folder(node: &TestNode, index: &str) -> PathBuf {
     node.data().join("indices").join(settings[index]["settings"]["index"]["uuid"].as_str().unwrap())
 }
 
-fn wait_for_document(node: &TestNode, target: &str) {
+pub(super) fn wait_for_document(node: &TestNode, target: &str) {
     eventually(LIMIT, target, || node.client().json("GET", target, None).is_ok_and(|(status, _)| status == 200));
 }
 

@@ -1,7 +1,7 @@
 //! A standby that was away for longer than its leader keeps history. These tests are slow: a leader keeps 90 s of it for retries.
 
 use super::operator::Operator;
-use super::remedies::{copy_node, wait_for_document};
+use super::remedies::wait_for_document;
 use super::{Clusters, LIMIT, set, write};
 use crate::cli::at;
 use serde_json::{Value, json};
@@ -102,7 +102,7 @@ fn a_resync_takes_nothing_from_a_leader_that_was_rolled_back_until_it_is_forced(
     let mut clusters = start();
     let operator = Operator::protecting(&clusters, "--async");
     let Clusters { east, west, .. } = &mut clusters;
-    let copy = copy_node(east);
+    let copy = east.copy();
     write(east, 201, "/orders/_doc/2");
     wait_for_document(west, "/orders/_doc/2");
     stall_resync(east, west);

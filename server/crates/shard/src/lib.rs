@@ -572,7 +572,7 @@ impl Inner {
     /// As [`Self::wait_for_operation`], but gives up if the disk stays full. A waiting write holds up its client and any switchover.
     async fn wait_for_write(&self, deadline: Instant, operation: (SeqNo, PrimaryTerm), reached: impl Fn(&Progress) -> bool) -> Result<()> {
         /// How long a sequenced write waits for space.
-        const SPACE_WAIT: std::time::Duration = std::time::Duration::from_secs(3);
+        const SPACE_WAIT: Duration = Duration::from_secs(3);
         loop {
             let until = deadline.min(clock::now() + SPACE_WAIT);
             match self.wait_for_operation(until, "the write", operation, &reached).await {

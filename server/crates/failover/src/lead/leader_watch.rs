@@ -142,7 +142,10 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
         }
     };
     let view = outcome.inspect_err(|_| record_silence()).ok()?;
-    let answer = PeerAnswer { asked, is_leading: view.is_leading, is_in_sync: view.is_caller_in_sync };
+    let tells = peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);
+    let before = services.leader_watch.evidence().answer.and_then(|answer| answer.leading_since);
+    let leading_since = (view.is_leading && tells).then(|| before.unwrap_or_else(clock::now));
+    let answer = PeerAnswer { asked, leading_since, is_leading: view.is_leading, is_in_sync: view.is_caller_in_sync };
     *services.leader_watch.evidence() = LeaderEvidence { answer: Some(answer), silence: None };
     Some(view)
 }

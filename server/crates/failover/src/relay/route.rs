@@ -101,7 +101,8 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
                 Err(why) => Some(why.to_owned()),
             },
         };
-        if clock::now() + PAUSE >= until || services.leader_watch.status() == LeaderStatus::Partitioned {
+        let is_stranded = !group.is_followed() && services.leader_watch.is_rejoin_overdue();
+        if clock::now() + PAUSE >= until || is_stranded || services.leader_watch.status() == LeaderStatus::Partitioned {
             return obstacle.map_or(Ok(None), |why| Err(not_done(group, &why)));
         }
         clock::sleep(PAUSE).await;

@@ -11,6 +11,8 @@ const ANSWER_LIFETIME: Duration = Duration::from_millis(4_500);
 const IN_FLIGHT_MARGIN: Duration = Duration::from_millis(500);
 /// How long the witness may take to see such a renewal. A leader renews at least once a second.
 const VERDICT_TIMEOUT: Duration = Duration::from_millis(2_500);
+/// How long a healthy former leader takes to follow its successor.
+const REJOIN_TIME: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The state of the other cluster.
@@ -37,6 +39,8 @@ pub struct PeerAnswer {
     pub asked: Instant,
     /// Whether it leads.
     pub is_leading: bool,
+    /// Since when its answers have said so. An earlier release does not tell.
+    pub leading_since: Option<Instant>,
     /// Whether its writes wait for this cluster, which has all earlier ones.
     pub is_in_sync: bool,
 }
@@ -119,6 +123,12 @@ impl LeaderWatch {
     /// Returns the state of the other cluster now.
     pub fn status(&self) -> LeaderStatus {
         self.evidence().status(clock::now())
+    }
+
+    /// Whether the other cluster has led for so long that a cluster which does not follow it yet should not hold requests for that.
+    pub fn is_rejoin_overdue(&self) -> bool {
+        let now = clock::now();
+        self.evidence().recent_answer(now).and_then(|answer| answer.leading_since).is_some_and(|since| now >= since + REJOIN_TIME)
     }
 
     /// Runs a call to the leader, which has a timeout of its own. A leader that answers may take all of that.

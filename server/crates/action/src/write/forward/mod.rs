@@ -126,8 +126,14 @@ pub(super) async fn execute(
             return done;
         }
         let items = waiting.iter().map(|(position, (item, _))| (*position, item.clone())).collect();
-        let Attempt { outcomes, was_sent } =
-            attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]).await;
+        let Attempt { outcomes, was_sent } = tokio::select! {
+            biased;
+            error = stranded(services, &bulk.index.name), if is_here && !context.is_unattended => {
+                done.extend(waiting.keys().map(|position| (*position, Err(error.clone()))));
+                return done;
+            }
+            attempt = attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]) => attempt,
+        };
         let patience = client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEAD_WAIT });
         let pause = backoff.step();
         let has_time = context.remaining() > pause
@@ -156,6 +162,19 @@ pub(super) async fn execute(
         }
         planted!(ForwardedUnderNewId, bulk.first_operation_id = operation_id());
         clock::timeout(pause, route::newer_than(services.cluster.watch(), state.version)).await;
+    }
+}
+
+/// Returns the 503 of a former leader that is too sick to follow its successor, once this cluster is one. The write would otherwise wait
+/// for a lost shard or a stalled disk, while the client's other address could take it.
+async fn stranded(services: &Services, name: &str) -> Error {
+    loop {
+        if services.leader_watch.is_rejoin_overdue()
+            && let Err(error) = services.cluster.check_still_holds_lead(name)
+        {
+            return error;
+        }
+        clock::sleep(PAUSE_MAX).await;
     }
 }
 

@@ -126,7 +126,7 @@ impl Contender {
 
     fn steps(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Vec<Step> {
         let record = &seat.vote.record;
-        self.note_times(seat, situation, now);
+        self.note_times(seat, now);
         self.consider_handover(seat, situation, now);
         if let Some(newer) = self.newest.as_ref().filter(|newest| newest.version() > record.version()) {
             return vec![Step::Commit(Change::Learn(Arc::clone(newer)))];
@@ -251,7 +251,7 @@ impl Contender {
         Some(if was_unproven && situation.compared != Some(record.version()) { Step::Compare } else { propose(record, next) })
     }
 
-    fn note_times(&mut self, seat: Seat<'_>, situation: &Situation, now: Instant) {
+    fn note_times(&mut self, seat: Seat<'_>, now: Instant) {
         let record = seat.record();
         if self.phase.is_none_or(|(epoch, phase, _)| (epoch, phase) != (record.epoch, record.phase)) {
             self.phase = Some((record.epoch, record.phase, now));
@@ -277,7 +277,7 @@ impl Contender {
         }
         match record.phase {
             Phase::Released => None,
-            Phase::Open => self.lead(seat, situation, now),
+            Phase::Open => self.lead(seat, situation),
             _ if !situation.follows => {
                 Some(propose(record, Record { phase: Phase::Open, heirs: BTreeSet::from([seat.me.to_owned()]), ..record.revised() }))
             }
@@ -288,7 +288,7 @@ impl Contender {
     }
 
     /// Returns the next step in the `Open` phase. Removing an heir has priority, because writes are blocked until that is stored.
-    fn lead(&self, seat: Seat<'_>, situation: &Situation, now: Instant) -> Option<Step> {
+    fn lead(&self, seat: Seat<'_>, situation: &Situation) -> Option<Step> {
         let (record, lead) = (seat.record(), seat.lead);
         let is_heir = record.heirs.contains(seat.other());
         let fence = (situation.fenced < lead.fence).then_some(Step::Fence(lead.fence));
