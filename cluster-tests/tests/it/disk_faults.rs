@@ -56,6 +56,7 @@ fn survives(condition: DiskCondition, fault: &str) {
             wait_for_readiness(faulty, 503);
             eventually(LIMIT, "the node is removed", || other.must(200, "GET", "/_cluster/health", None)["number_of_nodes"] == 2);
             faulty.must(503, "PUT", "/orders/_doc/refused", Some(&json!({})));
+            faulty.must(503, "GET", "/orders/_count", None);
         }
         other.must(200, "PUT", &format!("/new-{round}"), Some(&json!({"settings": {"number_of_replicas": 2}})));
         let shards = other.must(200, "GET", "/_cat/shards?format=json", None).to_string();
@@ -139,7 +140,8 @@ fn a_single_node_outlives_the_faults_of_its_disk_and_obeys_the_settings() {
     node.kill();
     node.restart();
     node.must(200, "GET", "/new-2", None);
-    assert_eq!(node.documents("orders").len(), 3 * BATCH);
+    node.must(200, "POST", "/orders/_refresh", None);
+    assert_eq!(node.must(200, "GET", "/orders/_count", None)["count"], 3 * BATCH);
 
     node.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"monitor.fs.health.enabled": false}})));
     node.set_disk(DiskCondition::Stalled);

@@ -22,7 +22,8 @@ fn wait_for_log(node: &TestNode, words: &str) {
 }
 
 fn write(node: &TestNode, target: &str) {
-    eventually(LIMIT, target, || node.client().json("PUT", target, Some(&json!({}))).is_ok_and(|(status, _)| status < 300));
+    let id: Option<u32> = target.rsplit('/').next().and_then(|id| id.parse().ok());
+    eventually(LIMIT, target, || node.client().json("PUT", target, Some(&json!({"id": id}))).is_ok_and(|(status, _)| status < 300));
 }
 
 #[test]

@@ -271,8 +271,9 @@ impl ClusterService {
     /// Checks that this node may serve reads. Under `cluster.no_cluster_manager_block: all`, reads need a valid node lease.
     ///
     /// # Errors
-    /// The no-cluster-manager block.
+    /// The no-cluster-manager block; the node has withdrawn because of its disk.
     pub fn check_reads(&self) -> Result<()> {
+        self.check_disk_for_reads()?;
         if NO_CLUSTER_MANAGER_BLOCK.text(&self.state()) == "all" { self.check_lease() } else { Ok(()) }
     }
 
@@ -292,7 +293,7 @@ impl ClusterService {
     #[tandem_common::boxed]
     pub async fn wait_for_lease(&self, context: &Context) -> Result<()> {
         match self.check_lease() {
-            Err(_) if self.lease.wait(LEASE_WAIT.min(context.remaining())).await => Ok(()),
+            Err(_) if self.lease.wait((LEASE_WAIT + self.slow_disk_allowance()).min(context.remaining())).await => Ok(()),
             checked => checked,
         }
     }

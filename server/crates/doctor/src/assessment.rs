@@ -92,6 +92,7 @@ fn classify_remote<'a>(problem: &'a Problem, pair: &ProtectionStatus) -> (Severi
         "witness_lost" | "synchronous_alone" | "synchronous_joining" | "maintenance" | "leader_changing" | "only_in_standby" => {
             classify(problem, &[])
         }
+        kind @ ("disk_slow" | "disk_stalled" | "disk_failing") => (Warning, kind),
         kind if problem.severity == problem::Severity::Note => (Note, kind),
         _ if pair.leader.name == pair.answered_by => (Warning, "standby_not_ready"),
         kind => (Warning, kind),

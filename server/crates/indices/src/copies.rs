@@ -31,7 +31,7 @@ use tokio::sync::{Mutex, oneshot};
 const MESSAGE_BYTES: usize = 4 << 20;
 /// The timeout for a replica to find the last shared operation. It may have to read and fsync its translog.
 const MATCH_LIMIT: Duration = Duration::from_secs(10);
-/// The timeout for a replica to make a batch of operations durable.
+/// The timeout for a replica to make a batch of operations durable. It grows if the disk of the primary is slow too.
 const REPLICATE_LIMIT: Duration = Duration::from_secs(3);
 /// How long an unresponsive in-sync replica may block a write.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
@@ -354,7 +354,8 @@ impl Stream {
                 global_checkpoint: global.0,
                 leases,
             };
-            let answer = self.while_routed(Box::pin(calls.replicate(request, REPLICATE_LIMIT))).await?;
+            let answer =
+                self.while_routed(Box::pin(calls.replicate(request, REPLICATE_LIMIT + self.indices.cluster.slow_disk_allowance()))).await?;
             *spoke = true;
             (sent, known_global, known_leases) = (last, global, Some(leases_version));
             self.shard.update_copy_checkpoint(&self.id, SeqNo(answer.local_checkpoint));

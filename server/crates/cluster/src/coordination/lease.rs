@@ -71,7 +71,7 @@ pub(crate) fn start(service: &ClusterService, tasks: &Tasks) {
     tasks.spawn("cluster-manager-lease", async move {
         loop {
             let (sent, was_member) = (clock::now(), service.is_member());
-            let pause = match clock::timeout(RENEW_LIMIT, renew(&service)).await {
+            let pause = match clock::timeout(renew_timeout(&service), renew(&service)).await {
                 Some(Ok(())) => {
                     service.lease.extend(sent);
                     RENEW_INTERVAL
@@ -108,6 +108,10 @@ async fn join_at(service: &ClusterService, address: &str) -> Result<()> {
     service.peers.join(address, service.join_request()?, JOIN_LIMIT).await.map(drop)
 }
 
+fn renew_timeout(service: &ClusterService) -> Duration {
+    (RENEW_LIMIT + service.slow_disk_allowance()).min(NODE_LEASE)
+}
+
 fn lease_request(service: &ClusterService) -> wire::LeaseRequest {
     wire::LeaseRequest { node_id: service.node.id.to_string(), session: service.node.session.0 }
 }
@@ -118,9 +122,9 @@ pub(crate) async fn renew(service: &ClusterService) -> Result<()> {
     let sent = clock::lease_now();
     let wire::LeaseResponse { version, leads } = match service.manager_address()? {
         None => grant(service, &request).await?,
-        Some(address) => service.peers.lease(&address, request, RENEW_LIMIT).await?,
+        Some(address) => service.peers.lease(&address, request, renew_timeout(service)).await?,
     };
-    let context = Context::with_timeout(tandem_common::Subject::Node, Action("internal:cluster/lease"), RENEW_LIMIT);
+    let context = Context::with_timeout(tandem_common::Subject::Node, Action("internal:cluster/lease"), renew_timeout(service));
     let reached = service.wait_for(&context, |state| (state.version >= version).then_some(())).await;
     reached.ok_or_else(crate::raft::not_discovered)?;
     service.note_leads(leads, sent);

@@ -125,6 +125,21 @@ impl ClusterService {
         self.disk_fault().and_then(|fault| to_bytes(&fault).ok()).unwrap_or_default()
     }
 
+    /// Returns what to add to the timeout of a call that waits for a disk: zero, unless this node's or most voters' are slow.
+    pub fn slow_disk_allowance(&self) -> Duration {
+        self.raft.slow_disk_allowance()
+    }
+
+    /// Refuses to coordinate reads during an outage that the other nodes work around, because the copies here grow stale.
+    pub(crate) fn check_disk_for_reads(&self) -> Result<()> {
+        let outage = self.disks.withdrawn_for.borrow().filter(|fault| fault.is_outage());
+        outage.map_or(Ok(()), |fault| Err(self.withdrawal_error(fault)))
+    }
+
+    fn withdrawal_error(&self, fault: DiskFault) -> Error {
+        Error::UnavailableShards { reason: format!("the disk of node [{}] {fault}", self.node.name) }
+    }
+
     /// Runs `work`, unless this node leaves the work to the others because of its disk. Its cluster state then stands still, so it would
     /// never learn where the primaries have gone.
     ///
@@ -135,7 +150,7 @@ impl ClusterService {
         let withdrawal = async { withdrawn_for.wait_for(Option::is_some).await.ok().and_then(|fault| *fault) };
         tokio::select! {
             biased;
-            Some(fault) = withdrawal => Err(Error::UnavailableShards { reason: format!("the disk of node [{}] {fault}", self.node.name) }),
+            Some(fault) = withdrawal => Err(self.withdrawal_error(fault)),
             outcome = work => Ok(outcome),
         }
     }

@@ -34,7 +34,8 @@ pub(super) async fn run(service: ClusterService) {
             log::debug!(%error, "the faults of disks are recorded later");
         }
         if !disks.is_empty() {
-            clock::sleep(FAULT_PAUSE).await;
+            // On slow disks, commits in a row would hold up the node leases.
+            clock::sleep(FAULT_PAUSE + service.slow_disk_allowance()).await;
         }
     }
 }

@@ -290,6 +290,11 @@ impl RaftNode {
         }
     }
 
+    /// How much longer calls may take because of slow disks.
+    pub(crate) fn slow_disk_allowance(&self) -> Duration {
+        self.part.pacing.lock().allowance()
+    }
+
     fn update_election_timer(&self) {
         self.raft.runtime_config().elect(self.part.may_stand() && !self.part.pacing.lock().is_slow());
     }

@@ -85,7 +85,7 @@ impl Link {
         let limit = match kind {
             RaftKind::Snapshot5 => SNAPSHOT_CHUNK_LIMIT,
             RaftKind::Vote => VOTE_TIMEOUT,
-            _ => CALL_LIMIT,
+            _ => CALL_LIMIT + part.pacing.lock().allowance(),
         };
         // A stored level may be lower until it is raised. Nodes that are too old for this release must refuse the message even then.
         let feature_level = state.borrow().feature_level.max(OLDEST_PEER);

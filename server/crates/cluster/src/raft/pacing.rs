@@ -38,6 +38,11 @@ impl Pacing {
         !self.write.is_zero()
     }
 
+    /// How much longer a call may take that waits for one write, and then makes its own.
+    pub(super) fn allowance(&self) -> Duration {
+        self.write * 2
+    }
+
     pub(super) fn note_heartbeat(&mut self) {
         self.last_heartbeat = clock::now();
     }

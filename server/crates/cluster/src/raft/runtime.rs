@@ -1,7 +1,7 @@
 //! The async runtime for openraft: tokio, with random numbers from `env`. openraft's default uses system randomness, so a simulation seed
 //! would not determine which node stands for election first.
 
-use super::{CALL_LIMIT, ELECTION_MIN, VOTE_TIMEOUT};
+use super::VOTE_TIMEOUT;
 use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use std::time::Duration;
 use tandem_common::env::rng;
@@ -62,10 +62,9 @@ impl AsyncRuntime for SeamRuntime {
     }
 
     /// Raises short timeouts. openraft limits a call to the heartbeat interval and has no setting for that, so nothing could be committed
-    /// over a link with a longer round trip. It limits a vote to the election timeout, which a slow disk exceeds.
+    /// over a link with a longer round trip, or on a slow disk. The transport sets the timeout of each call.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
-        let is_vote = duration == Duration::from_millis(ELECTION_MIN);
-        TokioRuntime::timeout(if is_vote { VOTE_TIMEOUT } else { duration.max(CALL_LIMIT) }, future)
+        TokioRuntime::timeout(duration.max(VOTE_TIMEOUT), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
