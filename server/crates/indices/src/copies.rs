@@ -255,7 +255,7 @@ impl Stream {
         let patience = match self.shard.recovered_max_seq_no().filter(|_| !was_heard) {
             Some(began) if began >= history.max_seq_no => RETURN_WAIT,
             None if self.routing().is_none() => Duration::ZERO,
-            _ => SILENCE_MAX,
+            _ => SILENCE_MAX + self.indices.cluster.slow_disk_allowance(),
         };
         in_the_way && clock::now().saturating_duration_since(silent_since) >= patience
     }

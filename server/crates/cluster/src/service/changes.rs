@@ -272,7 +272,9 @@ async fn forward_to_manager(service: &ClusterService, address: &str, submissions
     for submission in submissions {
         request.submissions.push(wire::Submission { id: submission.id, command: submission.command.encode()? });
     }
-    let response = service.peers.submit(address, request, HAND_OVER_LIMIT).await?;
+    // Every resend is another entry, which would keep slow disks from ever catching up.
+    let timeout = HAND_OVER_LIMIT + service.slow_disk_allowance() * BATCHES_MAX as u32;
+    let response = service.peers.submit(address, request, timeout).await?;
     if response.outcomes.len() != submissions.len() {
         return Err(Error::internal("the cluster manager did not answer for each change"));
     }

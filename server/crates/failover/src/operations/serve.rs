@@ -14,6 +14,7 @@ use tandem_following::CcrServices;
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as wire;
 use tandem_state::ClusterState;
+use tandem_state::DiskFault;
 use tandem_state::command::operations::Progress;
 use tandem_state::definitions::Digests;
 use tandem_state::groups::{Group, Peer};
@@ -45,8 +46,12 @@ pub(crate) async fn answer_operate(
     let call =
         Some(&request.call).filter(|json| has_documents || json.len() <= CALL_BYTES_MAX).and_then(|json| serde_json::from_slice(json).ok());
     let call = call.ok_or_else(|| Error::illegal_argument("a message about a replication operation cannot be read"))?;
-    // Each cluster acts on what the other says, so nothing is answered from a stale state.
-    let state = services.cluster.read_index(context).await?;
+    // Each cluster acts on what the other says, so nothing is answered from a stale state. But the report that names a disk which
+    // holds up Raft cannot wait for Raft.
+    let cluster = &services.cluster;
+    let reports_outage = matches!(call, Call::GetSiteReport(..)) && cluster.disk_fault().is_some_and(DiskFault::is_outage);
+    let state =
+        cluster.unless_withdrawn(async { if reports_outage { Ok(cluster.state()) } else { cluster.read_index(context).await } }).await??;
     if request.cluster_uuid != state.cluster_uuid {
         let (name, uuid) = (&state.cluster_name, &state.cluster_uuid);
         return Err(Error::illegal_argument(format!(

@@ -16,7 +16,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 use tandem_api::protection::{ProtectionState, ProtectionStatus};
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, Result, feature_level};
+use tandem_common::{Action, Context, Error, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_security::access;
 use tandem_state::groups::{Group, Peer};
@@ -26,6 +26,8 @@ const ACTION: Action = Action("internal:replication/protection/status");
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long it may take to report. A standby calls its leader back, and may wait for its preflight checks.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(9);
+/// After this long, a node with a faulty disk names that instead of reporting.
+const FAULTY_REPORT_TIMEOUT: Duration = Duration::from_secs(8);
 /// For how long the clusters are asked again about a problem that may be transient.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(4);
 /// The first pause before that, and by how much each is longer than the last.
@@ -158,5 +160,8 @@ pub(crate) async fn answer_peer(
 ) -> Result<Option<Box<SiteReport>>> {
     let state = services.cluster.state();
     let Some(group) = state.standby_group().filter(|group| group.name == name && group.peer.uuid == caller.uuid) else { return Ok(None) };
-    Ok(Some(Box::new(own_report(services, group, purpose).await?)))
+    let report = own_report(services, group, purpose);
+    let Some(fault) = services.cluster.disk_fault() else { return Ok(Some(Box::new(report.await?))) };
+    let late = || Error::IllegalState { reason: format!("the disk of node [{}] {fault}", services.cluster.local_node().name) };
+    Ok(Some(Box::new(clock::timeout(FAULTY_REPORT_TIMEOUT, report).await.ok_or_else(late)??)))
 }
