@@ -104,8 +104,9 @@ async fn join_at(service: &ClusterService, address: &str) -> Result<()> {
     if service.is_leaving.load(Ordering::Relaxed) {
         return Err(crate::raft::not_discovered());
     }
+    let request = service.join_request()?;
     log::warn!("the cluster manager has removed this node; rejoining");
-    service.peers.join(address, service.join_request()?, JOIN_LIMIT).await.map(drop)
+    service.peers.join(address, request, JOIN_LIMIT).await.map(drop)
 }
 
 fn renew_timeout(service: &ClusterService) -> Duration {
