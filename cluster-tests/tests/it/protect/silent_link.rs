@@ -44,7 +44,7 @@ fn a_cut_off_standby_refuses_while_its_leader_lives_and_serves_reads_once_that_i
     for target in ["/_search", "/new-*/_count", "/orders/_doc/2?preference=_primary", "/orders/_termvectors/2"] {
         west.must(503, "GET", target, None);
     }
-    west.must(404, "GET", "/orders/_doc/2?preference=_local", None);
+    west.must(200, "GET", "/orders/_doc/1?preference=_local", None);
 
     clusters.east.kill();
     eventually(LIMIT, "the standby serves what it has", || read().status == 200);

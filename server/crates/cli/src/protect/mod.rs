@@ -195,6 +195,7 @@ async fn set_up_pair(
         archived
             .line("A standby shares its leader's mistakes. With --archive REPOSITORY, any second of the last week can be restored too.");
     }
+    let (leader, standby) = shares.leader_and_standby().await?;
     let outcome = Outcome {
         protected: problems.is_empty(),
         leader: leader.name(),

@@ -142,11 +142,20 @@ impl Shares {
         Ok(())
     }
 
+    /// Returns the two clusters in their present roles. When a pair without a leader is mended, either may win the election.
+    pub(super) async fn leader_and_standby(&self) -> Result<(&Share, &Share)> {
+        let leader = self.with_role(PairRole::Leader)?;
+        let standby = self.with_role(PairRole::Standby)?;
+        let has_taken_over = standby.api.get(&format!("/_plugins/_replication/_group/{GROUP}/_leader")).await.is_ok();
+        Ok(if has_taken_over { (standby, leader) } else { (leader, standby) })
+    }
+
     /// Waits until the standby is ready for the loss of the leader. Returns why it is not when the time is up.
     pub(crate) async fn wait(&self, limit: Duration) -> Result<Vec<String>> {
-        let (standby, deadline) = (self.with_role(PairRole::Standby)?, clock::now() + limit);
+        let deadline = clock::now() + limit;
         let mut progress = Progress::new("");
         loop {
+            let (_, standby) = self.leader_and_standby().await?;
             let readiness = standby.api.poll_as(READINESS).await?;
             // The operator has suspended failover, so waiting for it would be in vain.
             if lacks_only_failover(&readiness) && standby.maintenance_until().await.is_some() {

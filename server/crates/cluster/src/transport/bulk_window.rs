@@ -10,6 +10,10 @@ use tokio::sync::Notify;
 
 /// The queueing delay that bulk transfers may cause.
 const QUEUE_DELAY: Duration = Duration::from_millis(100);
+/// After this long without a sample near the target, the round trip of the idle link is measured anew.
+const RELEARN_AFTER: Duration = Duration::from_secs(2);
+/// The longest round trip that is learnt that way. Nodes that share a link must not keep adding to each other's queue.
+const RELEARNT_MAX: Duration = Duration::from_millis(300);
 const WINDOW_MIN: u32 = 128 << 10;
 const WINDOW_MAX: u32 = 128 << 20;
 /// A window is requested in this many pieces, so that the link stays busy while one is read from disk.
@@ -30,7 +34,7 @@ pub(super) struct BulkWindow {
 struct WindowState {
     size: u32,
     in_flight: u32,
-    shortest_round_trip: Duration,
+    base: BaseDelay,
     last_response: Instant,
 }
 
@@ -41,25 +45,42 @@ pub(super) struct Piece<'a> {
     began: Instant,
 }
 
-impl WindowState {
-    fn growth(&mut self, round_trip: Duration) -> f64 {
-        self.shortest_round_trip = self.shortest_round_trip.min(round_trip);
-        let target = self.shortest_round_trip + QUEUE_DELAY.max(self.shortest_round_trip / 2);
+/// Estimates the round trip of the idle link. That changes with the route, also under an open connection.
+struct BaseDelay {
+    round_trip: Duration,
+    /// When a sample was last near the target or below it.
+    last_on_target: Option<Instant>,
+}
+
+impl BaseDelay {
+    /// Takes a sample, and returns the factor by which a window should change. Pure.
+    fn growth(&mut self, sample: Duration, now: Instant) -> f64 {
+        // No queue of ours is left after a pause, or after the windows have been shrinking for so long.
+        if self.last_on_target.is_none_or(|last| now > last + RELEARN_AFTER) {
+            self.round_trip = self.round_trip.max(RELEARNT_MAX);
+        }
+        self.round_trip = self.round_trip.min(sample);
+        let target = self.round_trip + QUEUE_DELAY.max(self.round_trip / 2);
+        if sample <= target + target / 8 {
+            self.last_on_target = Some(now);
+        }
         // The root damps the correction, whose effect shows only a round trip later.
-        target.div_duration_f64(round_trip).sqrt().clamp(0.5, 2.0)
+        target.div_duration_f64(sample).sqrt().clamp(0.5, 2.0)
     }
 }
 
 impl BulkWindow {
     /// `round_trip` is that of the handshake.
     pub(super) fn new(round_trip: Duration) -> Self {
-        let state = WindowState { size: WINDOW_MIN, in_flight: 0, shortest_round_trip: round_trip, last_response: clock::now() };
+        let now = clock::now();
+        let base = BaseDelay { round_trip, last_on_target: None };
+        let state = WindowState { size: WINDOW_MIN, in_flight: 0, base, last_response: now };
         Self { state: Mutex::new(state), turn: tokio::sync::Mutex::default(), released: Notify::new() }
     }
 
     /// Returns the factor by which a window should change after a call that took `round_trip`.
     pub(super) fn growth(&self, round_trip: Duration) -> f64 {
-        self.state.lock().growth(round_trip)
+        self.state.lock().base.growth(round_trip, clock::now())
     }
 
     /// Waits for room for up to `wanted` bytes. The wait is bounded by the timeouts of the calls in flight.
@@ -94,7 +115,7 @@ impl Piece<'_> {
         let now = clock::now();
         let mut state = self.window.state.lock();
         state.last_response = now;
-        let growth = state.growth(now.saturating_duration_since(self.began));
+        let growth = state.base.growth(now.saturating_duration_since(self.began), now);
         // A window that is not used says nothing about the link.
         if growth < 1.0 || state.in_flight >= state.size / 2 {
             let size = f64::from(state.size) + f64::from(self.bytes) * (growth - 1.0);

@@ -22,6 +22,8 @@ const VERDICT_TIMEOUT: Duration = Duration::from_secs(5);
 pub enum LocalRead {
     /// Not yet.
     Untried,
+    /// It is running, and may be waiting for a shard that is gone.
+    Running,
     /// It has, and shards were missing.
     Incomplete,
 }
@@ -50,7 +52,7 @@ pub async fn forward_read(
         let now = clock::now();
         let evidence = *services.leader_watch.evidence();
         let is_current = role == Role::Follows
-            && local == LocalRead::Untried
+            && local != LocalRead::Incomplete
             && evidence.is_in_sync(now)
             && services.cluster.check_lease().is_ok()
             && (reach != Reach::Group || is_readable(&state, group, purpose));
@@ -58,7 +60,7 @@ pub async fn forward_read(
             _ if reach == Reach::Outside => return Ok(None),
             LeaderStatus::Leading if is_current => return Ok(None),
             // The missing shards may be of the other indices.
-            _ if reach == Reach::Mixed && local == LocalRead::Incomplete => return Ok(None),
+            _ if reach == Reach::Mixed && local != LocalRead::Untried => return Ok(None),
             LeaderStatus::Leading if reach == Reach::Mixed => {
                 return Err(refusal(group, "the request also names indices outside the group"));
             }

@@ -82,18 +82,16 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     {
         return Ok(Response::of_relayed(response));
     }
-    let outcome = handler(app.clone(), call).await;
+    let local = handler(app.clone(), call);
     let state = app.services.cluster.state();
-    if let Some((purpose, request)) = &request
-        && purpose.kind == relay::Kind::Read
-        && state.refuses_stale_reads()
-        && state.followed_standby_group().is_some()
-        && partial::lacks_shards(&outcome)
-        && let Some(response) = relay::forward_read(&app.services, &context, purpose, request, relay::LocalRead::Incomplete).await?
-    {
-        return Ok(Response::of_relayed(response));
-    }
-    let response = outcome?;
+    let response = match &request {
+        Some((purpose, request))
+            if purpose.kind == relay::Kind::Read && state.refuses_stale_reads() && state.followed_standby_group().is_some() =>
+        {
+            partial::read_or_forward(&app, &context, purpose, request, local).await?
+        }
+        _ => local.await?,
+    };
     if let Some(purpose) = purpose.or_else(|| Some(refreshed?.purpose(&response))).filter(|_| response.status() < 300) {
         relay::show_on_standby(&app.services, &context, &purpose).await;
     }

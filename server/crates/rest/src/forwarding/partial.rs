@@ -1,8 +1,43 @@
-//! Recognizes a read that lacked shards. A node learns that another is gone only seconds after its calls begin to fail.
+//! Forwards a read after all if the standby lacks shards. A node learns that another is gone only seconds after its calls begin to fail.
 
+use crate::App;
 use crate::framework::respond::Response;
+use futures::future::BoxFuture;
 use serde::Deserialize;
-use tandem_common::Result;
+use std::time::Duration;
+use tandem_common::env::clock;
+use tandem_common::{Context, Result};
+use tandem_failover::relay::{self, LocalRead, Purpose};
+
+/// How often a read that is still running checks whether the local copy can answer it.
+const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Returns the response of the `local` read, or the leader's if shards turn out to be missing.
+#[tandem_common::boxed]
+pub(super) async fn read_or_forward(
+    app: &App,
+    context: &Context,
+    purpose: &Purpose,
+    request: &relay::Request,
+    local: BoxFuture<'static, Result<Response>>,
+) -> Result<Response> {
+    let mut local = local;
+    let forward = |progress| relay::forward_read(&app.services, context, purpose, request, progress);
+    let outcome = loop {
+        if let Some(outcome) = clock::timeout(RECHECK_INTERVAL, &mut local).await {
+            break outcome;
+        }
+        if let Some(response) = forward(LocalRead::Running).await? {
+            return Ok(Response::of_relayed(response));
+        }
+    };
+    if lacks_shards(&outcome)
+        && let Some(response) = forward(LocalRead::Incomplete).await?
+    {
+        return Ok(Response::of_relayed(response));
+    }
+    outcome
+}
 
 /// The parts of a response, or of one of its items, that tell of missing shards.
 #[derive(Default, Deserialize)]
@@ -42,7 +77,7 @@ impl ReadResult {
     }
 }
 
-pub(super) fn lacks_shards(outcome: &Result<Response>) -> bool {
+fn lacks_shards(outcome: &Result<Response>) -> bool {
     match outcome {
         Ok(response) => {
             let read: ReadResult = response.json_bytes().and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default();
