@@ -112,7 +112,8 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     forward::refuse_left_out(&services.cluster.state(), context, &mut batch);
     let missing = create_missing(services, context, &batch, &unknown).await;
     // As in OpenSearch, the timeout covers only the wait for shards. Log shippers set short timeouts.
-    let context = &Context { deadline: context.deadline + clock::now().saturating_duration_since(began), ..context.clone() };
+    let preparation = clock::now().saturating_duration_since(began).saturating_sub(forward::counted_hold(services, context));
+    let context = &Context { deadline: context.deadline + preparation, ..context.clone() };
     let state = services.cluster.state();
     let mut items: Vec<BulkItemResponse> = Vec::with_capacity(batch.writes.len());
     let mut groups: BTreeMap<(&str, u32), ShardBulk> = BTreeMap::new();

@@ -10,7 +10,9 @@ use tandem_common::{Context, Result};
 use tandem_failover::relay::{self, LocalRead, Purpose};
 
 /// How often a read that is still running checks whether the local copy can answer it.
-const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// These reads wait for a missing shard instead of failing, and are fast otherwise.
+const GETS: [&str; 4] = ["indices:data/read/get", "indices:data/read/mget", "indices:data/read/tv", "indices:data/read/mtv"];
 
 /// Returns the response of the `local` read, or the leader's if shards turn out to be missing.
 #[tandem_common::boxed]
@@ -23,11 +25,12 @@ pub(super) async fn read_or_forward(
 ) -> Result<Response> {
     let mut local = local;
     let forward = |progress| relay::forward_read(&app.services, context, purpose, request, progress);
+    let when_slow = if GETS.contains(&context.action.0) { LocalRead::Incomplete } else { LocalRead::Running };
     let outcome = loop {
         if let Some(outcome) = clock::timeout(RECHECK_INTERVAL, &mut local).await {
             break outcome;
         }
-        if let Some(response) = forward(LocalRead::Running).await? {
+        if let Some(response) = forward(when_slow).await? {
             return Ok(Response::of_relayed(response));
         }
     };

@@ -62,6 +62,12 @@ fn hold_until(services: &Services, context: &Context, name: &str) -> Option<cloc
     Some(clock::now() + patience.saturating_sub(context.timeout.saturating_sub(context.remaining())))
 }
 
+/// Returns how much of the time that a bulk has spent on creating indices counts as held, so that its shards are not held once more.
+pub(super) fn counted_hold(services: &Services, context: &Context) -> Duration {
+    let is_in_doubt = !matches!(services.leader_watch.status(), LeaderStatus::Unknown | LeaderStatus::Leading);
+    if is_in_doubt && context.timeout == DEFAULT_TIMEOUT { CLIENT_PATIENCE } else { Duration::ZERO }
+}
+
 /// Runs a step of a write to `name` that needs the leader. Fails with the reason if the client should try its other address instead.
 async fn guarded<T>(services: &Services, context: &Context, name: &str, step: impl Future<Output = T>) -> Result<T, &'static str> {
     let step = Box::pin(step);
