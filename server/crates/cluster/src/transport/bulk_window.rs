@@ -18,6 +18,8 @@ const WINDOW_MIN: u32 = 128 << 10;
 const WINDOW_MAX: u32 = 128 << 20;
 /// A window is requested in this many pieces, so that the link stays busy while one is read from disk.
 const PIECES: u32 = 4;
+/// The time to read and compress a larger piece would pass for queueing delay.
+const PIECE_MAX: u32 = 512 << 10;
 /// A read up to this size does not wait. Writes to a new index wait for the copy of its few small files.
 const SMALL_READ: u32 = 16 << 10;
 /// After this long without a response, the window starts small again.
@@ -103,7 +105,7 @@ impl BulkWindow {
         if wanted > SMALL_READ && state.in_flight >= state.size {
             return None;
         }
-        let bytes = wanted.min(state.size / PIECES);
+        let bytes = wanted.min(state.size / PIECES).min(PIECE_MAX);
         state.in_flight += bytes;
         Some(Piece { window: self, bytes, began })
     }
