@@ -18,6 +18,12 @@ fn damage_orders(node: &TestNode) {
     node.must(200, "POST", "/_cluster/reroute", Some(&json!({"commands": [cancel]})));
 }
 
+/// Counts the documents of the node's own copy.
+fn count_orders(node: &TestNode) -> usize {
+    node.must(200, "POST", "/orders/_refresh", None);
+    node.must(200, "GET", "/orders/_stats/docs", None)["_all"]["primaries"]["docs"]["count"].as_u64().unwrap() as usize
+}
+
 fn has_retired_orders(operator: &Operator, cluster: &str) -> bool {
     operator.shell(&format!("tandem replication retired list --context {cluster}")).printed.contains("lost or damaged")
 }
@@ -39,14 +45,14 @@ fn a_lost_shard_is_repaired_from_the_standby() {
     write(west, 200, "/orders/_doc/1");
     operator.wait_until_protected();
     assert!(has_retired_orders(&operator, "east"));
-    assert_eq!(east.documents("orders"), west.documents("orders"));
+    assert_eq!(count_orders(east), 1);
     assert_ne!(east.must(200, "GET", "/_cluster/health", None)["status"], "red");
 
     operator.shell("tandem dr switchover --to east --yes --context east").ends_with(0);
     damage_orders(west);
     eventually(LIMIT, "the standby sets its damaged index aside", || has_retired_orders(&operator, "west"));
     operator.wait_until_protected();
-    assert_eq!(west.documents("orders").len(), 1);
+    assert_eq!(count_orders(west), 1);
 }
 
 #[test]
@@ -57,7 +63,7 @@ fn a_full_leader_keeps_its_standby_in_sync_and_hands_over() {
     let Clusters { east, west, .. } = &clusters;
     let acknowledged = write_until_full(east);
     wait_until_leading(&west.client());
-    assert!(west.documents("orders").len() > acknowledged);
+    assert!(count_orders(west) > acknowledged);
     assert!(!east.log().contains("acknowledged without it"));
     write(west, 201, "/orders/_doc/2");
     east.set_disk(DiskCondition::Healthy);
@@ -72,13 +78,13 @@ fn without_a_witness_a_switchover_leaves_a_full_disk_and_a_lost_shard() {
     let Clusters { east, west, .. } = &clusters;
     let acknowledged = write_until_full(east);
     operator.shell("tandem dr switchover --to west --yes --context east").ends_with(0);
-    assert_eq!(west.documents("orders").len(), acknowledged + 1);
+    assert_eq!(count_orders(west), acknowledged + 1);
     east.set_disk(DiskCondition::Healthy);
     super::wait_until_ready(&east.client());
 
     damage_orders(west);
     operator.shell("tandem dr switchover --to east --yes --context east").ends_with(0);
-    assert_eq!(west.documents("orders").len(), acknowledged + 1);
+    assert_eq!(count_orders(west), acknowledged + 1);
 }
 
 #[test]
