@@ -107,7 +107,8 @@ def corrupt_shard(sites: Sites) -> Iterator[None]:
     """Flips a byte in each segment of the running leader, and lets a merge find that."""
     leader = sites.east
     for number in range(2):
-        leader.call("PUT", f"/{DAMAGED_INDEX}/_doc/segment-{number}?refresh=true", {"number": number})
+        # The node keeps small files in memory, where the damage would not reach them.
+        leader.call("PUT", f"/{DAMAGED_INDEX}/_doc/segment-{number}?refresh=true", {"padding": os.urandom(MEGABYTE // 4).hex()})
         leader.call("POST", f"/{DAMAGED_INDEX}/_flush")
     logged_bytes = leader.log.stat().st_size
     for path in shard_folder(leader).rglob("*.store"):

@@ -23,6 +23,7 @@ WARM_UP_WRITES = 30
 RECOVERY_TIMEOUT_SECONDS = 60
 # A status may rest on evidence from before the fault, so it counts only if it lasts.
 STABLE_SECONDS = 3
+STATUS_INTERVAL_SECONDS = 1
 log = logging.getLogger(__name__)
 
 
@@ -50,7 +51,7 @@ def seconds_until_protected(sites: Sites, application: Application) -> float | N
             protected_since = time.monotonic()
         elif time.monotonic() - protected_since > STABLE_SECONDS and application.wrote_every_index_since(protected_since):
             return protected_since - start
-        time.sleep(PAUSE_SECONDS)
+        time.sleep(STATUS_INTERVAL_SECONDS)
     return None
 
 

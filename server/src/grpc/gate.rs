@@ -60,6 +60,10 @@ impl Gate {
             return if peer.is_encrypted() { Ok(nobody) } else { Err(refuse(peer, "enrolment and pairing need TLS on both sides")) };
         }
         match peer.identify(&self.cluster.state(), request.metadata().as_ref()) {
+            // The state of this node stands still. This error makes the other cluster connect to another node.
+            Identity::Remote(_) | Identity::Insider(Subject::RemoteCluster { .. }) if self.cluster.is_withdrawn() => {
+                Err(Error::unreachable("the disk of this node does not work"))
+            }
             Identity::Insider(subject) => Ok(subject),
             Identity::Remote(subject) if self.open_to == OpenTo::NodesAndRemotes => Ok(subject),
             Identity::Remote(Subject::RemoteCluster { uuid, .. }) if cluster_uuid_in(&uuid) == self.cluster.state().cluster_uuid => {

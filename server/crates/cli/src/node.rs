@@ -50,13 +50,16 @@ pub(crate) fn run(arguments: &Arguments, config: &Config, output: Output) -> Res
     let folder = data.join("raft");
     let metadata = StoredMetadata::read(&folder)?;
     let inventory = Inventory::new(&data, &node, &metadata);
-    let (consent, plan) = match &arguments.verb {
+    let (consent, mut plan) = match &arguments.verb {
         NodeVerb::UnsafeBootstrap(consent) => (consent, bootstrap_plan(&inventory, metadata.state(), &node)),
         NodeVerb::DetachCluster(consent) => (consent, detach_plan(&inventory)),
     };
+    plan.warnings.push("Earlier releases of Tandem cannot open this folder afterwards.".to_owned());
     if !consent.is_given(&Plan { subject: inventory.page(&data), fields: to_json(&inventory), ..plan }, output)? {
         return Ok(ExitCode::SUCCESS);
     }
+    // An earlier release would not know that this node may lack writes and votes.
+    fs::write_durably(&data.join("VERSION"), FEATURE_LEVEL.to_string().as_bytes())?;
     let (written, next) = match arguments.verb {
         NodeVerb::UnsafeBootstrap(_) => (
             metadata.unsafe_bootstrap(&node),
@@ -67,7 +70,7 @@ pub(crate) fn run(arguments: &Arguments, config: &Config, output: Output) -> Res
         }
     };
     if user::is_root() {
-        User::owner(&folder)?.own(&folder)?;
+        User::owner(&folder)?.own(&data)?;
     }
     written?;
     output.print_line(&inventory, next);

@@ -63,7 +63,7 @@ async fn ready(app: App, _call: Call) -> Result<Response> {
     let cluster = &app.services.cluster;
     let (status, word) = if app.services.drain.probe() {
         (503, "stopping")
-    } else if cluster.disk_health() == DiskHealth::Stalled {
+    } else if cluster.is_unready_for_stall() {
         (503, "disk stalled")
     } else if cluster.disk_health() == DiskHealth::Failing {
         (503, "disk failing")

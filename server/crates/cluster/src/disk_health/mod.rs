@@ -25,6 +25,9 @@ use tandem_proto::cluster as wire;
 use tandem_state::{DiscoveryNode, DiskFault, FaultyDisk};
 use tokio::sync::watch;
 
+/// How long a node stays ready with a call that does not return, while no other node can take its work.
+const SHARED_STALL_MAX: Duration = Duration::from_secs(30);
+
 /// How well the disk of a node works. A full disk is healthy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskHealth {
@@ -101,6 +104,17 @@ impl ClusterService {
     /// Returns what is wrong with the disk of this node.
     pub fn disk_fault(&self) -> Option<DiskFault> {
         *self.disks.own_fault.lock()
+    }
+
+    /// Whether this node leaves the work to the others because of its disk.
+    pub fn is_withdrawn(&self) -> bool {
+        self.disks.withdrawn_for.borrow().is_some()
+    }
+
+    /// Whether clients should avoid this node because its disk is stalled. Nodes that are very slow all at once must keep their clients.
+    pub fn is_unready_for_stall(&self) -> bool {
+        let has_stopped = || self.disks.monitor.activity().oldest_call >= SHARED_STALL_MAX;
+        self.disk_health() == DiskHealth::Stalled && (self.is_withdrawn() || self.state().nodes.len() == 1 || has_stopped())
     }
 
     /// Returns the median duration of this node's latest syncs.

@@ -37,7 +37,7 @@ const ADDRESS_BYTES_MAX: usize = 300;
 pub struct Announcement {
     cluster_uuid: String,
     addresses: Vec<String>,
-    /// In PEM; empty without TLS.
+    /// In PEM; empty without TLS, and if there are too many to store.
     trusted_cas: String,
 }
 
@@ -46,7 +46,12 @@ fn own_announcement(services: &CcrServices) -> Announcement {
     Announcement {
         cluster_uuid: state.cluster_uuid.clone(),
         addresses: state.nodes.values().take(ADDRESSES_MAX).map(|node| node.transport_address.clone()).collect(),
-        trusted_cas: services.cluster.tls().map(|tls| tls.own_certificates().trusted_cas).unwrap_or_default(),
+        trusted_cas: services
+            .cluster
+            .tls()
+            .map(|tls| tls.own_certificates().trusted_cas)
+            .filter(|cas| check_cas(cas).is_ok())
+            .unwrap_or_default(),
     }
 }
 

@@ -72,6 +72,9 @@ pub async fn forward_read(
                 Ok(_) | Err(_) => {}
             },
             LeaderStatus::Partitioned if !is_current => return Err(refusal(group, "the leader is unreachable from here")),
+            // The other cluster has won the election, and may take writes before its next answer arrives.
+            LeaderStatus::NotLeading
+                if role == Role::Between && now < until && state.seat(&group.name).is_some_and(|seat| !seat.is_holder()) => {}
             LeaderStatus::Unknown | LeaderStatus::Suspect if !is_current && now < until => {}
             _ => {
                 if local == LocalRead::Untried {

@@ -101,7 +101,7 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
                 Err(why) => Some(why.to_owned()),
             },
         };
-        let is_stranded = !group.is_followed() && services.leader_watch.is_rejoin_overdue();
+        let is_stranded = !group.is_followed() && services.leader_watch.is_rejoin_overdue(&services.cluster);
         if clock::now() + PAUSE >= until || is_stranded || services.leader_watch.status() == LeaderStatus::Partitioned {
             return obstacle.map_or(Ok(None), |why| Err(not_done(group, &why)));
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tandem_action::Services;
 use tandem_cluster::ClusterService;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, log};
+use tandem_common::{Context, Error, Result, log, wait_until};
 use tandem_following::calls::shard_ref;
 use tandem_following::{CcrServices, roles};
 use tandem_indices::history::stream::part_from_wire;
@@ -22,6 +22,8 @@ use tokio::sync::watch;
 const CHANGE_LIMIT: Duration = Duration::from_secs(20);
 /// How long `_stop` waits for the leader before it falls back to the note.
 const ASK_LIMIT: Duration = Duration::from_secs(5);
+/// How often a note is compared with the last report while the leader sends no new one.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// The pause before a note that could not be committed is tried again.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
@@ -45,8 +47,19 @@ pub(crate) async fn keep_note(cluster: &ClusterService, index: &str, epoch: u64,
                 continue;
             }
         }
-        if told.changed().await.is_err() {
-            return;
+        // A former primary may commit an older report late, as when its disk was stalled.
+        let is_overwritten = || {
+            let state = cluster.state();
+            latest.flatten().is_some_and(|latest| state.last_sync_report(index) != Some(latest))
+                && state.sync_state(index) != Some(SyncState::Abandoned)
+        };
+        tokio::select! {
+            biased;
+            changed = told.changed() => if changed.is_err() { return },
+            _ = async {
+                clock::sleep(RECHECK_INTERVAL).await;
+                wait_until(RECHECK_INTERVAL, Duration::MAX, is_overwritten).await
+            }, if latest.flatten().is_some() => {}
         }
     }
 }

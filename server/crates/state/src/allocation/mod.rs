@@ -318,9 +318,10 @@ impl Allocation<'_> {
         // The data on the previous node is worth a few attempts, but not all of them: the disk may be full or broken.
         let home = self.home_of(copy).filter(|_| tried < HOME_ATTEMPTS);
         // The delay ends when the node rejoins, even if it now holds another copy.
-        let away = |why: &&Unassigned| why.last_node.as_ref().is_none_or(|node| !self.routing_nodes.nodes.contains_key(node));
+        let is_usable = |node: &NodeId| self.routing_nodes.nodes.get(node).is_some_and(|node| node.disk_fault.is_none());
+        let away = |why: &&Unassigned| !why.last_node.as_ref().is_some_and(is_usable);
         let delayed = copy.unassigned.as_ref().filter(away).and_then(|why| why.delayed_until);
-        if delayed.is_some_and(|until| until > self.facts.at_millis) && home.is_none() {
+        if delayed.is_some_and(|until| until > self.facts.at_millis) {
             self.waits.push(Wait::Delayed);
             return;
         }

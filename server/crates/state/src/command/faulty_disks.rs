@@ -22,11 +22,21 @@ impl UpdateFaultyDisks {
         state.faulty_disks.clone_from(&self.disks);
         for (uuid, shard, node) in dispensable_copies(state) {
             let details = state.blocking_disk_fault(&node).map(|fault| format!("the disk of its node {fault}")).unwrap_or_default();
+            // A stall may end within seconds, and copying all shards of the node could stall the next one.
+            let may_return = state.blocking_disk_fault(&node).is_some_and(crate::DiskFault::is_outage);
+            let delayed_until = state
+                .index_by_uuid(&uuid)
+                .filter(|_| may_return)
+                .map(|index| facts.at_millis + super::nodes::delay_millis(&index.settings));
             let copies = copies_of(state, &uuid, shard)?;
             copies.retain(|copy| !copy.is_target() || copy.node.as_ref() != Some(&node));
             // As when a node leaves, the copy stays in sync until its primary writes without it.
             if let Some(copy) = copies.iter_mut().find(|copy| copy.node.as_ref() == Some(&node)) {
-                copy.unassign(Unassigned { details, ..Unassigned::new(UnassignedReason::AllocationFailed, facts.at_millis) });
+                copy.unassign(Unassigned {
+                    details,
+                    delayed_until,
+                    ..Unassigned::new(UnassignedReason::AllocationFailed, facts.at_millis)
+                });
             }
             if has_reached(state, &node, DiskLevel::Flood) {
                 release_flood_block(state, &uuid);
@@ -64,12 +74,12 @@ fn dispensable_copies(state: &ClusterState) -> Vec<(IndexUuid, u32, NodeId)> {
     found
 }
 
-fn has_reached(state: &ClusterState, node: &NodeId, level: DiskLevel) -> bool {
+pub(super) fn has_reached(state: &ClusterState, node: &NodeId, level: DiskLevel) -> bool {
     state.disks.get(node).is_some_and(|disk| disk.level >= level)
 }
 
 /// Releases the flood-stage block of an index that has no copy left on a disk at that stage.
-fn release_flood_block(state: &mut ClusterState, uuid: &IndexUuid) {
+pub(super) fn release_flood_block(state: &mut ClusterState, uuid: &IndexUuid) {
     if state.shards(uuid).iter().flatten().filter_map(|copy| copy.node.as_ref()).any(|node| has_reached(state, node, DiskLevel::Flood)) {
         return;
     }

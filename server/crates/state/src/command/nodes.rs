@@ -144,7 +144,7 @@ pub(super) fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: Unas
 }
 
 /// Returns how long the replicas of a lost node stay unassigned. Every release treats -1 as the default.
-fn delay_millis(settings: &Settings) -> i64 {
+pub(super) fn delay_millis(settings: &Settings) -> i64 {
     let delays = [NODE_LEFT_DELAY.get(settings), NODE_LEFT_DELAY.default_value()];
     delays.into_iter().find_map(|delay| i64::try_from(delay?.as_millis()).ok()).unwrap_or_default()
 }

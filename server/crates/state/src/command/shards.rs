@@ -2,6 +2,7 @@
 //! stale report is rejected, which tells the sender that it has been superseded.
 
 use super::Facts;
+use super::faulty_disks::{has_reached, release_flood_block};
 use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, CopyState, IndexMetadata, IndexOrigin, ShardMetadata, ShardRouting, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
@@ -124,6 +125,7 @@ impl ShardStarted {
         let from_disk = copy.primary;
         let mut new_term = copy.primary;
         let replaced = copy.relocates.take();
+        let left_node = copies.iter().find(|old| replaced.is_some() && old.allocation_id == replaced).and_then(|old| old.node.clone());
         if let Some(replaced) = &replaced {
             // The relocation target replaces its source and inherits its role.
             let was_primary = copies.iter().any(|old| old.allocation_id.as_ref() == Some(replaced) && old.primary);
@@ -140,6 +142,10 @@ impl ShardStarted {
         shard.primary_term.0 += u64::from(new_term);
         if from_disk && shard.primary_term > PrimaryTerm(1) {
             shard.primary_term.0 += facts.number() % TERM_SPREAD;
+        }
+        let has_left_full_disk = left_node.is_some_and(|node| has_reached(state, &node, crate::DiskLevel::Flood));
+        if has_left_full_disk && state.feature_level >= tandem_common::feature_level::DISK_FAULTS {
+            release_flood_block(state, &self.uuid);
         }
         forget_origin(state, &self.uuid);
         allocate(state, facts, Scope::Shard(&self.uuid, self.shard));

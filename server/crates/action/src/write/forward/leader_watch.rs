@@ -3,7 +3,9 @@
 
 use parking_lot::{Mutex, MutexGuard};
 use std::time::Duration;
+use tandem_cluster::ClusterService;
 use tandem_common::env::clock::{self, Instant};
+use tandem_state::DiskFault;
 
 /// How long after its question an answer of the other cluster counts. It is below the `alone_after` that `protect` sets.
 const ANSWER_LIFETIME: Duration = Duration::from_millis(4_500);
@@ -126,15 +128,16 @@ impl LeaderWatch {
     }
 
     /// Whether the other cluster has led for so long that a cluster which does not follow it yet should not hold requests for that.
-    pub fn is_rejoin_overdue(&self) -> bool {
+    pub fn is_rejoin_overdue(&self, cluster: &ClusterService) -> bool {
         let now = clock::now();
-        self.evidence().recent_answer(now).and_then(|answer| answer.leading_since).is_some_and(|since| now >= since + REJOIN_TIME)
+        let allowed = if cluster.disk_fault().is_some_and(DiskFault::is_outage) { Duration::ZERO } else { REJOIN_TIME };
+        self.evidence().recent_answer(now).and_then(|answer| answer.leading_since).is_some_and(|since| now >= since + allowed)
     }
 
     /// Runs a call to the leader, which has a timeout of its own. A leader that answers may take all of that.
     ///
     /// # Errors
-    /// The reason why the call was given up: the leader is partitioned from this node, or has been in doubt and `hold_until` has passed.
+    /// The reason why the call was given up: the leader is partitioned from this node, or is in doubt and `hold_until` has passed.
     pub async fn guard<T>(&self, hold_until: Instant, call: impl Future<Output = T>) -> Result<T, &'static str> {
         let mut call = std::pin::pin!(call);
         let mut was_in_doubt = false;
@@ -142,7 +145,8 @@ impl LeaderWatch {
             match self.status() {
                 LeaderStatus::Partitioned => return Err("it is unreachable from here, and the witness confirms that it still leads"),
                 LeaderStatus::NotLeading | LeaderStatus::Suspect | LeaderStatus::Lost => was_in_doubt = true,
-                LeaderStatus::Unknown | LeaderStatus::Leading => {}
+                LeaderStatus::Leading => was_in_doubt = false,
+                LeaderStatus::Unknown => {}
             }
             if was_in_doubt && clock::now() + POLL_INTERVAL >= hold_until {
                 return Err("it does not answer as the leader");

@@ -175,12 +175,12 @@ pub(super) async fn execute(
 /// for a lost shard or a stalled disk, while the client's other address could take it.
 async fn stranded(services: &Services, name: &str) -> Error {
     loop {
-        if services.leader_watch.is_rejoin_overdue()
+        if services.leader_watch.is_rejoin_overdue(&services.cluster)
             && let Err(error) = services.cluster.check_still_holds_lead(name)
         {
             return error;
         }
-        clock::sleep(PAUSE_MAX).await;
+        clock::sleep(clock::TICK).await;
     }
 }
 
