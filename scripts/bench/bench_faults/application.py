@@ -74,5 +74,5 @@ class Application:
     def missing_at(self, site: Site) -> set[str]:
         """Returns the ids of the acknowledged writes that a site cannot return, also because their shard is red."""
         wanted = [{"_index": write.index_name, "_id": write.id} for write in self.writes]
-        documents = site.call("POST", "/_mget", {"docs": wanted}, timeout=90)["docs"]
+        documents = site.call("POST", "/_mget?preference=_local", {"docs": wanted}, timeout=90)["docs"]
         return {write.id for write in self.writes} - {document["_id"] for document in documents if document.get("found")}

@@ -16,12 +16,12 @@ DEFINITION = {
     "mappings": {"properties": {"words": {"type": "text", "fields": {"exact": {"type": "keyword"}}}}},
 }
 SEARCH = {"size": 0, "aggs": {"words": {"terms": {"field": "words.exact", "size": 100}}}}
-# A bulk request has about 180 kB, so the writers offer twice what the six nodes admit.
-NODE_SETTINGS = ("indexing_pressure.memory.limit=512kb",)
+# A bulk request has about 25 kB, so the writers offer twice what the six nodes admit.
+NODE_SETTINGS = ("indexing_pressure.memory.limit=64kb",)
 WRITERS = 32
-SEARCHERS = 6
-BULK_DOCUMENTS = 50
-DOCUMENT_WORDS = 400
+SEARCHERS = 3
+BULK_DOCUMENTS = 25
+DOCUMENT_WORDS = 100
 VERIFY_BATCH = 500
 
 
@@ -86,6 +86,6 @@ class Load:
         missing = []
         for start in range(0, len(recorded), VERIFY_BATCH):
             batch = recorded[start : start + VERIFY_BATCH]
-            found = region.call("POST", "/_mget?_source=false", {"docs": [{"_index": index, "_id": key} for index, key in batch]})["docs"]
+            found = region.call("POST", "/_mget?_source=false&preference=_local", {"docs": [{"_index": index, "_id": key} for index, key in batch]})["docs"]
             missing += [key for key, document in zip(batch, found, strict=True) if document.get("_version", 0) < self.acknowledged[key]]
         return missing

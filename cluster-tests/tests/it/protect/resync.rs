@@ -113,9 +113,9 @@ fn a_resync_takes_nothing_from_a_leader_that_was_rolled_back_until_it_is_forced(
     east.restart();
     set_watermarks(west, &Value::Null);
     wait_for_status(west, "orders", "HistoryMismatchException");
-    west.must(200, "GET", "/orders/_doc/2", None);
+    west.must(200, "GET", "/orders/_doc/2?preference=_local", None);
 
     operator.cure_at_a_cost("dr status --context west", "The leader has lost writes", "are dropped here");
     operator.wait_until_protected();
-    west.must(404, "GET", "/orders/_doc/2", None);
+    west.must(404, "GET", "/orders/_doc/2?preference=_local", None);
 }

@@ -2,11 +2,11 @@
 
 use crate::assessment::fitness::open_members;
 use crate::lead::requests::{HandOver, ask_manager};
-use crate::node_condition;
 use crate::peers::calls::{self, StandbyStops};
+use crate::{lead, node_condition};
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Action, Context, NodeId, Subject, log};
+use tandem_common::{Action, Context, NodeId, Subject, log, poll_until};
 use tandem_following::CcrServices;
 use tandem_state::groups::Group;
 use tandem_state::lead::{Phase, Seat};
@@ -15,6 +15,8 @@ use tandem_state::{ClusterState, DiscoveryNode, ShardRouting};
 const ACTION: Action = Action("internal:replication/shutdown");
 /// Nodes that are stopped together get their signals within this time.
 const SIGNAL_SPREAD: Duration = Duration::from_millis(100);
+/// How long the other nodes have to show that they are a quorum, and the standby to answer a renewal.
+const QUORUM_WAIT: Duration = Duration::from_secs(3);
 /// The timeout for telling a leader that its standby stops.
 const NOTICE_LIMIT: Duration = Duration::from_secs(2);
 
@@ -31,7 +33,13 @@ pub async fn hand_over(services: &CcrServices, limit: Duration) {
     }
     let context = Context::with_timeout(Subject::Node, ACTION, limit);
     clock::sleep(SIGNAL_SPREAD).await;
-    if !services.cluster.has_quorum_without(&stopping_nodes(services).await).await {
+    let stopping = stopping_nodes(services).await;
+    // An overloaded node may miss a probe, which must not cause a handover.
+    let may_have_quorum = state.nodes.values().any(|node| node.is_manager_eligible() && !stopping.contains(&node.id));
+    let probe = || services.cluster.has_quorum_without(&stopping);
+    if may_have_quorum && poll_until(SIGNAL_SPREAD, QUORUM_WAIT.min(limit / 2), probe, |has_quorum| *has_quorum).await {
+        lead::announce_resignation(services, QUORUM_WAIT.min(context.remaining())).await;
+    } else {
         tandem_common::join_all(led.into_iter().map(|seat| hand_over_group(services, &context, &seat.record().group))).await;
     }
 }

@@ -2,7 +2,8 @@
 //! the steps that it returns.
 
 use super::Report;
-use super::standby_fitness::HeardFitness;
+use super::peer_condition::PeerConditions;
+use super::release::Resignation;
 use super::voting::Voters;
 use super::{Reports, background, calls, commit, situation, voting};
 use crate::assessment::faults::{self, NodeConditions};
@@ -12,6 +13,7 @@ use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_cluster::lead::{Contender, Reply, Request, Situation, StandbyFitness, Standing, Step};
 use tandem_common::env::clock::{self, Instant};
@@ -164,7 +166,9 @@ impl<'a> Task<'a> {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
         }
         self.situation.own_fitness = self.own_fitness(record);
-        self.situation.standby_fitness = services.memory::<HeardFitness>().get(record).map(|(fitness, _)| fitness);
+        self.situation.standby_fitness = services.memory::<PeerConditions>().fitness(record).map(|(fitness, _)| fitness);
+        self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
+        self.situation.is_leader_electing = services.memory::<PeerConditions>().is_electing(record);
         if self.try_begin(Job::Nodes, now) {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }
@@ -237,6 +241,10 @@ impl<'a> Task<'a> {
                 self.contender.hear(&request, reply.as_ref().ok(), sent, now);
                 if request.to == request.record.terms.witness.uuid && reply.as_ref().is_ok_and(|reply| reply.newer.is_none()) {
                     self.witness_asked = Some(sent);
+                }
+                let is_from_standby = reply.is_ok() && request.to == request.record.other(&request.record.holder).uuid;
+                if is_from_standby && request.caller.as_ref().is_some_and(|caller| caller.is_manager_leaving) {
+                    self.services.memory::<Resignation>().is_announced.store(true, Ordering::Relaxed);
                 }
                 let failure = reply.err().map(|error| error.to_string());
                 if failure.is_none() && !self.report.replied.contains(&request.to) {

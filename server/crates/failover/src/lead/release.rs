@@ -1,7 +1,8 @@
-//! Releases the leader lease before a shutdown, so that the standby need not wait for it to expire.
+//! The leader lease before a shutdown: it is released if the cluster goes down, and kept if only its cluster manager changes.
 
-use super::standby_fitness::HeardFitness;
+use super::peer_condition::PeerConditions;
 use super::{commit, configure};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_cluster::lead::StandbyFitness;
 use tandem_common::env::clock;
@@ -24,7 +25,7 @@ pub(super) async fn before_shutdown(services: &CcrServices, context: &Context, g
     }
     // The standby may be stopped at the same time, so only its next request counts.
     let began = clock::lease_now();
-    let fitness = || services.memory::<HeardFitness>().get(&record).filter(|(_, heard)| *heard > began).map(|(fitness, _)| fitness);
+    let fitness = || services.memory::<PeerConditions>().fitness(&record).filter(|(_, heard)| *heard > began).map(|(fitness, _)| fitness);
     wait_until(POLL_INTERVAL, record.terms.silence(), || fitness().is_some()).await;
 
     let state = services.cluster.state();
@@ -39,4 +40,19 @@ pub(super) async fn before_shutdown(services: &CcrServices, context: &Context, g
     }
     log::info!(group, to = record.name_of(seat.other()), "handing over, because this cluster shuts down");
     commit(services, context, &record.id, Change::Yield(record.epoch)).await.map(drop)
+}
+
+/// The planned resignation of this cluster manager.
+#[derive(Default)]
+pub(super) struct Resignation {
+    pub(super) is_planned: AtomicBool,
+    /// Whether a standby has answered a renewal that said so.
+    pub(super) is_announced: AtomicBool,
+}
+
+/// Lets the next renewals tell the standby that this cluster manager resigns. Waits at most for `limit`.
+pub(crate) async fn announce_resignation(services: &CcrServices, limit: Duration) {
+    let resignation = services.memory::<Resignation>();
+    resignation.is_planned.store(true, Ordering::Relaxed);
+    wait_until(POLL_INTERVAL, limit, || !services.cluster.is_manager() || resignation.is_announced.load(Ordering::Relaxed)).await;
 }

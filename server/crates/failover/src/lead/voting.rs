@@ -1,6 +1,6 @@
 //! This cluster as a voter. The cluster manager decides each vote, after a quorum has confirmed that it is still the manager.
 
-use super::standby_fitness::HeardFitness;
+use super::peer_condition::PeerConditions;
 use super::{background, commit};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -66,7 +66,7 @@ pub(super) async fn decide(services: &CcrServices, caller: &str, request: &Reque
         return Err(Error::ClusterManagerNotDiscovered { reason: "the cluster manager has not joined its cluster yet".into() });
     }
     request.record.check()?;
-    services.memory::<HeardFitness>().hear(&cluster.state(), caller, request);
+    services.memory::<PeerConditions>().hear(&cluster.state(), caller, request);
     let context = background(request.record.terms.call_limit());
     let deposed = || Error::ClusterManagerNotDiscovered { reason: "the cluster manager has changed".into() };
     for _ in 0..ROUNDS_MAX {

@@ -48,6 +48,10 @@ pub struct Situation {
     pub own_fitness: StandbyFitness,
     /// What the other cluster has just said about that.
     pub standby_fitness: Option<StandbyFitness>,
+    /// Whether this cluster manager is about to resign, and the other nodes can elect a successor.
+    pub is_manager_leaving: bool,
+    /// Whether the leader has just said that of itself.
+    pub is_leader_electing: bool,
 }
 
 /// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
@@ -118,7 +122,11 @@ impl Contender {
         let fitness = if has_just_handed_over { StandbyFitness::JustHandedOver } else { situation.own_fitness };
         for step in &mut steps {
             if let Step::Send(request) = step {
-                request.caller = self.introduction.caller(&request.to, stands_as_heir, fitness);
+                request.caller = self.introduction.caller(&request.to, stands_as_heir);
+                if let Some(caller) = &mut request.caller {
+                    caller.fitness = fitness;
+                    caller.is_manager_leaving = situation.is_manager_leaving;
+                }
             }
         }
         steps
@@ -333,7 +341,8 @@ impl Contender {
         }
         let standing = Standing::of(seat, situation);
         // A cluster that still has the leader indices may take the lead back, as after a switchover that was given up.
-        let is_suspended = situation.is_in_maintenance && situation.follows && matches!(standing, Standing::Heir | Standing::WithinMaxLoss);
+        let is_pause_planned = situation.is_in_maintenance || (situation.is_leader_electing && record.phase == Phase::Open);
+        let is_suspended = is_pause_planned && situation.follows && matches!(standing, Standing::Heir | Standing::WithinMaxLoss);
         // A release can cross a change to `Observe`. The holder then has to take the lead back.
         let stands = standing.may_stand() && !is_suspended && (record.is_automatic() || seat.is_holder());
         if stands && self.election.has_quorum(record, now) {

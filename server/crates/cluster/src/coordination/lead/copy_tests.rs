@@ -36,10 +36,7 @@ impl Running {
     fn started_as(&self, id: u64) -> Self {
         let mut presence = Presence { address: format!("at-{id}"), ..self.caller.presence.clone() };
         Arc::make_mut(&mut presence.incarnations).begin(id, presence.version);
-        Self {
-            uuid: self.uuid,
-            caller: Caller { presence, nonce: None, voter: None, stands_as_heir: true, fitness: super::StandbyFitness::Fit },
-        }
+        Self { uuid: self.uuid, caller: Caller { presence, nonce: None, voter: None, stands_as_heir: true, ..Caller::default() } }
     }
 }
 

@@ -1,6 +1,6 @@
 //! A contender's side of [the screening](super::screen): what it tells each voter about itself, and what the voters have answered.
 
-use super::{Caller, Clones, Objection, Remarks, Reply, StandbyFitness};
+use super::{Caller, Clones, Objection, Remarks, Reply};
 use std::collections::BTreeMap;
 use tandem_state::incarnation::{Mark, Presence};
 
@@ -23,9 +23,9 @@ struct Link {
 
 impl Introduction {
     /// Returns what goes with a request to `voter`.
-    pub(super) fn caller(&self, voter: &str, stands_as_heir: bool, fitness: StandbyFitness) -> Option<Box<Caller>> {
+    pub(super) fn caller(&self, voter: &str, stands_as_heir: bool) -> Option<Box<Caller>> {
         let (nonce, voter) = self.links.get(voter).map_or((None, None), |link| (link.nonce, link.mark));
-        Some(Box::new(Caller { presence: self.own.clone()?, nonce, voter, stands_as_heir, fitness }))
+        Some(Box::new(Caller { presence: self.own.clone()?, nonce, voter, stands_as_heir, ..Caller::default() }))
     }
 
     /// Records the outcome of a request.

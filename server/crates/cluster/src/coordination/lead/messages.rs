@@ -21,8 +21,8 @@ pub struct Request {
     pub caller: Option<Box<Caller>>,
 }
 
-/// What tells the sender of a request from its copies.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// What tells the sender of a request from its copies, and what it says of its condition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Caller {
     /// What it says about itself.
     pub presence: Presence,
@@ -35,6 +35,9 @@ pub struct Caller {
     /// Whether the leader should hand over to it.
     #[serde(default)]
     pub fitness: StandbyFitness,
+    /// Whether its cluster manager is about to resign for a restart, so that renewals pause until another is elected.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_manager_leaving: bool,
 }
 
 /// The kinds of request.
