@@ -117,6 +117,10 @@ class OverloadCheck:
         return rounds
 
     def run(self, minutes: float) -> None:
+        # The first request to a node hashes the password, which is not the load that this check is about.
+        for region in self.regions:
+            for node in region.nodes:
+                region.call("GET", "/", node=node)
         with contextlib.ExitStack() as stack:
             for thread in self.threads:
                 stack.enter_context(thread)

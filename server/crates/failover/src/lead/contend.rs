@@ -2,6 +2,7 @@
 //! the steps that it returns.
 
 use super::Report;
+use super::overload::Load;
 use super::peer_condition::PeerConditions;
 use super::release::Resignation;
 use super::voting::Voters;
@@ -29,6 +30,8 @@ const SHORT_TICK: Duration = Duration::from_millis(40);
 const TICKS_PER_LEASE: u32 = 20;
 /// The timeout of a commit, and of the confirmation of the cluster manager.
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
+/// How much longer than its lease a leader gets under overload.
+const OVERLOAD_WAIT: Duration = Duration::from_secs(6);
 /// The timeout of a promotion or a rejoin.
 const WORK_LIMIT: Duration = Duration::from_secs(60);
 
@@ -65,6 +68,8 @@ struct Task<'a> {
     situation: Situation,
     lag: Option<(Instant, Duration)>,
     nodes: NodeConditions,
+    /// Since when this cluster's voter could vote for it.
+    free_since: Option<Instant>,
     report: Report,
     /// When the last request was sent to which the witness knew no newer record.
     witness_asked: Option<Instant>,
@@ -85,6 +90,7 @@ pub(super) async fn run(services: &CcrServices, group: &str, id: &str) {
         contender: Contender::default(),
         situation: Situation::default(),
         lag: None,
+        free_since: None,
         nodes: NodeConditions::new(),
         report: Report::default(),
         witness_asked: None,
@@ -168,7 +174,10 @@ impl<'a> Task<'a> {
         self.situation.own_fitness = self.own_fitness(record);
         self.situation.standby_fitness = services.memory::<PeerConditions>().fitness(record).map(|(fitness, _)| fitness);
         self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
-        self.situation.is_leader_electing = services.memory::<PeerConditions>().is_electing(record);
+        self.free_since = self.situation.is_free.then(|| self.free_since.unwrap_or(now));
+        let has_waited = self.free_since.is_some_and(|since| now >= since + record.terms.lease.min(OVERLOAD_WAIT));
+        self.situation.is_leader_busy =
+            services.memory::<PeerConditions>().is_electing(record) || (!has_waited && services.memory::<Load>().may_explain_silence());
         if self.try_begin(Job::Nodes, now) {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }

@@ -3,8 +3,10 @@
 //! Both questions are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election rests on them.
 
 use super::calls::{self, Call};
+use super::overload::{Load, PeerLoad};
 use super::requests::{GetWitnessView, ask_manager};
 use super::{background, status};
+use crate::assessment::faults::{self, NodeConditions};
 use crate::peers;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -15,6 +17,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Reconciler, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
+use tandem_state::DiskFault;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::lead::{Mode, Phase, Record};
 
@@ -24,12 +27,17 @@ const PEER_HOLD: Duration = Duration::from_millis(500);
 const WITNESS_HOLD: Duration = Duration::from_millis(200);
 /// The other cluster counts as silent when its answer is this late.
 const GRACE: Duration = Duration::from_secs(1);
+/// A call that fails sooner was refused.
+const REFUSAL_TIME: Duration = Duration::from_millis(500);
 /// After this long a call fails, and its connection is replaced.
 const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// What a cluster of a pair says to the other.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PeerView {
+    is_overloaded: bool,
+    /// Whether it has a reason not to lead.
+    has_fault: bool,
     is_leading: bool,
     is_caller_in_sync: bool,
 }
@@ -59,7 +67,15 @@ fn is_leading(services: &CcrServices, group: &str) -> bool {
 
 /// Answers the other cluster of a group, once the answer differs from `known`.
 pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group: &str, known: Option<PeerView>) -> PeerView {
+    let has_fault = || {
+        let state = services.cluster.state();
+        let led = state.groups.get(group).filter(|group| !group.is_followed() && !is_leading(services, &group.name));
+        services.cluster.disk_fault().is_some_and(DiskFault::stops_writes)
+            || led.is_some_and(|group| faults::find(&state, group, &NodeConditions::new()).is_some())
+    };
     let view = || PeerView {
+        is_overloaded: services.memory::<Load>().is_overloaded(),
+        has_fault: has_fault(),
         is_leading: is_leading(services, group),
         is_caller_in_sync: services.cluster.state().is_group_complete(group, &caller.uuid),
     };
@@ -103,7 +119,7 @@ pub(super) fn start(services: &CcrServices) {
 
 async fn watch(services: CcrServices) {
     *services.leader_watch.evidence() = LeaderEvidence::default();
-    tokio::join!(watch_peer(&services), watch_witness(&services));
+    tokio::join!(watch_peer(&services), watch_witness(&services), services.memory::<Load>().measure());
 }
 
 #[tandem_common::boxed]
@@ -141,6 +157,15 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
             call.await
         }
     };
+    let load = match &outcome {
+        Ok(view) if view.has_fault => Some(PeerLoad::Failed),
+        Ok(view) if view.is_overloaded => Some(PeerLoad::Overloaded),
+        Ok(_) => Some(PeerLoad::Normal),
+        Err(_) => (asked.elapsed() < REFUSAL_TIME).then_some(PeerLoad::Failed),
+    };
+    if let Some(load) = load {
+        *services.memory::<Load>().peer.lock() = load;
+    }
     let view = outcome.inspect_err(|_| record_silence()).ok()?;
     let tells = peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);
     let before = services.leader_watch.evidence().answer.and_then(|answer| answer.leading_since);
@@ -159,7 +184,7 @@ async fn ask_peer(services: &CcrServices, group: &Group, known: Option<PeerView>
     if remote.told_level() < feature_level::PAIR_OPERATIONS {
         // An earlier release shows only that it is reachable.
         clock::sleep(PEER_HOLD).await;
-        return Ok(PeerView { is_leading: true, is_caller_in_sync: true });
+        return Ok(PeerView { is_leading: true, is_caller_in_sync: true, ..PeerView::default() });
     }
     calls::exchange(&remote, &Call::WatchPeer(group.name.clone(), known), CALL_TIMEOUT).await
 }

@@ -11,6 +11,7 @@ mod copies;
 pub(crate) mod dismissal;
 mod leader_watch;
 pub(crate) mod maintenance;
+mod overload;
 mod peer_condition;
 mod promote;
 mod reconnect_check;

@@ -39,4 +39,4 @@ const FETCH_DOCUMENTS: usize = 1024;
 const DOCUMENTS_ABOVE_MAX: u64 = 8_000_000;
 
 /// How many addresses of such documents the source holds at a time, at 16 bytes each. Each further window costs a scan of the shard.
-const ADDRESS_WINDOW: usize = if cfg!(test) { 32 } else { 8_000_000 };
+const ADDRESS_WINDOW: usize = 8_000_000;

@@ -18,7 +18,7 @@ pub struct DeltaSource {
     live: SeqNoSet,
     above: SeqNoSet,
     /// The addresses of consecutive members of `above`, in their order.
-    window: Mutex<Vec<(SeqNo, DocAddress)>>,
+    pub(super) window: Mutex<Vec<(SeqNo, DocAddress)>>,
     tombstones: Vec<Tombstone>,
     /// Keeps the history that the target will copy, and that its lease does not cover.
     _kept_from: Option<Arc<SeqNo>>,

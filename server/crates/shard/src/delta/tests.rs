@@ -74,6 +74,8 @@ fn delta_options(target: &IndexShard, mapping: Arc<Mapping>) -> DeltaOptions {
 
 async fn delta(target: &IndexShard, source: &IndexShard) -> (Arc<DeltaSource>, PreparedGeneration) {
     let pinned = source.begin_delta(target.request_delta("back", "delta").await.unwrap()).await.unwrap();
+    // As in a shard with more documents than one window holds.
+    pinned.window.lock().truncate(32);
     let prepared = target.prepare_delta(pinned.begin().clone(), &pinned, delta_options(target, target.mapping())).await.unwrap();
     let leases: Vec<SeqNo> = source.leases().iter().map(|lease| lease.retaining_seq_no).collect();
     assert_eq!(leases, [pinned.begin().checkpoint.next()], "the history above the pin is kept, and no more");

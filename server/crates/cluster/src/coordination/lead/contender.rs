@@ -50,8 +50,8 @@ pub struct Situation {
     pub standby_fitness: Option<StandbyFitness>,
     /// Whether this cluster manager is about to resign, and the other nodes can elect a successor.
     pub is_manager_leaving: bool,
-    /// Whether the leader has just said that of itself.
-    pub is_leader_electing: bool,
+    /// Whether the leader has just said that of itself, or may only be overloaded.
+    pub is_leader_busy: bool,
 }
 
 /// An action for the caller. Except for `Send`, a step is returned repeatedly until the stored state shows that it is done.
@@ -341,8 +341,9 @@ impl Contender {
         }
         let standing = Standing::of(seat, situation);
         // A cluster that still has the leader indices may take the lead back, as after a switchover that was given up.
-        let is_pause_planned = situation.is_in_maintenance || (situation.is_leader_electing && record.phase == Phase::Open);
-        let is_suspended = is_pause_planned && situation.follows && matches!(standing, Standing::Heir | Standing::WithinMaxLoss);
+        let is_pause_excused =
+            situation.is_in_maintenance || (situation.is_leader_busy && record.phase == Phase::Open && self.election.epoch().is_none());
+        let is_suspended = is_pause_excused && situation.follows && matches!(standing, Standing::Heir | Standing::WithinMaxLoss);
         // A release can cross a change to `Observe`. The holder then has to take the lead back.
         let stands = standing.may_stand() && !is_suspended && (record.is_automatic() || seat.is_holder());
         if stands && self.election.has_quorum(record, now) {

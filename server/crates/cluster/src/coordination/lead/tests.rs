@@ -194,7 +194,7 @@ fn during_maintenance_a_standby_stands_only_by_hand() {
 
 #[test]
 fn a_standby_waits_for_a_leader_that_restarts_its_cluster_manager() {
-    let situation = Situation { follows: true, is_fit: true, is_free: true, is_leader_electing: true, ..Situation::default() };
+    let situation = Situation { follows: true, is_fit: true, is_free: true, is_leader_busy: true, ..Situation::default() };
     let steps = steps_with_willing_voters("west", &Change::Claim(false), &situation);
     assert!(!steps.iter().any(|step| matches!(step, Step::Send(Request { ask: Ask::Vote(_), .. }))));
 }
