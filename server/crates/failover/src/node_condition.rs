@@ -1,6 +1,7 @@
 //! Asks the nodes of this cluster for what the cluster state does not show in time: the condition of their disks, and a shutdown.
 
 use crate::assessment::faults::{NodeCondition, NodeConditions};
+use parking_lot::Mutex;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,6 +19,8 @@ const ACTION: Action = Action("internal:replication/node_condition");
 const ASK_LIMIT: Duration = Duration::from_secs(1);
 /// The timeout for reading the free space, which may hang with the disk.
 const SPACE_LIMIT: Duration = Duration::from_millis(250);
+/// How long a node stays full. Each failed flush frees its files, and so leaves space for a moment.
+const FULL_MIN: Duration = Duration::from_secs(2);
 /// With less free space, no index can be created or flushed.
 const FREE_BYTES_MIN: u64 = 256 << 10;
 
@@ -27,6 +30,9 @@ tandem_action::requests! {
     /// The condition of the node. Needs feature level 12.
     GetCondition -> NodeCondition, "NodeCondition" => "NodeCondition" { Ok(local(services).await) }
 }
+
+#[derive(Default)]
+struct LastFull(Mutex<Option<clock::Instant>>);
 
 #[derive(Default)]
 struct Stopping(AtomicBool);
@@ -68,7 +74,12 @@ fn has_full_shard(services: &CcrServices) -> bool {
         return false;
     }
     let indices: Vec<IndexUuid> = services.cluster.state().routing.keys().cloned().collect();
-    services.indices.open_copies(&indices).iter().any(|(_, shard)| shard.is_out_of_space())
+    let is_full = services.indices.open_copies(&indices).iter().any(|(_, shard)| shard.is_out_of_space());
+    let mut last_full = services.memory::<LastFull>().0.lock();
+    if is_full {
+        *last_full = Some(clock::now());
+    }
+    last_full.is_some_and(|last| clock::now() < last + FULL_MIN)
 }
 
 /// Returns the conditions of the nodes that answer in time. Silence is no fault here, because it may be overload.

@@ -352,7 +352,14 @@ impl Job {
             Step::Nothing => Ok(()),
             Step::Open => self.open().await,
             Step::Report => self.report().await,
-            Step::Activate { primary_term, role, history } => self.activate(primary_term, role, history).await,
+            Step::Activate { primary_term, role, history } => match self.activate(primary_term, role, history).await {
+                // A former leader that has handed over for a full disk is not damaged, and follows once there is room.
+                Err(Error::DiskFull { .. }) if role == Role::Follower => {
+                    clock::sleep(LOOK_INTERVAL).await;
+                    Ok(())
+                }
+                outcome => outcome,
+            },
             Step::Close => self.close().await,
             Step::Fail => Err(self.shard.as_ref().and_then(|shard| shard.failure()).unwrap_or_else(|| Error::internal("a copy failed"))),
         };

@@ -1,13 +1,26 @@
 //! Names the disks of a cluster that are slow, stalled or failing.
 
+use super::faults::NodeConditions;
 use super::labels::ClusterLabels;
 use super::problems::ProblemList;
 use super::site::SiteReport;
-use tandem_api::problem::Severity::Warning;
+use tandem_api::problem::Severity::{Critical, Warning};
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, DiskFault, FaultyDisk};
 
 impl SiteReport {
+    /// Adds a disk that has run out of space. The watermarks are checked less often, and see no quota.
+    pub(crate) fn add_full_disks(&mut self, state: &ClusterState, group: &Group, nodes: &NodeConditions) {
+        let Some(node) = state.nodes.values().find(|node| nodes.get(&node.id).is_some_and(|node| node.is_full)) else { return };
+        if self.problems.iter().any(|problem| problem.kind == "disk_full" && problem.severity == Critical) {
+            return;
+        }
+        let here = ClusterLabels::new(state, &group.peer).here;
+        let mut list = ProblemList::new(&here);
+        list.add(Critical, "disk_full", &format!("the disk of node [{}] of {here} is full", node.name), "Add disk space.");
+        self.problems.extend(list.found);
+    }
+
     /// Adds a problem for each faulty disk. What it does to writes and to protection has problems of its own.
     pub(crate) fn add_faulty_disks(&mut self, state: &ClusterState, group: &Group, disks: impl Iterator<Item = FaultyDisk>) {
         let here = ClusterLabels::new(state, &group.peer).here;
@@ -21,7 +34,7 @@ impl SiteReport {
                 DiskFault::Slow(_) => ("disk_slow", "Writes wait for this disk. Take other load off it, or replace it."),
                 DiskFault::Stalled => ("disk_stalled", repair),
                 DiskFault::Failing => ("disk_failing", repair),
-                // The watermarks report it.
+                // `add_full_disks` reports it.
                 DiskFault::Full => continue,
             };
             list.add(Warning, kind, &format!("the disk of node [{node_name}] of {here} {fault}"), advice);

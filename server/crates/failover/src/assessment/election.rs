@@ -171,6 +171,14 @@ fn eligibility(record: &Record, report: &Report) -> Option<(bool, String)> {
     Some((standing.may_stand(), reason.to_owned()))
 }
 
+/// Says how a former leader takes writes again if its successor is lost before it has rejoined.
+pub(crate) fn advice_without_successor(former: &str, successor: &str) -> String {
+    format!(
+        "Only if {successor} is lost for good, run `tandem dr remove --accept-data-loss --accept-two-leaders` at {former}, which gives up \
+         the writes that {successor} took, and then `tandem protect`."
+    )
+}
+
 /// Returns why the witness cannot be counted on to vote.
 pub(super) fn witness_failure(record: &Record, report: &Report) -> Option<String> {
     let witness = &record.terms.witness;

@@ -13,7 +13,7 @@ use tandem_api::problem::Severity::{Critical, Unknown, Warning};
 use tandem_api::problem::{Problem, Remedy, RemedyCommand, Severity};
 use tandem_api::protection::ReplicaState;
 use tandem_api::text::{confirmed_request, quoted};
-use tandem_cluster::lead::{Fault, Objection};
+use tandem_cluster::lead::Objection;
 use tandem_common::settings::catalogue::ALONE_AFTER;
 use tandem_common::settings::catalogue::{CLUSTER_READ_ONLY, CLUSTER_READ_ONLY_ALLOW_DELETE};
 use tandem_common::wording;
@@ -145,7 +145,11 @@ impl Finder<'_> {
             }
             Leadership::Deposed => {
                 let message = format!("the group {name} is led by {peer}, and {here} does not follow it yet");
-                let advice = format!("With failover.rejoin it follows by itself once it reaches {peer}. Otherwise let it rejoin.");
+                let advice = format!(
+                    "With failover.rejoin it follows by itself once it reaches {peer}. Otherwise let it rejoin. \
+ {}",
+                    election::advice_without_successor(here, peer)
+                );
                 self.list.add(Critical, "lead_lost", &message, &advice).rejoin(name, here, peer);
             }
         }
@@ -348,23 +352,6 @@ impl Finder<'_> {
         }
     }
 
-    fn fault(&mut self, report: &election::Report) {
-        let Self { here, peer, state, .. } = *self;
-        let Some((fault, reason)) = &report.fault else { return };
-        if report.is_handing_over {
-            self.list.add(
-                Critical,
-                "leader_changing",
-                &format!("{here} hands over to {peer}, because {reason}"),
-                "This takes a few seconds.",
-            );
-        }
-        // The watermarks are checked less often, and see no quota.
-        if *fault == Fault::DiskFull && state.disks.is_empty() {
-            self.list.add(Critical, "disk_full", &format!("in {here}, {reason}"), "Add disk space.");
-        }
-    }
-
     fn voters(&mut self, election: &LeadStatus) {
         let Self { here, group, .. } = *self;
         let LeadStatus { record, report, .. } = election;
@@ -377,7 +364,10 @@ impl Finder<'_> {
                 self.list.command_at_either("dr maintenance off");
             }
         }
-        self.fault(report);
+        if let Some((_, reason)) = report.fault.as_ref().filter(|_| report.is_handing_over) {
+            let message = format!("{here} hands over to {}, because {reason}", self.peer);
+            self.list.add(Critical, "leader_changing", &message, "This takes a few seconds.");
+        }
         if let Some(failure) = election::witness_failure(record, report) {
             let severity = if report.voters.contains_key(&record.terms.witness.uuid) { Warning } else { Unknown };
             let advice = "Without it no cluster can take over, and writes stop if the standby is lost too. Start it again with its data.";

@@ -119,6 +119,17 @@ pub(super) fn add_unfinished_removal(list: &mut ProblemList<'_>, state: &Cluster
 }
 
 impl SiteReport {
+    /// Withdraws the advice to fail over, because the witness confirms that the unreachable leader still leads.
+    pub(crate) fn blame_link(&mut self) {
+        for problem in
+            self.problems.iter_mut().filter(|problem| problem.kind == "leader_unreachable" && !problem.remedy.commands.is_empty())
+        {
+            "The witness confirms that the leader runs, so do not fail over. Check the network between the two."
+                .clone_into(&mut problem.remedy.advice);
+            problem.remedy.commands.clear();
+        }
+    }
+
     /// Adds the number of writes that this cluster has set aside, and that nobody has replayed or discarded.
     pub(crate) fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
         if pending == 0 {
@@ -150,7 +161,7 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
         let advice = if group.is_followed() {
             format!("Add disk space. Do not delete indices at {here}: that deletes them on the leader.")
         } else {
-            "Add disk space, or shorten the retention.".to_owned()
+            "Add disk space, or shorten the retention. If the standby has room, a switchover lets writes continue meanwhile.".to_owned()
         };
         list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
         if state.deleted_indices().next().is_some() {
@@ -163,12 +174,17 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
         members.filter(|index| fitness::has_lost_primary(state, index)).map(|index| index.name.clone()).collect();
     if !group.is_followed() && !unavailable.is_empty() {
         let message = format!("indices of {here} have a primary shard that is not active: {}", named(&unavailable, unavailable.len()));
-        list.add(
-            Critical,
-            "leader_unavailable",
-            &message,
-            &format!("Bring back the missing nodes. The doctor at {here} explains each shard. If one is lost for good, `tandem dr failover --dry-run` says what the standby lacks."),
-        );
+        let advice = if state.seat(&group.name).is_some_and(|seat| !seat.is_holder() && seat.record().terms.rejoin) {
+            format!(
+                "Bring back the missing nodes, or wait: {here} then copies these indices anew from {}. Do not allocate an empty primary.",
+                group.peer.name
+            )
+        } else {
+            format!(
+                "Bring back the missing nodes. The doctor at {here} explains each shard. A switchover to an in-sync standby repairs them too."
+            )
+        };
+        list.add(Critical, "leader_unavailable", &message, &advice);
     }
 }
 

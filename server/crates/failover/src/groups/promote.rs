@@ -115,7 +115,7 @@ pub(crate) async fn prepare(
 /// # Errors
 /// The group is unknown or led here, or the command is not committed.
 #[tandem_common::boxed]
-pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) -> Result<()> {
+pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str, last_renewal: Option<Instant>) -> Result<()> {
     let state = services.cluster.state();
     // Without `max_loss`, only an heir is elected.
     let may_lack_writes =
@@ -123,7 +123,8 @@ pub(crate) async fn open(services: &CcrServices, context: &Context, name: &str) 
     if may_lack_writes {
         late_writes::note(services, Group::rule_name(name), late_writes::within_max_loss(state.followed_group(name)?)).await;
     }
-    let outage = Outage { began: last_heard(services, name).await, is_lossless: !may_lack_writes };
+    // A leader that hands over for a fault answers to the end, but stops renewing its lease.
+    let outage = Outage { began: last_heard(services, name).await.into_iter().chain(last_renewal).min(), is_lossless: !may_lack_writes };
     let (planned, after) = commit(services, context, name, &GroupPromotion::default(), outage).await?;
     let (services, context) = (services.clone(), context.within(OPEN_LIMIT));
     // If the old leader is still up, it need not retain history for these followers.

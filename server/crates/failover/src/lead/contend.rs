@@ -226,7 +226,8 @@ impl<'a> Task<'a> {
                 Done::Compared(version.filter(|_| has_caught_up))
             }),
             Step::Promote if self.try_begin(Job::Promote, now) => {
-                Box::pin(async move { Done::Job(Job::Promote, groups::open(services, &background(WORK_LIMIT), group).await) })
+                let last_renewal = services.memory::<PeerConditions>().last_renewal(seat.record());
+                Box::pin(async move { Done::Job(Job::Promote, groups::open(services, &background(WORK_LIMIT), group, last_renewal).await) })
             }
             Step::Rejoin if self.try_begin(Job::Rejoin, now) => {
                 let record = Arc::clone(&seat.vote.record);

@@ -3,7 +3,7 @@
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tandem_cluster::lead::{Request, StandbyFitness};
+use tandem_cluster::lead::{Ask, Request, StandbyFitness};
 use tandem_common::env::clock::{self, Instant};
 use tandem_state::ClusterState;
 use tandem_state::lead::Record;
@@ -15,6 +15,7 @@ struct Heard {
     fitness: StandbyFitness,
     is_manager_leaving: bool,
     at: Instant,
+    last_renewal: Option<Instant>,
 }
 
 /// By the id of the record.
@@ -33,13 +34,20 @@ impl PeerConditions {
         heard.retain(|id, _| state.leads.votes.contains_key(id));
         let fitness = in_sync.map_or(StandbyFitness::Unfit, |caller| caller.fitness);
         let is_manager_leaving = request.caller.as_ref().is_some_and(|caller| caller.is_manager_leaving);
-        heard.insert(id.clone(), Heard { fitness, is_manager_leaving, at: clock::lease_now() });
+        let is_renewal = matches!(request.ask, Ask::Renew(_));
+        let last_renewal = if is_renewal { Some(clock::now()) } else { heard.get(id).and_then(|before| before.last_renewal) };
+        heard.insert(id.clone(), Heard { fitness, is_manager_leaving, at: clock::lease_now(), last_renewal });
     }
 
     /// Returns the fitness and when it was heard, unless the next request is overdue.
     pub(super) fn fitness(&self, record: &Record) -> Option<(StandbyFitness, Instant)> {
         let age_max = record.terms.call_limit() + record.terms.heartbeat();
         self.0.lock().get(&record.id).filter(|heard| clock::lease_now() < heard.at + age_max).map(|heard| (heard.fitness, heard.at))
+    }
+
+    /// Returns when the other cluster last renewed its lease here.
+    pub(super) fn last_renewal(&self, record: &Record) -> Option<Instant> {
+        self.0.lock().get(&record.id)?.last_renewal
     }
 
     /// Whether the other cluster is silent because it elects a cluster manager as planned.

@@ -2,6 +2,7 @@
 
 use super::peer::ReachedPeer;
 use super::{RunMode, current_state, follow_up, permitted_group};
+use crate::assessment::election::advice_without_successor;
 use crate::assessment::labels::ClusterLabels;
 use crate::groups::{GroupPromotion, PromotedGroup};
 use crate::operations::{self, OperationRequest, Selection};
@@ -98,7 +99,13 @@ fn rejoin_command(group: &Group) -> String {
 async fn without_following(services: &CcrServices, state: &ClusterState, group: &Group) -> Result<PairOperation> {
     let here = ClusterLabels::new(state, &group.peer).here;
     if let Some(seat) = state.seat(&group.name).filter(|seat| seat.record().is_automatic()) {
-        services.cluster.lead_left(seat).map_err(|blocked| Error::UnavailableShards { reason: seat.explain(blocked) })?;
+        if let Err(blocked) = services.cluster.lead_left(seat) {
+            let mut reason = seat.explain(blocked);
+            if !seat.is_holder() {
+                reason = format!("{reason}. {}", advice_without_successor(&here, &group.peer.name));
+            }
+            return Err(Error::UnavailableShards { reason });
+        }
     } else if let Ok(remote) = peers::connection_to(services, &group.peer, CALL_LIMIT).await
         && let Ok(theirs) = calls::call(services, (remote.alias(), &group.peer), Describe(group.name.clone()), CALL_LIMIT).await
         && theirs.promotions > group.promotions

@@ -14,6 +14,7 @@ use crate::readiness;
 use futures::future::BoxFuture;
 use std::sync::OnceLock;
 use std::time::Duration;
+use tandem_action::write::forward::leader_watch::LeaderStatus;
 use tandem_api::protection::{ProtectionState, ProtectionStatus};
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result, feature_level};
@@ -104,7 +105,11 @@ async fn collect_once(services: &CcrServices, purpose: ReportPurpose) -> Result<
 #[tandem_common::boxed]
 async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpose) -> Result<SiteReport> {
     let context = Context::background(ACTION);
-    let (archive, lost_writes) = tokio::join!(archive_report(services), pending_lost_writes(services, &context, purpose));
+    let (archive, nodes, lost_writes) = tokio::join!(
+        archive_report(services),
+        crate::node_condition::of_cluster(services),
+        pending_lost_writes(services, &context, purpose)
+    );
     let seen = match purpose {
         ReportPurpose::Request => readiness::observe_now(services, &context, group).await,
         ReportPurpose::Metrics => readiness::observe_for_poll(services, &context, group).await,
@@ -112,6 +117,10 @@ async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpos
     let state = services.cluster.state();
     let mut report = site::report(&state, state.group(&group.name)?, &seen, archive);
     report.add_faulty_disks(&state, group, services.cluster.faulty_disks().into_values());
+    report.add_full_disks(&state, group, &nodes);
+    if services.leader_watch.status() == LeaderStatus::Partitioned {
+        report.blame_link();
+    }
     report.add_lost_writes(&state, group, lost_writes.unwrap_or(0));
     Ok(report)
 }

@@ -4,7 +4,7 @@ use super::super::submit;
 use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
 use super::{awaited, replacements, streams};
-use crate::assessment::faults::{self, NodeCondition};
+use crate::assessment::faults;
 use crate::{node_condition, standby};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,6 +20,7 @@ use tandem_following::{CcrServices, analysis, mapping_trial, overrides, roles};
 use tandem_proto::history as wire;
 use tandem_shard::Lineage;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
+use tandem_state::command::{Command, Reroute};
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::LACKS;
@@ -263,10 +264,15 @@ impl Planner<'_> {
 
     /// Checks that a new copy of a damaged index can succeed: the disks here work, and every shard of the leader answers.
     async fn check_repair(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<()> {
-        if !node_condition::of_cluster(self.services).await.values().all(NodeCondition::can_write) {
+        if !node_condition::of_cluster(self.services).await.values().all(|node| node.can_write() && !node.is_low_on_disk) {
             return Err(Error::ShardNotReady {
-                reason: format!("[{}] has lost a shard, and is copied anew once all disks work", here.name),
+                reason: format!("[{}] has lost a shard, and is copied anew once all disks work and have room", here.name),
             });
+        }
+        // An older failure may have come from a disk that was full then.
+        if faults::has_old_failure(self.state, here, clock::wall_millis()) {
+            self.services.cluster.submit(self.context, Command::Reroute(Reroute { retry_failed: true, ..Reroute::default() })).await?;
+            return Err(Error::ShardNotReady { reason: format!("the failed shards of [{}] are tried once more", here.name) });
         }
         let remote = self.services.remotes.get(self.state, leader.alias)?;
         for (shard, metadata) in (0..).zip(&leader.index.shards) {
