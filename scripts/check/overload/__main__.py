@@ -117,10 +117,6 @@ class OverloadCheck:
         return rounds
 
     def run(self, minutes: float) -> None:
-        # The first request to a node hashes the password, which is not the load that this check is about.
-        for region in self.regions:
-            for node in region.nodes:
-                region.call("GET", "/", node=node)
         with contextlib.ExitStack() as stack:
             for thread in self.threads:
                 stack.enter_context(thread)
@@ -165,7 +161,7 @@ def main() -> int:
             if options.cpus:
                 stack.enter_context(confined(options.cpus))
             east, west, witness = (
-                stack.enter_context(Cluster(options.binary, folder, name, size, NODE_SETTINGS, {}, secured=True))
+                stack.enter_context(Cluster(options.binary, folder, name, size, NODE_SETTINGS, {}, secured=False))
                 for name, size in (("east", 3), ("west", 3), ("witness", 1))
             )
             for index in INDICES:

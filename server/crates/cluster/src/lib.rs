@@ -10,6 +10,7 @@
 
 mod coordination;
 mod disk_health;
+mod overload;
 mod raft;
 pub mod service;
 pub mod transport;

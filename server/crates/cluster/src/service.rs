@@ -67,6 +67,7 @@ pub struct ClusterService {
     tls: Option<Arc<Tls>>,
     pub(crate) lease: Arc<Lease>,
     pub(crate) disks: Arc<Disks>,
+    pub(crate) lateness: Arc<crate::overload::Lateness>,
     leads: Arc<lead::LeadLeases>,
     pub(crate) contacts: Arc<Contacts>,
     /// The settings from this node's configuration that apply cluster-wide while it is the cluster manager.
@@ -125,6 +126,7 @@ impl ClusterService {
             tls,
             lease: Arc::default(),
             disks,
+            lateness: Arc::default(),
             leads: Arc::default(),
             contacts: Arc::new(Contacts::new()),
             configured: Arc::new(configured),

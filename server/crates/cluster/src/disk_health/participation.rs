@@ -18,8 +18,8 @@ pub(super) async fn run(service: ClusterService) {
     let voters_delay = Mutex::new(Duration::ZERO);
     let pace = async {
         loop {
-            clock::sleep(clock::until_tick()).await;
-            let delay = service.disks.delay().max(*voters_delay.lock());
+            service.lateness.tick().await;
+            let delay = service.disks.delay().max(*voters_delay.lock()).max(service.lateness.message_delay());
             service.raft.pace_elections(delay).await;
         }
     };

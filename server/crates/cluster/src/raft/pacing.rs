@@ -1,4 +1,4 @@
-//! Stretches the election timeout while disks are slow.
+//! Stretches the election timeout while disks are slow, or the node is overloaded.
 //!
 //! openraft handles nothing while it writes, and its timeouts are fixed. An election takes three writes in a row, so with slow disks each
 //! would be overtaken by the next. Its timer is then switched off, and this one takes its place.

@@ -16,9 +16,6 @@ use tandem_state::{ClusterState, DiscoveryNode, DiskLevel, IndexMetadata, ShardR
 /// The shortest wait for missing nodes that probably return, before their indices are copied anew.
 const MISSING_NODES_WAIT: Duration = Duration::from_secs(15 * 60);
 
-/// For how long the failure of a shard is evidence of damage.
-const FAILURE_AGE_MAX_MILLIS: i64 = 5_000;
-
 /// What a node says about itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -115,11 +112,6 @@ pub(crate) fn is_beyond_recovery(state: &ClusterState, index: &IndexMetadata, no
         let away = Duration::from_millis(u64::try_from(now_millis - why.at_millis).unwrap_or(0));
         away.min(uptime) >= wait_for_node(state, index) && state.nodes.values().any(DiscoveryNode::is_data)
     })
-}
-
-/// Whether a primary has last failed so long ago that the cause may be gone.
-pub(crate) fn has_old_failure(state: &ClusterState, index: &IndexMetadata, now_millis: i64) -> bool {
-    unassigned_primaries(state, index).any(|why| why.failed_attempts > 0 && now_millis - why.at_millis > FAILURE_AGE_MAX_MILLIS)
 }
 
 /// A former leader replicates nothing while it waits, so it gives one missing node no more time than a replica would. Several missing

@@ -2,7 +2,7 @@
 //! the steps that it returns.
 
 use super::Report;
-use super::overload::Load;
+use super::overload;
 use super::peer_condition::PeerConditions;
 use super::release::Resignation;
 use super::voting::Voters;
@@ -32,6 +32,9 @@ const TICKS_PER_LEASE: u32 = 20;
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
 /// How much longer than its lease a leader gets under overload.
 const OVERLOAD_WAIT: Duration = Duration::from_secs(6);
+/// How long a standby gives the leader to elect a cluster manager after a planned resignation.
+const ELECTION_WAIT: Duration = Duration::from_secs(12);
+const OVERLOADED_ELECTION_WAIT: Duration = Duration::from_secs(30);
 /// The timeout of a promotion or a rejoin.
 const WORK_LIMIT: Duration = Duration::from_secs(60);
 
@@ -176,8 +179,10 @@ impl<'a> Task<'a> {
         self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
         self.free_since = self.situation.is_free.then(|| self.free_since.unwrap_or(now));
         let has_waited = self.free_since.is_some_and(|since| now >= since + record.terms.lease.min(OVERLOAD_WAIT));
+        let is_overloaded = overload::may_explain_silence(services);
+        let election_wait = if is_overloaded { OVERLOADED_ELECTION_WAIT } else { ELECTION_WAIT };
         self.situation.is_leader_busy =
-            services.memory::<PeerConditions>().is_electing(record) || (!has_waited && services.memory::<Load>().may_explain_silence());
+            services.memory::<PeerConditions>().is_electing(record, election_wait) || (!has_waited && is_overloaded);
         if self.try_begin(Job::Nodes, now) {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }

@@ -3,7 +3,7 @@
 //! Both questions are long polls, which end as soon as this cluster falls out of sync. They change nothing, and no election rests on them.
 
 use super::calls::{self, Call};
-use super::overload::{Load, PeerLoad};
+use super::overload::{self, PeerLoad};
 use super::requests::{GetWitnessView, ask_manager};
 use super::{background, status};
 use crate::assessment::faults::{self, NodeConditions};
@@ -17,7 +17,6 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Reconciler, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
-use tandem_state::DiskFault;
 use tandem_state::groups::{Group, Peer};
 use tandem_state::lead::{Mode, Phase, Record};
 
@@ -70,11 +69,11 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
     let has_fault = || {
         let state = services.cluster.state();
         let led = state.groups.get(group).filter(|group| !group.is_followed() && !is_leading(services, &group.name));
-        services.cluster.disk_fault().is_some_and(DiskFault::stops_writes)
+        services.cluster.faulty_disks().values().any(|disk| disk.fault.stops_writes())
             || led.is_some_and(|group| faults::find(&state, group, &NodeConditions::new()).is_some())
     };
     let view = || PeerView {
-        is_overloaded: services.memory::<Load>().is_overloaded(),
+        is_overloaded: services.cluster.is_overloaded(),
         has_fault: has_fault(),
         is_leading: is_leading(services, group),
         is_caller_in_sync: services.cluster.state().is_group_complete(group, &caller.uuid),
@@ -119,7 +118,7 @@ pub(super) fn start(services: &CcrServices) {
 
 async fn watch(services: CcrServices) {
     *services.leader_watch.evidence() = LeaderEvidence::default();
-    tokio::join!(watch_peer(&services), watch_witness(&services), services.memory::<Load>().measure());
+    tokio::join!(watch_peer(&services), watch_witness(&services));
 }
 
 #[tandem_common::boxed]
@@ -164,7 +163,7 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
         Err(_) => (asked.elapsed() < REFUSAL_TIME).then_some(PeerLoad::Failed),
     };
     if let Some(load) = load {
-        *services.memory::<Load>().peer.lock() = load;
+        overload::record(services, load);
     }
     let view = outcome.inspect_err(|_| record_silence()).ok()?;
     let tells = peers::last_known_level(services, &group.peer.uuid).is_none_or(|level| level >= feature_level::PAIR_OPERATIONS);

@@ -8,9 +8,6 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_state::ClusterState;
 use tandem_state::lead::Record;
 
-/// How long a standby gives the leader to elect a cluster manager after a planned resignation. Under overload that can outlast the lease.
-const ELECTION_WAIT: Duration = Duration::from_secs(20);
-
 struct Heard {
     fitness: StandbyFitness,
     is_manager_leaving: bool,
@@ -51,7 +48,7 @@ impl PeerConditions {
     }
 
     /// Whether the other cluster is silent because it elects a cluster manager as planned.
-    pub(super) fn is_electing(&self, record: &Record) -> bool {
-        self.0.lock().get(&record.id).is_some_and(|heard| heard.is_manager_leaving && clock::lease_now() < heard.at + ELECTION_WAIT)
+    pub(super) fn is_electing(&self, record: &Record, limit: Duration) -> bool {
+        self.0.lock().get(&record.id).is_some_and(|heard| heard.is_manager_leaving && clock::lease_now() < heard.at + limit)
     }
 }

@@ -353,6 +353,7 @@ Group:
   apply_delay: time
   forward_writes: boolean
   forward_requests: boolean
+  refuse_stale_reads: boolean
   standby: boolean
   failover: Failover
 Protection: {leader!: object, standby!: object, witness: object, without_standby: = stop continue, asynchronous: boolean, accept_data_loss: boolean}

@@ -135,7 +135,7 @@ pub(super) async fn execute(
         let Attempt { outcomes, was_sent } = tokio::select! {
             biased;
             error = stranded(services, &bulk.index.name), if is_here && !context.is_unattended => {
-                done.extend(waiting.keys().map(|position| (*position, Err(error.clone()))));
+                done.extend(waiting.iter().map(|(position, (_, doubt))| (*position, Err(doubt.error().unwrap_or_else(|| error.clone())))));
                 return done;
             }
             attempt = attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]) => attempt,
@@ -174,12 +174,18 @@ pub(super) async fn execute(
 /// Returns the 503 of a former leader that is too sick to follow its successor, once this cluster is one. The write would otherwise wait
 /// for a lost shard or a stalled disk, while the client's other address could take it.
 async fn stranded(services: &Services, name: &str) -> Error {
+    let mut has_waited = false;
     loop {
         if services.leader_watch.is_rejoin_overdue(&services.cluster)
             && let Err(error) = services.cluster.check_still_holds_lead(name)
         {
-            return error;
+            return if has_waited {
+                Error::UnavailableShards { reason: format!("the write may have been applied, but {error}") }
+            } else {
+                error
+            };
         }
+        has_waited = true;
         clock::sleep(clock::TICK).await;
     }
 }

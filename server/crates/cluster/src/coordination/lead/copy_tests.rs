@@ -19,17 +19,8 @@ struct Running {
 
 impl Running {
     fn first(uuid: &'static str) -> Self {
-        Self {
-            uuid,
-            caller: Caller {
-                presence: Presence::default(),
-                nonce: None,
-                voter: None,
-                stands_as_heir: true,
-                fitness: super::StandbyFitness::Fit,
-            },
-        }
-        .started_as(1)
+        Self { uuid, caller: Caller { presence: Presence::default(), nonce: None, voter: None, stands_as_heir: true, ..Caller::default() } }
+            .started_as(1)
     }
 
     /// Returns the incarnation that starts from the disks as they are now.

@@ -110,7 +110,7 @@ settings! {
     INDEXING_PRESSURE_LIMIT: String = "indexing_pressure.memory.limit", "10%", Memory;
     /// With false the node is secured, with true it is open. Unset, that depends on its addresses and its data directory.
     SECURITY_DISABLED: bool = "plugins.security.disabled", "true", Bool;
-    /// One HTTP/2 connection carries all calls to a remote node.
+    /// Tandem chooses the number of connections to a remote node.
     CONNECTIONS_PER_CLUSTER: u32 = "cluster.remote.connections_per_cluster", "3", int(1), NoEffect;
     /// A node does not wait for remote clusters when it starts.
     INITIAL_CONNECT_TIMEOUT: Option<Duration> = "cluster.remote.initial_connect_timeout", "30s", Time, NoEffect;

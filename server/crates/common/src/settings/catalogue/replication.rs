@@ -16,9 +16,9 @@ settings! {
     REMOTE_PING_SCHEDULE: Option<Duration> = "cluster.remote.*.transport.ping_schedule", "-1", Time;
     /// Compresses the calls to a remote cluster with Zstandard. A cluster of 0.10 uses gzip, and only if this is set explicitly.
     REMOTE_COMPRESS: bool = "cluster.remote.*.transport.compress", "true", Bool;
-    /// One HTTP/2 connection carries all calls to a remote node.
+    /// Tandem chooses the number of connections to a remote node.
     REMOTE_NODE_CONNECTIONS: u32 = "cluster.remote.*.node_connections", "3", int(1), NoEffect;
-    /// One HTTP/2 connection carries all calls to a remote node.
+    /// Tandem chooses the number of connections to a remote node.
     REMOTE_PROXY_CONNECTIONS: u32 = "cluster.remote.*.proxy_socket_connections", "18", int(1), NoEffect;
     /// The name that a TLS connection in proxy mode sends and checks, instead of the host of the proxy.
     REMOTE_SERVER_NAME: String = "cluster.remote.*.server_name", "", Text;

@@ -11,6 +11,7 @@ mod compare;
 pub(crate) mod modelled;
 mod plan;
 mod prefixes;
+mod repair;
 mod replacements;
 mod serve;
 mod streams;

@@ -3,24 +3,21 @@
 use super::super::submit;
 use super::compare::{Here, Wanted, compare};
 use super::watch::LeaderState;
-use super::{awaited, replacements, streams};
+use super::{awaited, repair, replacements, streams};
 use crate::assessment::faults;
-use crate::{node_condition, standby};
+use crate::standby;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
-use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::BLOCK_START;
-use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, Settings, feature_level, join_in_batches};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, join_in_batches};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::resync::{self, Leader};
 use tandem_following::retired::highest_op_terms;
 use tandem_following::{CcrServices, analysis, mapping_trial, overrides, roles};
 use tandem_proto::history as wire;
-use tandem_shard::Lineage;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
-use tandem_state::command::{Command, Reroute};
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::LACKS;
@@ -262,43 +259,10 @@ impl Planner<'_> {
         analysis::check_follower(self.services, self.context, leader, overrides).await
     }
 
-    /// Checks that a new copy of a damaged index can succeed: the disks here work, and every shard of the leader answers.
-    async fn check_repair(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<()> {
-        if !node_condition::of_cluster(self.services).await.values().all(|node| node.can_write() && !node.is_low_on_disk) {
-            return Err(Error::ShardNotReady {
-                reason: format!("[{}] has lost a shard, and is copied anew once all disks work and have room", here.name),
-            });
-        }
-        // An older failure may have come from a disk that was full then.
-        if faults::has_old_failure(self.state, here, clock::wall_millis()) {
-            self.services.cluster.submit(self.context, Command::Reroute(Reroute { retry_failed: true, ..Reroute::default() })).await?;
-            return Err(Error::ShardNotReady { reason: format!("the failed shards of [{}] are tried once more", here.name) });
-        }
-        let remote = self.services.remotes.get(self.state, leader.alias)?;
-        for (shard, metadata) in (0..).zip(&leader.index.shards) {
-            let shard = wire::ShardRef {
-                index: leader.index.name.clone(),
-                index_uuid: leader.index.uuid.to_string(),
-                shard,
-                role: roles::leader_role(leader.roles),
-            };
-            let lineage = to_bytes(&Lineage::new(metadata.history.clone()))?;
-            remote
-                .compare_history(wire::CompareHistoryRequest { shard: Some(shard), lineage, max_seq_no: SeqNo::NONE.0 }, ASK_LIMIT)
-                .await?;
-        }
-        Ok(())
-    }
-
     /// Returns why an existing index cannot follow by delta resync, if it cannot.
     async fn obstacle(&self, here: &IndexMetadata, leader: &Leader<'_>) -> Result<Option<RetiredReason>> {
-        if faults::is_beyond_recovery(self.state, here, clock::wall_millis(), self.services.machine.uptime()) {
-            self.check_repair(here, leader).await?;
-            return Ok(Some(if self.state.feature_level >= feature_level::HANDOVER {
-                RetiredReason::Damaged
-            } else {
-                RetiredReason::OtherHistory
-            }));
+        if faults::is_beyond_recovery(self.state, here, clock::wall_millis(), Duration::MAX) {
+            return repair::check(self.services, self.context, self.state, here, leader).await.map(Some);
         }
         let is_comparable =
             here.shards.len() == leader.index.shards.len() && here.all_shards_have_started() && leader.index.all_shards_have_started();
