@@ -1,4 +1,4 @@
-"""Two secured clusters that `tandem protect` has made leader and standby, and the changes of their lead."""
+"""Two clusters that `tandem protect` has made leader and standby, and the changes of their lead."""
 
 import subprocess
 

@@ -14,7 +14,7 @@ settings! {
     REMOTE_PROXY_ADDRESS: String = "cluster.remote.*.proxy_address", "", Text;
     /// The interval of keep-alive pings on an idle connection.
     REMOTE_PING_SCHEDULE: Option<Duration> = "cluster.remote.*.transport.ping_schedule", "-1", Time;
-    /// Compresses the calls to a remote cluster with Zstandard. A cluster of 0.10 uses gzip, and only if this is set explicitly.
+    /// Compresses the calls to a remote cluster with Zstandard.
     REMOTE_COMPRESS: bool = "cluster.remote.*.transport.compress", "true", Bool;
     /// Tandem chooses the number of connections to a remote node.
     REMOTE_NODE_CONNECTIONS: u32 = "cluster.remote.*.node_connections", "3", int(1), NoEffect;
