@@ -16,6 +16,10 @@ const TASKS_PER_MESSAGE: u32 = 5;
 /// A longer allowance would delay the election after a real failure beyond the leader lease.
 const MESSAGE_DELAY_MAX: Duration = Duration::from_millis(400);
 
+/// The slowest probes take many times the average.
+const PROBE_FACTOR: u32 = 100;
+const PROBE_ALLOWANCE_MAX: Duration = Duration::from_secs(3);
+
 /// The moving average of the lateness.
 #[derive(Debug, Default)]
 pub(crate) struct Lateness(Mutex<Duration>);
@@ -29,6 +33,11 @@ impl Lateness {
         let sample = clock::now().saturating_duration_since(due).min(SAMPLE_MAX);
         let mut average = self.0.lock();
         *average = (*average * (SAMPLES - 1) + sample) / SAMPLES;
+    }
+
+    /// Returns how much longer a probe of another node may take. Removing a node that is only busy adds recoveries to the load.
+    pub(crate) fn probe_allowance(&self) -> Duration {
+        (self.0.lock().saturating_sub(LATENESS_MIN / 2) * PROBE_FACTOR).min(PROBE_ALLOWANCE_MAX)
     }
 
     /// Returns how long Raft's timeouts should allow a message to wait.

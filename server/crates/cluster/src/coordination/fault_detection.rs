@@ -55,7 +55,7 @@ impl Check {
         };
         let state = service.state();
         let [interval, timeout] = [interval, timeout].map(|setting| setting.get(&state).unwrap_or(HEARTBEAT_INTERVAL).max(ASK_PAUSE));
-        CheckSettings { interval, timeout, retries: retries.get(&state) }
+        CheckSettings { interval, timeout: timeout + service.lateness.probe_allowance(), retries: retries.get(&state) }
     }
 }
 

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tandem_cluster::lead::{Contender, Reply, Request, Situation, StandbyFitness, Standing, Step};
+use tandem_cluster::lead::{Contender, Fault, Reply, Request, Situation, StandbyFitness, Standing, Step};
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, Result, log};
 use tandem_following::CcrServices;
@@ -30,11 +30,8 @@ const SHORT_TICK: Duration = Duration::from_millis(40);
 const TICKS_PER_LEASE: u32 = 20;
 /// The timeout of a commit, and of the confirmation of the cluster manager.
 const COMMIT_LIMIT: Duration = Duration::from_secs(3);
-/// How much longer than its lease a leader gets under overload.
-const OVERLOAD_WAIT: Duration = Duration::from_secs(6);
 /// How long a standby gives the leader to elect a cluster manager after a planned resignation.
 const ELECTION_WAIT: Duration = Duration::from_secs(12);
-const OVERLOADED_ELECTION_WAIT: Duration = Duration::from_secs(30);
 /// The timeout of a promotion or a rejoin.
 const WORK_LIMIT: Duration = Duration::from_secs(60);
 
@@ -135,7 +132,6 @@ impl<'a> Task<'a> {
 
     fn find_fault(&mut self, state: &ClusterState) {
         self.report.fault = state.groups.get(self.group).and_then(|group| faults::find(state, group, &self.nodes));
-        self.situation.fault = self.report.fault.as_ref().map(|(fault, _)| *fault);
     }
 
     fn own_fitness(&self, record: &Record) -> StandbyFitness {
@@ -174,15 +170,18 @@ impl<'a> Task<'a> {
         if self.situation.follows && !record.terms.max_loss.is_zero() && self.try_begin(Job::Lag, now) {
             self.running.push(Box::pin(async move { Done::Lag(now, situation::lag(services, group).await) }));
         }
+        self.situation.fault = self.report.fault.as_ref().map(|(fault, _)| match fault {
+            // Under overload a healthy node may be removed, and is back within seconds.
+            Fault::ShardLost if services.cluster.is_overloaded() => Fault::ShardRecovering,
+            other => *other,
+        });
         self.situation.own_fitness = self.own_fitness(record);
         self.situation.standby_fitness = services.memory::<PeerConditions>().fitness(record).map(|(fitness, _)| fitness);
         self.situation.is_manager_leaving = services.memory::<Resignation>().is_planned.load(Ordering::Relaxed);
         self.free_since = self.situation.is_free.then(|| self.free_since.unwrap_or(now));
-        let has_waited = self.free_since.is_some_and(|since| now >= since + record.terms.lease.min(OVERLOAD_WAIT));
-        let is_overloaded = overload::may_explain_silence(services);
-        let election_wait = if is_overloaded { OVERLOADED_ELECTION_WAIT } else { ELECTION_WAIT };
-        self.situation.is_leader_busy =
-            services.memory::<PeerConditions>().is_electing(record, election_wait) || (!has_waited && is_overloaded);
+        let extra_wait = overload::extra_wait(services);
+        self.situation.is_leader_busy = services.memory::<PeerConditions>().is_electing(record, ELECTION_WAIT + extra_wait)
+            || self.free_since.is_some_and(|since| now < since + extra_wait);
         if self.try_begin(Job::Nodes, now) {
             self.running.push(Box::pin(async move { Done::Nodes(node_condition::of_cluster(services).await) }));
         }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::write::forward::leader_watch::{LeaderEvidence, PeerAnswer, Silence, WitnessedLease};
+use tandem_cluster::lead::Fault;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Reconciler, Result, feature_level};
 use tandem_following::CcrServices;
@@ -70,7 +71,10 @@ pub(super) async fn answer_as_peer(services: &CcrServices, caller: &Peer, group:
         let state = services.cluster.state();
         let led = state.groups.get(group).filter(|group| !group.is_followed() && !is_leading(services, &group.name));
         services.cluster.faulty_disks().values().any(|disk| disk.fault.stops_writes())
-            || led.is_some_and(|group| faults::find(&state, group, &NodeConditions::new()).is_some())
+            || led.is_some_and(|group| {
+                faults::find(&state, group, &NodeConditions::new())
+                    .is_some_and(|(fault, _)| fault == Fault::DiskFull || !services.cluster.is_overloaded())
+            })
     };
     let view = || PeerView {
         is_overloaded: services.cluster.is_overloaded(),
@@ -158,7 +162,7 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
     };
     let load = match &outcome {
         Ok(view) if view.has_fault => Some(PeerLoad::Failed),
-        Ok(view) if view.is_overloaded => Some(PeerLoad::Overloaded),
+        Ok(view) if view.is_overloaded => Some(PeerLoad::Overloaded(clock::now())),
         Ok(_) => Some(PeerLoad::Normal),
         Err(_) => (asked.elapsed() < REFUSAL_TIME).then_some(PeerLoad::Failed),
     };
