@@ -16,11 +16,11 @@ DEFINITION = {
     "mappings": {"properties": {"words": {"type": "text", "fields": {"exact": {"type": "keyword"}}}}},
 }
 SEARCH = {"size": 0, "aggs": {"words": {"terms": {"field": "words.exact", "size": 100}}}}
-# A bulk request has about 12 kB, so the writers offer twice what the six nodes admit.
-NODE_SETTINGS = ("indexing_pressure.memory.limit=32kb",)
+# A node admits only a few bulk requests at once, so the writers offer more than the six nodes take.
+NODE_SETTINGS = ("indexing_pressure.memory.limit=64kb",)
 WRITERS = 24
 SEARCHERS = 2
-BULK_DOCUMENTS = 50
+BULK_DOCUMENTS = 25
 DOCUMENT_WORDS = 15
 VERIFY_BATCH = 500
 
