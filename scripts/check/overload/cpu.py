@@ -22,6 +22,8 @@ def enter_cgroup(cpus: float, undo: contextlib.ExitStack) -> None:
     undo.callback(cgroup.rmdir)
     with (cgroup / ("cpu.cfs_quota_us" if is_version_1 else "cpu.max")).open("r+") as quota:
         quota.write(str(round(cpus * PERIOD_MICROSECONDS)))
+    # With the default weight, all nodes together get as much as one thread of any other work.
+    (cgroup / ("cpu.shares" if is_version_1 else "cpu.weight")).write_text("102400" if is_version_1 else "10000")
     (cgroup / "cgroup.procs").write_text(str(os.getpid()))
     undo.callback((parent / "cgroup.procs").write_text, str(os.getpid()))
 
