@@ -46,7 +46,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let (nodes, indices, remotes, replication, pair) = progress::during("asking the cluster", Box::pin(parts)).await;
     let mut missing = serde_json::Map::new();
     let mut note = |name: &str, error: tandem_common::Error| _ = missing.insert(name.to_owned(), error.to_string().into());
-    let [nodes, indices, remotes] = [("nodes", nodes), ("indices", indices), ("remotes", remotes)]
+    let [mut nodes, indices, remotes] = [("nodes", nodes), ("indices", indices), ("remotes", remotes)]
         .map(|(name, part)| part.map_err(|error| note(name, error)).unwrap_or_default());
     let is_replication_unknown = has_failed(&replication) || has_failed(&pair);
     let mut replication = replication.map_err(|error| note("replication", error)).unwrap_or_default();
@@ -84,6 +84,10 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     if !is_healthy || status != "green" || !unready.is_empty() {
         page.gap();
         page.line(&format!("To see what is wrong and what to do: {}", api.command("doctor")));
+    }
+    // In JSON, that name would not say what the column holds.
+    for node in nodes.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        node.shift_remove("jdk");
     }
     let json = json!({
         "healthy": is_healthy, "health": health, "nodes": nodes, "indices": totals, "remotes": remotes,
