@@ -56,7 +56,8 @@ impl ClusterService {
 async fn answers(service: &ClusterService, mut heard: BTreeSet<u64>, counts: &(dyn Fn(&NodeId, &DiscoverResponse) -> bool + Sync)) -> bool {
     let (configurations, (mut others, _)) = (service.raft.voting_configurations(), service.raft.members());
     others.remove(&service.node.id.raft_id());
-    let probe = |id| async move { fault_detection::discover(service, &service.address_of(id)?, PROBE_LIMIT).await };
+    let limit = PROBE_LIMIT + service.lateness.probe_allowance();
+    let probe = |id| async move { fault_detection::discover(service, &service.address_of(id)?, limit).await };
     let mut probes: FuturesUnordered<_> = others.into_iter().map(probe).collect();
     while !configurations.iter().all(|voters| is_majority(&heard, voters)) {
         let Some(response) = probes.next().await else { return false };

@@ -27,6 +27,7 @@ const PEER_HOLD: Duration = Duration::from_millis(500);
 const WITNESS_HOLD: Duration = Duration::from_millis(200);
 /// The other cluster counts as silent when its answer is this late.
 const GRACE: Duration = Duration::from_secs(1);
+const OVERLOADED_GRACE: Duration = Duration::from_secs(3);
 /// A call that fails sooner was refused.
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
 /// After this long a call fails, and its connection is replaced.
@@ -153,7 +154,8 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
         services.leader_watch.evidence().silence.get_or_insert(silence);
     };
     let mut call = std::pin::pin!(ask_peer(services, group, known));
-    let outcome = match clock::timeout(PEER_HOLD + GRACE, &mut call).await {
+    let grace = if overload::extra_wait(services).is_zero() { GRACE } else { OVERLOADED_GRACE };
+    let outcome = match clock::timeout(PEER_HOLD + grace, &mut call).await {
         Some(outcome) => outcome,
         None => {
             record_silence();
