@@ -24,7 +24,7 @@ const NOT_COMPARED: &[&str] = &[
     "plugins.security.authcz.admin_dn plugins.security.initial_admin_password_file plugins.security.nodes_dn_dynamic_config_enabled",
     "plugins.security.unsupported.restapi.allow_securityconfig_modification",
     // They change how fast or when something happens, or what happens while nodes fail.
-    "cluster.routing.rebalance.enable cluster.routing.use_adaptive_replica_selection cluster.info.update.interval",
+    "cluster.routing.rebalance.enable cluster.routing.use_adaptive_replica_selection cluster.info.update.interval monitor.fs.health.*",
     "cluster.fault_detection.* cluster.no_cluster_manager_block node.shutdown.* indices.recovery.max_bytes_per_sec indices.scrub.*",
     "indices.memory.index_buffer_size http.cors.max-age reindex.remote.retry.initial_backoff *.index_state_management.*_interval",
     "plugins.security.cache.ttl_minutes plugins.security.sign_in.backoff_max transport.compress cluster.raft.snapshot_entries",
