@@ -15,7 +15,7 @@ use std::time::Duration;
 use tandem_action::write::forward::leader_watch::{LeaderEvidence, PeerAnswer, Silence, WitnessedLease};
 use tandem_cluster::lead::Fault;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Reconciler, Result, feature_level};
+use tandem_common::{Error, Reconciler, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, Peer};
@@ -163,10 +163,12 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
         }
     };
     let load = match &outcome {
-        Ok(view) if view.has_fault => Some(PeerLoad::Failed),
-        Ok(view) if view.is_overloaded => Some(PeerLoad::Overloaded(clock::now())),
+        Ok(view) if view.has_fault => Some(PeerLoad::Faulty),
+        Ok(view) if view.is_overloaded => Some(PeerLoad::Overloaded),
         Ok(_) => Some(PeerLoad::Normal),
-        Err(_) => (asked.elapsed() < REFUSAL_TIME).then_some(PeerLoad::Failed),
+        // A node that has not joined its cluster yet.
+        Err(Error::ShardNotReady { .. }) => Some(PeerLoad::Normal),
+        Err(_) => (asked.elapsed() < REFUSAL_TIME).then_some(PeerLoad::Refused),
     };
     if let Some(load) = load {
         overload::record(services, load);
