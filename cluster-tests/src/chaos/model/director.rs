@@ -66,7 +66,7 @@ impl<'a> Director<'a> {
         ));
         if let Err(violation) = self.set_up().and_then(|()| faults.iter().try_for_each(|fault| self.round(*fault))) {
             if violation.kind == Kind::Stuck {
-                for region in Region::CONTENDERS {
+                for region in Region::CANDIDATES {
                     let status = self.operator.describe(region);
                     self.note(&format!("{}: {status}", region.name()));
                 }

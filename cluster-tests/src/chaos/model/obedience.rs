@@ -31,7 +31,7 @@ impl Director<'_> {
         self.compare_leader()?;
         self.act(Act::Heal);
         self.settle()?;
-        for region in Region::CONTENDERS {
+        for region in Region::CANDIDATES {
             let found = self.insist("reading the document", || operator.send(region, "GET", &target, None))?;
             let stats = self.insist("counting it", || operator.send(region, "GET", &format!("/{SOURCE}/_stats/docs"), None))?;
             if found["_source"] != source || stats["_all"]["primaries"]["docs"]["tandem"]["set_aside"] != 1 {

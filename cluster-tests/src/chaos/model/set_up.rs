@@ -24,7 +24,7 @@ impl Director<'_> {
                 self.insist("pairing", || pair(operator, from, to))?;
             }
         }
-        for region in Region::CONTENDERS {
+        for region in Region::CANDIDATES {
             self.connect(region)?;
         }
         self.prepare(Region::Plain)?;

@@ -55,11 +55,11 @@ pub(super) struct History {
     pub(super) pace: Pace,
     pub(super) documents: Documents,
     pub(super) claims: Vec<Claim>,
-    /// For each contender, the send time of the newest request that it has acknowledged.
+    /// For each candidate, the send time of the newest request that it has acknowledged.
     pub(super) acknowledged_at: [Micros; 2],
     /// When the application's writes were acknowledged, in ascending order.
     pub(super) application_acknowledged: Vec<Micros>,
-    /// For each contender, its response to the application's latest failed write.
+    /// For each candidate, its response to the application's latest failed write.
     pub(super) last_errors: [String; 2],
     /// How many threads have ended.
     pub(super) ended: usize,
@@ -87,7 +87,7 @@ impl Shared {
 
 /// Runs the client with this number until the pace is [`Pace::Finished`].
 pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addresses) {
-    let region = Region::CONTENDERS[number % 2];
+    let region = Region::CANDIDATES[number % 2];
     let nodes = &addresses[region as usize];
     let mut random = Random::scrambled(plan.seed ^ ((number as u64 + 1) << 32));
     let mut pause = Duration::ZERO;
@@ -115,7 +115,7 @@ pub(super) fn run(shared: &Shared, plan: &Plan, number: usize, addresses: &Addre
 pub(super) fn run_application(shared: &Shared, addresses: &Addresses) {
     let mut failures = 0_usize;
     for count in 0_u64.. {
-        let region = Region::CONTENDERS[failures % 2];
+        let region = Region::CANDIDATES[failures % 2];
         let nodes = &addresses[region as usize];
         let client = &nodes[failures / 2 % nodes.len()].client;
         client.pause(APPLICATION_PAUSE);

@@ -59,7 +59,7 @@ impl<'a> Director<'a> {
         }
         self.judge_leaders();
         if let Err(problem) = played.and_then(|is_healed| self.judge_documents(is_healed)) {
-            let [east, west] = Region::CONTENDERS.map(|region| self.operator.describe(region));
+            let [east, west] = Region::CANDIDATES.map(|region| self.operator.describe(region));
             self.report.violations.push(Violation::new(Kind::Stuck, format!("{problem}; east: {east}; west: {west}")));
         }
         self.note("judged");
@@ -71,7 +71,7 @@ impl<'a> Director<'a> {
         for region in Region::ALL {
             self.retry_until_ok("forming the clusters", || operator.is_whole(region))?;
         }
-        for region in Region::CONTENDERS {
+        for region in Region::CANDIDATES {
             self.retry_until_ok("connecting", || operator.connect(region))?;
         }
         operator.create_index()?;
@@ -91,7 +91,7 @@ impl<'a> Director<'a> {
             self.shared.history().pace = Pace::Full;
             self.round_began = self.shared.clock.now();
             self.await_acknowledgement(self.leader)?;
-            for region in Region::CONTENDERS {
+            for region in Region::CANDIDATES {
                 self.record_forecasts(region);
             }
             // Inject each fault right after the group has acknowledged a write.

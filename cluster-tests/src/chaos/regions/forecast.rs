@@ -48,7 +48,7 @@ impl Operator<'_> {
         if !self.plan.is_pair {
             return Ok(());
         }
-        for region in Region::CONTENDERS {
+        for region in Region::CANDIDATES {
             let status = self.send(region, "GET", PAIR_STATUS, None)?;
             if status["state"] != "protected" || status["leader"]["name"] != leader.name() {
                 return Err(format!("{} says {status}", region.name()));

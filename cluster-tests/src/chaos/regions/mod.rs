@@ -29,7 +29,7 @@ use std::ops::AddAssign;
 use std::time::Duration;
 use tandem_common::env::disk::DiskCondition;
 
-/// The threads of every run: the director, the writers, and one leadership probe per contender.
+/// The threads of every run: the director, the writers, and one leadership probe per candidate.
 const THREADS: usize = 1 + WRITERS + 2;
 
 /// One of the clusters of a stage.
@@ -53,7 +53,7 @@ impl Region {
     /// The regions that vote.
     pub const ALL: [Region; 3] = [Region::East, Region::West, Region::Witness];
     /// The regions that can lead.
-    pub const CONTENDERS: [Region; 2] = [Region::East, Region::West];
+    pub const CANDIDATES: [Region; 2] = [Region::East, Region::West];
 
     /// The name of the cluster, and the alias of the connections to it.
     pub const fn name(self) -> &'static str {
@@ -71,7 +71,7 @@ impl Region {
         if matches!(self, Region::Plain) { "plain-repositories" } else { "repositories" }
     }
 
-    /// The other contender.
+    /// The other candidate.
     pub(super) const fn other(self) -> Self {
         if matches!(self, Region::East) { Region::West } else { Region::East }
     }

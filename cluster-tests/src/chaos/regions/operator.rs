@@ -76,7 +76,7 @@ impl<'a> Operator<'a> {
         self.addresses[region as usize].iter().map(|node| node.seed.as_str()).collect()
     }
 
-    /// Connects a contender to the other two clusters, and allows the other contender to follow synchronously and to forward writes.
+    /// Connects a candidate to the other two clusters, and allows the other candidate to follow synchronously and to forward writes.
     pub(in crate::chaos) fn connect(self, region: Region) -> Answer<()> {
         let other = region.other();
         let mut settings = json!({
@@ -165,7 +165,7 @@ impl<'a> Operator<'a> {
         if status["status"] == "SYNCING" && is_complete { Ok(()) } else { Err(format!("{} does not follow: {status}", follower.name())) }
     }
 
-    /// Succeeds if `leader` holds the lead, and the other contender may take it over.
+    /// Succeeds if `leader` holds the lead, and the other candidate may take it over.
     pub(in crate::chaos) fn is_armed(self, leader: Region) -> Answer<()> {
         let failover = self.send(leader, "GET", &format!("{GROUP}/_failover"), None)?;
         let has_heir = !self.plan.mode.is_synchronous() || failover["heirs"].as_array().is_some_and(|heirs| heirs.len() == 2);
@@ -184,7 +184,7 @@ impl<'a> Operator<'a> {
 
     /// Returns the status of the pair as each of its clusters gives it, for a report.
     pub(super) fn describe_pair(self) -> String {
-        let statuses = Region::CONTENDERS.map(|region| {
+        let statuses = Region::CANDIDATES.map(|region| {
             let status = self.send(region, "GET", "/_plugins/_replication/_protection/_status", None);
             status.map_or_else(|error| error, |status| format!("status at {}: {status}", region.name()))
         });

@@ -174,7 +174,7 @@ impl Director<'_> {
         self.pass_up_to(SLOW_DISKS * 2);
     }
 
-    /// Both contenders lose power, and the follower comes back.
+    /// Both candidates lose power, and the follower comes back.
     fn lose_both(&mut self, takeover: Takeover) -> Takeover {
         let (leader, follower) = (self.leader, self.leader.other());
         self.act(Act::Kill(follower));
