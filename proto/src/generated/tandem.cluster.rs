@@ -171,6 +171,9 @@ pub struct Beat {
     /// What is wrong with the node's disk, as JSON; empty if nothing is.
     #[prost(bytes = "bytes", tag = "1")]
     pub disk_fault: ::prost::bytes::Bytes,
+    /// How long its tasks wait for a processor, on average.
+    #[prost(uint32, tag = "2")]
+    pub lateness_millis: u32,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

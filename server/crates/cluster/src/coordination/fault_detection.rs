@@ -80,7 +80,10 @@ async fn await_failure(
                 }
                 loop {
                     match clock::timeout(check.settings(service).interval, beats.next()).await {
-                        Some(Some(Ok(beat))) => on_heartbeat(&beat),
+                        Some(Some(Ok(beat))) => {
+                            service.lateness.record(Duration::from_millis(beat.lateness_millis.into()));
+                            on_heartbeat(&beat);
+                        }
                         Some(_) => break "disconnected",
                         None => break "followers check retry count exceeded",
                     }

@@ -132,7 +132,7 @@ impl ClusterService {
 
     /// Returns a heartbeat of this node.
     pub fn heartbeat(&self) -> wire::Beat {
-        wire::Beat { disk_fault: self.encoded_disk_fault() }
+        wire::Beat { disk_fault: self.encoded_disk_fault(), lateness_millis: self.lateness.own_millis() }
     }
 
     pub(crate) fn encoded_disk_fault(&self) -> Bytes {

@@ -159,6 +159,7 @@ async fn poll_peer(services: &CcrServices, group: &Group, known: Option<PeerView
         Some(outcome) => outcome,
         None => {
             record_silence();
+            overload::record(services, PeerLoad::Silent);
             call.await
         }
     };

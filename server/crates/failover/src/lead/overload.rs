@@ -22,6 +22,8 @@ pub(super) enum PeerLoad {
     Normal,
     Overloaded,
     Faulty,
+    /// No answer in time, and no refusal either.
+    Silent,
     #[default]
     Refused,
 }
@@ -35,8 +37,10 @@ struct Evidence {
 
 impl Evidence {
     fn record(&mut self, load: PeerLoad, now: Instant) {
-        self.last = load;
-        if load != PeerLoad::Refused {
+        if (self.last, load) != (PeerLoad::Faulty, PeerLoad::Silent) {
+            self.last = load;
+        }
+        if !matches!(load, PeerLoad::Refused | PeerLoad::Silent) {
             self.answered = Some(now);
         }
         if load == PeerLoad::Overloaded {
@@ -70,7 +74,7 @@ pub(super) fn extra_wait(services: &CcrServices) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use super::PeerLoad::{Faulty, Normal, Overloaded, Refused};
+    use super::PeerLoad::{Faulty, Normal, Overloaded, Refused, Silent};
     use super::*;
 
     #[test]
@@ -82,7 +86,8 @@ mod tests {
             (vec![(0, Overloaded), (1, Refused), (20, Normal)], 21, ANSWERING_WAIT),
             (vec![(0, Overloaded)], 13, SILENT_WAIT),
             (vec![(0, Overloaded), (1, Refused)], 7, Duration::ZERO),
-            (vec![(0, Overloaded), (6, Faulty)], 7, Duration::ZERO),
+            (vec![(0, Overloaded), (1, Refused), (4, Silent)], 7, ANSWERING_WAIT),
+            (vec![(0, Overloaded), (2, Faulty), (6, Silent)], 7, Duration::ZERO),
             (vec![(0, Overloaded), (70, Normal)], 71, Duration::ZERO),
         ] {
             let mut evidence = Evidence::default();
