@@ -1,4 +1,4 @@
-//! Limits the bytes of file copies that are in flight from another cluster, by the delay that they cause, as LEDBAT does (RFC 6817).
+//! Limits the bytes of bulk copies that are in flight from another cluster, by the delay that they cause, as LEDBAT does (RFC 6817).
 //!
 //! TCP fills the queue of the slowest hop, and votes and live operations wait in that queue even on connections of their own. So the window
 //! grows only while responses take little longer than they do on an idle link.
@@ -94,6 +94,14 @@ impl BulkWindow {
             }
             self.released.notified().await;
         }
+    }
+
+    /// Waits for any room, and takes all of `bytes`. It is for a response that cannot be split.
+    pub(super) async fn reserve_whole(&self, bytes: u32) -> Piece<'_> {
+        let mut piece = self.reserve(bytes).await;
+        self.state.lock().in_flight += bytes - piece.bytes;
+        piece.bytes = bytes;
+        piece
     }
 
     fn try_reserve(&self, wanted: u32) -> Option<Piece<'_>> {

@@ -18,6 +18,9 @@ use tandem_proto::shard::RemoteSearchClient;
 use tandem_proto::shard::{AskRequest, AskResponse};
 use tonic::transport::Channel;
 
+/// About the size of the documents in one part of a delta, compressed.
+const DELTA_PART_BYTES: u32 = 256 << 10;
+
 /// A client for one node's `History` service.
 #[derive(Clone)]
 pub struct HistoryCalls {
@@ -241,10 +244,22 @@ impl HistoryCalls {
         self.call(limit, request, async |mut client: Client, request| client.begin_delta(request).await).await
     }
 
-    /// Reads a part of the pinned state.
+    /// Reads a part of the pinned state. Documents from a remote cluster wait for room on the link.
     #[tandem_common::boxed]
     pub async fn read_delta(&self, request: wire::ReadDeltaRequest, limit: Duration) -> Result<wire::DeltaPart> {
-        self.on_lane(Lanes::for_copy)?.call(limit, request, async |mut client: Client, request| client.read_delta(request).await).await
+        use wire::read_delta_request::Part;
+        let piece = match (&self.lanes, &request.part) {
+            (Some(lanes), Some(Part::DocumentsFrom(_) | Part::Wanted(_))) => Some(lanes.window.reserve_whole(DELTA_PART_BYTES).await),
+            _ => None,
+        };
+        let part = self
+            .on_lane(Lanes::for_copy)?
+            .call(limit, request, async |mut client: Client, request| client.read_delta(request).await)
+            .await?;
+        if let Some(piece) = piece {
+            piece.arrived();
+        }
+        Ok(part)
     }
 
     /// Releases the pinned state.

@@ -77,11 +77,16 @@ impl RemoteCluster {
     ) -> Result<A> {
         let alias = self.alias();
         let deadline = clock::now() + limit;
+        let connections_before = self.contact().connects;
         let connected = clock::timeout(limit, self.calls()).await;
         let calls = connected.unwrap_or_else(|| Err(Error::unreachable(format!("[{alias}] cannot be reached in time"))))?;
         let left = deadline.saturating_duration_since(clock::now());
         let link = choose_link(&calls).with_requests_for(self.told_level());
         let outcome = unary(link, calls.address(), &calls.identity, left, message, rpc).await;
+        // Over a long distance, the handshakes leave the first call too little time. The next one must not begin them again.
+        if calls.connection > connections_before && matches!(outcome, Err(Error::Timeout { .. })) {
+            return outcome;
+        }
         self.noted(&calls, outcome).await
     }
 }
