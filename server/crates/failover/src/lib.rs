@@ -40,3 +40,5 @@ pub mod synchronous;
 mod two_leaders;
 pub mod wiring;
 pub mod workflow;
+
+pub use assessment::faults::NodeCondition;

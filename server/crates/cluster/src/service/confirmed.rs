@@ -11,7 +11,7 @@ use tandem_state::command::groups::GroupCommand;
 use tandem_state::command::streams::StreamCommand;
 use tandem_state::command::{Command, changed_by};
 use tandem_state::groups::Group;
-use tandem_state::{ClusterState, IndexMetadata};
+use tandem_state::{ClusterState, DiskFault, IndexMetadata};
 
 /// How long a change waits for the follower if no write of the group does.
 const JOINING_WAIT: Duration = Duration::from_secs(1);
@@ -125,6 +125,10 @@ impl ClusterService {
             let patience = patience(&change.before, after, group, &members)
                 .map(|limit| if part.is_awaited() { after.waited_for_follower(group).shorten(limit) } else { Duration::ZERO });
             if !wait.until(patience, &is_confirmed).await? {
+                // The follower is not to blame, and must stay in sync to take over.
+                if part.is_awaited() && self.disk_fault().is_some_and(DiskFault::stops_writes) {
+                    return Err(wait.unconfirmed(&self.state()));
+                }
                 self.submit(context, Command::Group(Box::new(GroupCommand::MetadataAlone(group.name.clone())))).await?;
                 wait.until(None, &|now| is_confirmed(now) || !may_be_heir(now, group)).await?;
                 wait.warn();

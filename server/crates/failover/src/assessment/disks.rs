@@ -1,23 +1,33 @@
 //! Names the disks of a cluster that are slow, stalled or failing.
 
-use super::faults::NodeConditions;
+use super::faults::{self, NodeConditions};
 use super::labels::ClusterLabels;
 use super::problems::ProblemList;
 use super::site::SiteReport;
 use tandem_api::problem::Severity::{Critical, Warning};
+use tandem_cluster::lead::Fault;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, DiskFault, FaultyDisk};
+
+pub(super) fn advice_on_full_disk(group: &Group, here: &str) -> String {
+    if group.is_followed() {
+        format!("Add disk space. Do not delete indices at {here}: that deletes them on the leader.")
+    } else {
+        "Add disk space, or shorten the retention. If the standby has room, a switchover lets writes continue meanwhile.".to_owned()
+    }
+}
 
 impl SiteReport {
     /// Adds a disk that has run out of space. The watermarks are checked less often, and see no quota.
     pub(crate) fn add_full_disks(&mut self, state: &ClusterState, group: &Group, nodes: &NodeConditions) {
+        self.is_full = faults::find(state, group, nodes).is_some_and(|(fault, _)| fault == Fault::DiskFull);
         let Some(node) = state.nodes.values().find(|node| nodes.get(&node.id).is_some_and(|node| node.is_full)) else { return };
         if self.problems.iter().any(|problem| problem.kind == "disk_full" && problem.severity == Critical) {
             return;
         }
         let here = ClusterLabels::new(state, &group.peer).here;
         let mut list = ProblemList::new(&here);
-        list.add(Critical, "disk_full", &format!("the disk of node [{}] of {here} is full", node.name), "Add disk space.");
+        list.add(Critical, "disk_full", &format!("the disk of node [{}] of {here} is full", node.name), &advice_on_full_disk(group, &here));
         self.problems.extend(list.found);
     }
 

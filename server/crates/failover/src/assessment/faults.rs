@@ -19,7 +19,6 @@ const MISSING_NODES_WAIT: Duration = Duration::from_secs(15 * 60);
 /// What a node says about itself.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[allow(unreachable_pub, reason = "it is the response of a request between nodes")]
 pub struct NodeCondition {
     /// Its disk is stalled, or returns errors.
     pub(crate) has_failed_disk: bool,

@@ -94,7 +94,7 @@ impl Member<'_> {
 
     fn site(&self) -> Site {
         let Peer { name, uuid } = self.identity.clone();
-        Site { name, uuid, reachable: self.is_reachable, takes_writes: self.report.map(|report| report.takes_writes) }
+        Site { name, uuid, reachable: self.is_reachable, takes_writes: self.report.map(|report| report.takes_writes && !report.is_full) }
     }
 }
 

@@ -208,6 +208,8 @@ impl Finder<'_> {
                 format!(
                     "{peer} runs, but refuses {here}. Restore its trust and permissions. If the pair was removed there, run `tandem dr remove` here too."
                 )
+            } else if self.seen.lease.is_cut_off_from_holder {
+                format!("The witness confirms that {peer} runs, so do not fail over. Check the network between the two.")
             } else if self.reaches_no_voter() {
                 format!(
                     "The witness is unreachable too, so {here} may be the one that is cut off. Bring back either. Only if you are certain that \
@@ -220,7 +222,8 @@ impl Finder<'_> {
                 format!("Check that {peer} runs, and the network to its transport port. If it is lost, fail over.")
             };
             self.list.add(Critical, "leader_unreachable", &format!("{here} does not reach its leader {peer}: {error}"), &advice);
-            if !self.assessment.failover.would_happen && !is_refused && !self.reaches_no_voter() {
+            let may_be_running = is_refused || self.seen.lease.is_cut_off_from_holder || self.reaches_no_voter();
+            if !self.assessment.failover.would_happen && !may_be_running {
                 self.promote();
             }
         }

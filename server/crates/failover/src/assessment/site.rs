@@ -22,6 +22,9 @@ pub(crate) struct SiteReport {
     /// How often the group has been promoted, as far as this cluster knows.
     pub(super) promotions: u64,
     pub(crate) takes_writes: bool,
+    /// Whether a full disk refuses writes that its role would allow.
+    #[serde(default)]
+    pub(super) is_full: bool,
     /// Whether its definition of the group is synchronous.
     pub(super) is_synchronous: bool,
     /// The pattern and the exclusions of that definition.
@@ -98,6 +101,7 @@ pub(crate) fn report(state: &ClusterState, group: &Group, seen: &Observations<'_
         is_synchronous: group.options.synchronous,
         patterns: (group.rule.pattern.clone(), group.rule.excludes.clone()),
         takes_writes: assessment.takes_writes(),
+        is_full: false,
         indices: state.members_of(group).len(),
         is_in_sync,
         is_ready: assessment.readiness.as_ref().is_some_and(Findings::is_ready),
@@ -119,17 +123,6 @@ pub(super) fn add_unfinished_removal(list: &mut ProblemList<'_>, state: &Cluster
 }
 
 impl SiteReport {
-    /// Withdraws the advice to fail over, because the witness confirms that the unreachable leader still leads.
-    pub(crate) fn blame_link(&mut self) {
-        for problem in
-            self.problems.iter_mut().filter(|problem| problem.kind == "leader_unreachable" && !problem.remedy.commands.is_empty())
-        {
-            "The witness confirms that the leader runs, so do not fail over. Check the network between the two."
-                .clone_into(&mut problem.remedy.advice);
-            problem.remedy.commands.clear();
-        }
-    }
-
     /// Adds the number of writes that this cluster has set aside, and that nobody has replayed or discarded.
     pub(crate) fn add_lost_writes(&mut self, state: &ClusterState, group: &Group, pending: u64) {
         if pending == 0 {
@@ -158,11 +151,7 @@ fn add_storage(list: &mut ProblemList<'_>, state: &ClusterState, group: &Group) 
     let here = list.cluster;
     if let Some(level) = state.disks.values().map(|disk| disk.level).max().filter(|level| *level >= DiskLevel::High) {
         let (severity, mark) = if level == DiskLevel::Flood { (Critical, "flood-stage") } else { (Warning, "high") };
-        let advice = if group.is_followed() {
-            format!("Add disk space. Do not delete indices at {here}: that deletes them on the leader.")
-        } else {
-            "Add disk space, or shorten the retention. If the standby has room, a switchover lets writes continue meanwhile.".to_owned()
-        };
+        let advice = super::disks::advice_on_full_disk(group, here);
         list.add(severity, "disk_full", &format!("a disk of {here} is above the {mark} watermark"), &advice);
         if state.deleted_indices().next().is_some() {
             let cost = format!("The deleted indices that {here} still keeps can no longer be restored.");

@@ -6,6 +6,7 @@ use crate::assessment::election::{self, LeadStatus, Report};
 use crate::assessment::leadership;
 use crate::assessment::observations::NodeLease;
 use std::time::Duration;
+use tandem_action::write::forward::leader_watch::LeaderStatus;
 use tandem_cluster::lead::Standing;
 use tandem_common::Context;
 use tandem_common::env::clock::{self, Instant};
@@ -67,7 +68,11 @@ pub(crate) async fn report(services: &CcrServices, name: &str, since: Option<Ins
 /// Reads the leases of this node for a group.
 pub(crate) fn lease(services: &CcrServices, name: &str) -> NodeLease {
     let leader_lease = services.cluster.state().seat(name).map_or(Err(Blocked::Opening), |seat| services.cluster.lead_left(seat));
-    NodeLease { has_cluster_manager: services.cluster.check_lease().is_ok(), leader_lease }
+    NodeLease {
+        has_cluster_manager: services.cluster.check_lease().is_ok(),
+        leader_lease,
+        is_cut_off_from_holder: services.leader_watch.status() == LeaderStatus::Partitioned,
+    }
 }
 
 /// Returns whether this node may take the writes of a group. It asks no other node, so a load balancer may call it often.

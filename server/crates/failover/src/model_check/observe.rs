@@ -18,8 +18,10 @@ impl World {
     pub(super) fn observe(&self, site: Site) -> Observations<'static> {
         let state = &self.sites[site];
         let lease = state.seat(GROUP).map_or(Err(Blocked::Opening), |seat| may_serve(seat, self.held_lease(site), clock::now()));
-        let mut seen =
-            Observations::new(NOW_MILLIS, NodeLease { has_cluster_manager: true, leader_lease: lease.map(|_| Duration::from_secs(1)) });
+        let mut seen = Observations::new(
+            NOW_MILLIS,
+            NodeLease { has_cluster_manager: true, leader_lease: lease.map(|_| Duration::from_secs(1)), is_cut_off_from_holder: false },
+        );
         seen.election = self.election_report(site).unwrap_or_default();
         if self.followed_group(site).is_none() {
             for index in self.own_indices(site) {

@@ -14,7 +14,6 @@ use crate::readiness;
 use futures::future::BoxFuture;
 use std::sync::OnceLock;
 use std::time::Duration;
-use tandem_action::write::forward::leader_watch::LeaderStatus;
 use tandem_api::protection::{ProtectionState, ProtectionStatus};
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result, feature_level};
@@ -118,9 +117,6 @@ async fn own_report(services: &CcrServices, group: &Group, purpose: ReportPurpos
     let mut report = site::report(&state, state.group(&group.name)?, &seen, archive);
     report.add_faulty_disks(&state, group, services.cluster.faulty_disks().into_values());
     report.add_full_disks(&state, group, &nodes);
-    if services.leader_watch.status() == LeaderStatus::Partitioned {
-        report.blame_link();
-    }
     report.add_lost_writes(&state, group, lost_writes.unwrap_or(0));
     Ok(report)
 }
