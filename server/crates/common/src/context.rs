@@ -1,5 +1,6 @@
 //! The context that every call carries: caller, deadline, task id and opaque id.
 
+use crate::audit_trail::AuditTrail;
 use crate::env::clock::{self, Instant};
 use crate::security::User;
 use parking_lot::Mutex;
@@ -56,6 +57,8 @@ pub struct Context {
     pub followers: FollowerWaits,
     /// Whether no client would repeat the call if it failed, as for a batch of a reindex.
     pub is_unattended: bool,
+    /// What the audit log will say about the request.
+    pub audit: AuditTrail,
 }
 
 /// The parameters `wait_for_followers` and `consistency=replicated`. They apply to every write and read that a request causes.
@@ -115,12 +118,13 @@ impl Context {
             warnings: Warnings::default(),
             followers: FollowerWaits::default(),
             is_unattended: false,
+            audit: AuditTrail::default(),
         }
     }
 
     /// Creates a context for the same subject and action that expires after `limit`.
     pub fn within(&self, limit: Duration) -> Self {
-        Self::with_timeout(self.subject.clone(), self.action, limit)
+        Self { audit: self.audit.clone(), ..Self::with_timeout(self.subject.clone(), self.action, limit) }
     }
 
     /// The time left until the deadline; zero when it has passed.

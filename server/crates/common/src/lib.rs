@@ -4,6 +4,7 @@
 //! Code belongs in this crate only if at least two higher crates use it.
 #![warn(missing_docs)]
 
+pub mod audit_trail;
 pub mod backoff;
 pub mod blocking;
 pub mod budget;

@@ -98,6 +98,12 @@ pub async fn update(services: &Services, context: &Context, actions: &[AliasActi
     for change in &changes {
         if let AliasChange::Add { alias, .. } | AliasChange::Remove { alias, .. } = change {
             access::require_index(&services.access, context, &[ACTION], alias)?;
+            context.audit.add_subject("alias", alias);
+        }
+        if let AliasChange::RemoveIndex { uuid } = change
+            && let Some(index) = state.index_by_uuid(uuid)
+        {
+            context.audit.add_subject("deleted_index", &index.name);
         }
     }
     if changes.is_empty()

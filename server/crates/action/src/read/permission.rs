@@ -11,7 +11,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::security::Restrictions;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_query::Restriction;
-use tandem_security::access;
+use tandem_security::{access, audit};
 use tandem_state::IndexMetadata;
 
 /// The permission to search an index.
@@ -23,6 +23,7 @@ pub(super) const SEARCH: &str = "indices:data/read/search";
 /// `security_exception`.
 pub(super) async fn admit(services: &Services, context: &Context, action: &str, index: &IndexMetadata) -> Result<Option<Arc<Restriction>>> {
     access::require_index(&services.access, context, &[action], &index.name)?;
+    audit::index_read(&services.cluster.state(), context, action, &index.name);
     match access::restrictions(&services.access, context, index)? {
         Some(rules) => resolved(services, context, index, rules).await.map(Some),
         None => Ok(None),

@@ -94,11 +94,8 @@ impl Config {
     pub(super) fn put(self, document: &mut SecurityDocument, mut body: Value) -> Result<(Vec<String>, Vec<String>), Refusal> {
         if self == Config::Audit {
             shape::check(&body, AUDIT, &[])?;
-            let watches = ["read_watched_fields", "write_watched_indices"].map(|key| &body["compliance"][key]);
-            let is_set = |watch: &&Value| {
-                watch.as_array().is_some_and(|list| !list.is_empty()) || watch.as_object().is_some_and(|map| !map.is_empty())
-            };
-            let unusable = watches.iter().any(is_set).then(|| "[compliance]: reads and writes of documents are not audited".to_owned());
+            let watches_writes = body["compliance"]["write_watched_indices"].as_array().is_some_and(|list| !list.is_empty());
+            let unusable = watches_writes.then(|| "[compliance]: writes of single documents are not audited".to_owned());
             document.audit = body;
             return Ok((unusable.into_iter().collect(), Vec::new()));
         }

@@ -24,13 +24,18 @@ pub async fn execute(services: &Services, context: &Context, repository: &str, n
         None => {
             let open = services.repositories.get(&state, repository).await?;
             state.refuse_on_standby(&format!("the snapshots of repository [{repository}]"))?;
-            open.require_writable("cannot delete snapshot from a readonly repository")?;
+            open.require_deletable("cannot delete snapshot from a readonly repository")?;
             let found = all(services, &state, repository).await?;
             if let Some(name) = names.iter().find(|name| !name.contains('*') && found.iter().all(|info| info.header.name != **name)) {
                 return Err(missing(repository, name));
             }
             let chosen = found.into_iter().filter(|info| names.iter().any(|name| pattern::matches(name, &info.header.name)));
-            chosen.map(|info| info.header.uuid).collect()
+            let mut uuids = BTreeSet::new();
+            for info in chosen {
+                context.audit.add_subject("snapshot", &info.header.name);
+                uuids.insert(info.header.uuid);
+            }
+            uuids
         }
     };
     if snapshots.is_empty() {

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Context, Error, NodeId, Result};
 use tandem_indices::ShardKey;
+use tandem_security::audit::{AuditedChange, ChangeOutcome};
 use tandem_state::command::Command;
 use tandem_state::command::snapshots::SnapshotCommand;
 use tandem_state::snapshots::{Outcome, RepositoryMetadata, ShardSnapshotStats};
@@ -76,7 +77,7 @@ async fn submit(services: &Services, context: &Context, command: SnapshotCommand
 }
 
 fn with_time(context: &Context, limit: Duration) -> Context {
-    Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, limit) }
+    Context { warnings: context.warnings.clone(), ..context.within(limit) }
 }
 
 /// Waits until the snapshot, restore or deletion with this id has ended. This node must have applied its start.
@@ -88,6 +89,25 @@ async fn completion(services: &Services, context: &Context, id: &str) -> Result<
     };
     let outcome = services.cluster.wait_for(&with_time(context, COMPLETION_LIMIT), ended).await.flatten();
     outcome.ok_or_else(|| Error::Timeout { reason: format!("the outcome of the snapshot operation [{id}] is not known on this node") })
+}
+
+/// Audits the start of a restore that this node has applied, and its end when that comes.
+pub fn audit_restore(services: &Services, context: &Context, id: &str) {
+    let state = services.cluster.state();
+    if state.security.is_none() {
+        return;
+    }
+    context.audit.add_subject("restore", id);
+    AuditedChange::begin(&state, context).end(ChangeOutcome::Started);
+    let mut change = AuditedChange::begin(&state, context);
+    let owned = services.clone();
+    let context = context.clone();
+    let id = id.to_owned();
+    services.tasks.spawn("audit-restore", async move {
+        let Ok(ended) = completion(&owned, &context, &id).await else { return };
+        change.add_number("audit_failed_shards", ended.failed_shards.into());
+        change.end(if ended.error.is_none() && ended.failed_shards == 0 { ChangeOutcome::Success } else { ChangeOutcome::Failure });
+    });
 }
 
 fn missing(repository: &str, snapshot: &str) -> Error {

@@ -122,7 +122,9 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         global_state,
         archive: None,
     };
+    targets.values().for_each(|selected| context.audit.add_subject("source_index", &selected.name));
     submit(services, context, SnapshotCommand::StartRestore(restore)).await?;
+    super::audit_restore(services, context, &plan.id);
     if !request.wait_for_completion && shards > 0 {
         return Ok(None);
     }

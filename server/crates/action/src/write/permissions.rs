@@ -5,7 +5,7 @@ use super::bulk::Batch;
 use crate::Services;
 use std::collections::BTreeMap;
 use tandem_common::{Context, Error, Result, Subject};
-use tandem_security::access;
+use tandem_security::{access, audit};
 use tandem_state::IndexMetadata;
 
 const PUT_MAPPING: &str = "indices:admin/mapping/put";
@@ -55,7 +55,11 @@ impl<'a> Permissions<'a> {
         let (services, context) = (self.services, self.context);
         remembered(&mut self.may_update, &index.name, || match access::restrictions(&services.access, context, index)? {
             Some(_) => Err(Error::named("security_exception", 500, "Update is not supported when FLS or DLS or Fieldmasking is activated")),
-            None => Ok(()),
+            None => {
+                // An update can return the document.
+                audit::index_read(&services.cluster.state(), context, "indices:data/write/update", &index.name);
+                Ok(())
+            }
         })
     }
 

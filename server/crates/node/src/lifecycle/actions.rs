@@ -17,6 +17,7 @@ use tandem_common::{Context, Error, Result, Settings, Subject, units};
 use tandem_following::CcrServices;
 use tandem_script::mustache::Template;
 use tandem_security::access;
+use tandem_security::audit::AuditedChange;
 use tandem_state::command::lifecycle::LifecycleCommand;
 use tandem_state::command::{Command, DeleteIndex};
 use tandem_state::lifecycle::Progress;
@@ -167,7 +168,13 @@ impl Attempt<'_> {
         }
         delete_index::refuse_blocked(&services.cluster.state(), index)?;
         flush::before_deletion(services, &mut context, &self.present()).await;
-        services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await.map(drop)
+        let action = tandem_common::Action("indices:admin/delete");
+        let change = AuditedChange::by_policy(&services.cluster.state(), &self.context, action, self.policy_id);
+        change.trail().add_indices([&index.name]);
+        let deleted =
+            services.cluster.submit(&context, Command::DeleteIndex(DeleteIndex { uuids: vec![index.uuid.clone()] })).await.map(drop);
+        change.end_with(&deleted);
+        deleted
     }
 
     /// A follower's own settings are overrides of its leader's.

@@ -19,15 +19,16 @@ use received::Forwarded;
 use std::convert::Infallible;
 use std::sync::Arc;
 use tandem_action::write::bulk::BulkItemResponse;
+use tandem_common::audit_trail::Forwarding;
 use tandem_common::{Error, Result, Subject};
 use tandem_failover::relay;
 
 /// How a request has arrived.
 pub(crate) struct Origin {
-    method: Method,
-    uri: Uri,
+    pub(crate) method: Method,
+    pub(crate) uri: Uri,
     /// Whether another cluster has forwarded it.
-    is_forwarded: bool,
+    pub(crate) is_forwarded: bool,
 }
 
 impl<S: Sync> FromRequestParts<S> for Origin {
@@ -80,6 +81,7 @@ async fn in_either_cluster(handler: Handler, app: App, origin: Origin, call: Cal
     if let Some((purpose, request)) = &request
         && let Some(response) = relay::forward(&app.services, &context, purpose, request).await?
     {
+        context.audit.with(|details| details.forwarding = Some(Forwarding::Sent));
         return Ok(Response::of_relayed(response));
     }
     let local = handler(app.clone(), call);

@@ -175,6 +175,15 @@ impl Call {
         Ok(options)
     }
 
+    /// The `wait_for_completion` of a change that by default goes on in the background. The audit log then says that it has only started.
+    pub(crate) fn waits_for_completion(&self) -> Result<bool> {
+        let waits = self.params.bool("wait_for_completion", false)?;
+        if !waits {
+            self.context.audit.mark_background();
+        }
+        Ok(waits)
+    }
+
     /// The `refresh` parameter.
     pub(crate) fn refresh(&self) -> Result<RefreshPolicy> {
         match self.params.get("refresh") {

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures::FutureExt as _;
 use http::header::{CONNECTION, CONTENT_ENCODING, HeaderMap, HeaderValue};
 use http::request::Parts;
-use http::{Method, Request, Uri, Version};
+use http::{Request, Uri, Version};
 use http_body::Body;
 use http_body_util::Full;
 use std::panic::AssertUnwindSafe;
@@ -22,7 +22,6 @@ use std::sync::Arc;
 use tandem_action::Services;
 use tandem_common::security::User;
 use tandem_common::{Error, Result, Subject, log};
-use tandem_security::audit::{self, RequestLine};
 use tower::ServiceExt as _;
 
 /// OpenSearch's limit on the first line of a request.
@@ -169,17 +168,10 @@ impl Dispatcher {
         user: Option<Arc<User>>,
         connection: Option<Connection>,
     ) -> Result<Response> {
-        head.extensions.insert(user.clone().map_or(Subject::Everyone, Subject::User));
+        head.extensions.insert(user.map_or(Subject::Everyone, Subject::User));
         if let Some(routed) = routed {
             head.extensions.insert(OriginalUri(std::mem::replace(&mut head.uri, routed)));
         }
-        let mut change = self.secured.as_deref().zip(user).map(|(services, user)| Change {
-            services,
-            user,
-            method: head.method.clone(),
-            uri: head.uri.clone(),
-            has_failed: false,
-        });
         let served = self.router.clone().oneshot(Request::from_parts(head, body));
         let served = match connection {
             Some(connection) => Box::pin(connection.around(served)).await,
@@ -187,12 +179,7 @@ impl Dispatcher {
         };
         let outcome = served.map(|mut response| response.extensions_mut().remove::<Outcome>());
         match outcome {
-            Ok(Some(Outcome(outcome))) => {
-                if let Some(change) = &mut change {
-                    change.has_failed = (400..500).contains(&outcome.as_ref().map_or_else(Error::status, Response::status));
-                }
-                outcome
-            }
+            Ok(Some(Outcome(outcome))) => outcome,
             Ok(None) => Err(Error::internal("the router answered by itself")),
         }
     }
@@ -205,28 +192,6 @@ impl Dispatcher {
         let head_bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
         let reason = || format!("HTTP header is larger than {} bytes.", self.head_bytes_max);
         (head_bytes > self.head_bytes_max).then(|| Response::failure(400, "too_long_http_header_exception", &reason()))
-    }
-}
-
-/// A request that may change something. It is audited when dropped unless it was refused, because a change can outlast a timeout or a client
-/// that hangs up.
-struct Change<'a> {
-    services: &'a Services,
-    user: Arc<User>,
-    method: Method,
-    uri: Uri,
-    has_failed: bool,
-}
-
-impl Drop for Change<'_> {
-    fn drop(&mut self) {
-        if !self.has_failed {
-            audit::request_accepted(
-                &self.services.cluster,
-                RequestLine { method: self.method.as_str(), path: self.uri.path() },
-                &self.user,
-            );
-        }
     }
 }
 
@@ -264,6 +229,7 @@ mod tests {
     use super::super::routes::Route;
     use super::*;
     use crate::Call;
+    use http::Method;
     use http_body_util::BodyExt as _;
     use tandem_common::Action;
     use tandem_config::Config;

@@ -1,6 +1,7 @@
 //! What all routes share: the listener, bodies, parameters, errors and rendering.
 
 mod acknowledgement;
+mod audit;
 pub(crate) mod body;
 pub(crate) mod call;
 pub(crate) mod dispatch;

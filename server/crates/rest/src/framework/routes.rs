@@ -1,6 +1,7 @@
 //! Builds the axum router from the list of routes.
 
 use super::acknowledgement::MetadataChange;
+use super::audit;
 use super::respond::{Outcome, Response};
 use super::typed::Json;
 use crate::forwarding::{self, Origin};
@@ -114,7 +115,8 @@ impl Route {
 pub(crate) type Handler = Arc<dyn Fn(App, Call) -> Pin<Box<dyn Future<Output = Result<Response>> + Send>> + Send + Sync>;
 
 fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
-    let handler = move |State(app): State<App>, origin: Origin, call: Call| {
+    let handler = move |State(app): State<App>, origin: Origin, mut call: Call| {
+        let audited = audit::begin(&app, &origin, &mut call);
         let task = app.services.task_manager.begin(&call.context, CANCELLABLE.contains(&call.context.action.0));
         let counter = (call.context.action.0 == SEARCH).then(|| Arc::clone(&app.services.requests));
         let warnings = call.context.warnings.clone();
@@ -143,10 +145,14 @@ fn served(methods: &[Method], handler: Handler) -> MethodRouter<RouteState> {
                 }
             };
             let _counted = counter.as_ref().map(|counter| counter.begin_search());
-            tokio::select! {
+            let outcome = tokio::select! {
                 response = response => Outcome(response.map(|response| response.with_warnings(&warnings.take()))),
                 reason = task.cancelled() => Outcome(Err(Error::TaskCancelled { reason })),
+            };
+            if let Some(audited) = audited {
+                audit::end(*audited, &outcome.0);
             }
+            outcome
         }
     };
     methods.iter().fold(MethodRouter::new(), |served, method| {

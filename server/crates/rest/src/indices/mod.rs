@@ -18,6 +18,7 @@ use tandem_action::admin::get_index::{self, IndexDescription};
 use tandem_action::admin::{delete_index, open_close, put_mapping};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Context, Error, Result};
+use tandem_security::audit::AuditedChange;
 use tandem_state::resolve::{IndexNames, IndicesOptions, Purpose};
 
 const GET: &[&[&str]] = &[CLUSTER_MANAGER, INDICES, &["flat_settings", "include_defaults", "local"]];
@@ -221,9 +222,16 @@ pub(crate) fn detached<F: Future<Output = Result<Value>> + Send + 'static>(
     description: String,
     work: impl FnOnce(Services, Context) -> F,
 ) -> Result<Response> {
-    let mut context = Context::with_timeout(call.context.subject.clone(), call.context.action, call.context.timeout);
+    let mut context = call.context.within(call.context.timeout);
     context.opaque_id = call.context.opaque_id.clone();
     let work = work(Services::clone(&app.services), context.clone());
+    let change = AuditedChange::begin(&app.services.cluster.state(), &context);
+    let work = Box::pin(work);
+    let work = async move {
+        let result = work.await;
+        change.end_with(&result);
+        result
+    };
     let id = app.services.task_manager.detach(&app.services.tasks, &context, description, work);
     Response::ok(&json!({"task": format!("{}:{id}", app.services.cluster.local_node().id)}))
 }

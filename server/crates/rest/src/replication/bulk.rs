@@ -79,6 +79,7 @@ async fn begin(app: App, call: Call, verb: Verb) -> Result<Json<BulkBegunJson>> 
         Err(error) => return unread(error),
     };
     let task = bulk::begin(&app.services, &call.context, verb, request).await?;
+    call.context.audit.mark_background();
     Json::ok(&BulkBegunJson { acknowledged: true, task_id: format!("{}:{}", task.node, task.id) })
 }
 

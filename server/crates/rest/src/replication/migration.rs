@@ -96,7 +96,7 @@ async fn answer(app: &App, call: &Call, waits: bool) -> Result<Json<MigrationJso
 }
 
 fn waits(call: &Call) -> Result<bool> {
-    call.params.bool("wait_for_completion", false)
+    call.waits_for_completion()
 }
 
 async fn get(app: App, call: Call) -> Result<Json<MigrationJson>> {

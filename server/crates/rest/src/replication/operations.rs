@@ -77,6 +77,11 @@ async fn begin(app: &App, call: &Call, kind: Kind) -> Result<Json<OperationJson>
     if waits && !operation.id.is_empty() {
         operation = operations::get(&app.services, &waiting(call)?, &operation.id, true).await?;
     }
+    if !operation.id.is_empty() {
+        // Even a response that has waited may come before the end, or tell of a failure.
+        call.context.audit.mark_background();
+        call.context.audit.add_subject("operation", &operation.id);
+    }
     let warning_types = operation.id.is_empty().then(|| warning_types.into_iter().map(str::to_owned).collect());
     Json::ok(&OperationJson { warning_types, ..render(app, &operation) })
 }

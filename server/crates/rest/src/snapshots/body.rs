@@ -61,7 +61,7 @@ pub(super) fn create(call: &Call) -> Result<CreateSnapshotRequest> {
         include_global_state: flag(&body, "include_global_state", true)?,
         partial: flag(&body, "partial", false)?,
         metadata,
-        wait_for_completion: call.params.bool("wait_for_completion", false)?,
+        wait_for_completion: call.waits_for_completion()?,
     })
 }
 
@@ -98,7 +98,7 @@ pub(super) fn restore(call: &Call) -> Result<RestoreRequest> {
         strips_write_index,
         include_global_state: flag(&body, "include_global_state", false)?,
         partial: flag(&body, "partial", false)?,
-        wait_for_completion: call.params.bool("wait_for_completion", false)?,
+        wait_for_completion: call.waits_for_completion()?,
     })
 }
 

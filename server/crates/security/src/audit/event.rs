@@ -10,6 +10,7 @@ use tandem_common::env::clock;
 use tandem_common::security::{User, UserKind};
 use tandem_common::{pattern, units};
 use tandem_state::ClusterState;
+use tandem_state::security::SecurityDocument;
 
 pub(super) const USER: &str = "audit_request_effective_user";
 const PATH: &str = "audit_rest_request_path";
@@ -19,7 +20,7 @@ const LINES_PER_SECOND_MAX: u32 = 200;
 /// Longer strings are truncated, because clients control them.
 const TEXT_CHARS_MAX: usize = 512;
 /// Longer lists are truncated.
-const LIST_ITEMS_MAX: usize = 32;
+pub(super) const LIST_ITEMS_MAX: usize = 32;
 
 static BUDGETS: Mutex<BTreeMap<Category, Budget>> = Mutex::new(BTreeMap::new());
 
@@ -36,6 +37,10 @@ pub(super) enum Category {
     ClusterSettings,
     IndexSettings,
     Replication,
+    IndexEvent,
+    ClusterEvent,
+    ChangeRefused,
+    DocumentRead,
 }
 
 impl Category {
@@ -52,16 +57,24 @@ impl Category {
             Category::ClusterSettings => "CLUSTER_SETTINGS_CHANGED",
             Category::IndexSettings => "INDEX_SETTINGS_CHANGED",
             Category::Replication => "REPLICATION_CHANGED",
+            Category::IndexEvent => "INDEX_EVENT",
+            Category::ClusterEvent => "CLUSTER_EVENT",
+            Category::ChangeRefused => "CHANGE_REFUSED",
+            Category::DocumentRead => "COMPLIANCE_DOC_READ",
         }
     }
 
     /// Whether the category is rate-limited, because a client without permissions can cause any number of its events.
     fn is_limited(self) -> bool {
-        matches!(self, Self::FailedLogin | Self::MissingPrivileges | Self::BadHeaders | Self::SslException | Self::Authenticated)
+        matches!(
+            self,
+            Self::FailedLogin | Self::MissingPrivileges | Self::BadHeaders | Self::SslException | Self::Authenticated | Self::ChangeRefused
+        )
     }
 }
 
 /// An event builder.
+#[derive(Clone)]
 pub(super) struct Event {
     category: Category,
     fields: Map<String, Value>,
@@ -77,8 +90,16 @@ impl Event {
         self
     }
 
+    pub(super) fn value(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.fields.insert(name.to_owned(), value.into());
+        self
+    }
+
+    /// An empty list is left out.
     pub(super) fn list(mut self, name: &str, items: &[String]) -> Self {
-        self.fields.insert(name.to_owned(), items.iter().take(LIST_ITEMS_MAX).map(|item| truncated(item)).collect());
+        if !items.is_empty() {
+            self.fields.insert(name.to_owned(), items.iter().take(LIST_ITEMS_MAX).map(|item| truncated(item)).collect());
+        }
         self
     }
 
@@ -104,7 +125,14 @@ impl Event {
 
     /// Writes the event if security is enabled and the audit configuration includes the event.
     pub(super) fn record(self, state: &ClusterState) {
-        if state.security.as_ref().is_some_and(|document| self.is_wanted(&document.audit)) {
+        if let Some(document) = &state.security {
+            self.record_under(document);
+        }
+    }
+
+    /// Writes the event if the audit configuration of `document` includes it.
+    pub(super) fn record_under(self, document: &SecurityDocument) {
+        if self.is_wanted(&document.audit) {
             self.write();
         }
     }
@@ -144,6 +172,9 @@ impl Event {
         if config["enabled"] == false {
             return false;
         }
+        if self.category == Category::DocumentRead {
+            return config["compliance"]["enabled"] != false && !listed(&config["compliance"]["read_ignore_users"], USER);
+        }
         if matches!(self.category, Category::SecurityRead | Category::SecurityWrite) {
             let compliance = &config["compliance"];
             let ignored = if self.category == Category::SecurityRead { "read_ignore_users" } else { "write_ignore_users" };
@@ -163,7 +194,7 @@ impl Event {
     }
 }
 
-fn texts(list: &Value) -> impl Iterator<Item = &str> {
+pub(super) fn texts(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 

@@ -1,18 +1,25 @@
 //! The audit log.
 //!
-//! - *What it is*: one JSON line on standard error for each refusal, sign-in and change of security, replication or settings.
-//! - *Types to know*: [`RequestLine`], and one function for each kind of event.
-//! - **Invariants**: a line holds no header, parameter or body, and thus no secret. Log levels do not apply to it. Events that an outsider
-//!   can cause are rate-limited, and the next line counts the suppressed ones. Changes are never suppressed.
+//! - *What it is*: one JSON line on standard error for each refusal, sign-in, administrative change, and read of a watched index.
+//! - *Types to know*: [`AuditedChange`], [`RequestLine`], and one function for each other kind of event.
+//! - **Invariants**: a line holds names, but no value of a request, and thus no secret. Log levels do not apply to it. Events that an
+//!   outsider can cause are rate-limited, and the next line counts the suppressed ones. Changes are never suppressed.
 //! - *How it fails*: a line that cannot be written is lost; the request goes on.
 //! - *How it is tested*: unit tests of the filter and the limit; process tests read the log.
 
+mod actions;
+mod change;
 mod event;
+mod reads;
+
+pub use actions::is_audited;
+pub use change::{AuditedChange, ChangeOutcome};
+pub use reads::{index_read, watches_reads};
 
 use event::{Category, Event};
 use serde_json::{Value, json};
 use std::net::IpAddr;
-use tandem_cluster::ClusterService;
+use tandem_common::audit_trail::{AuditDetails, Forwarding};
 use tandem_common::security::User;
 use tandem_common::{Context, Subject};
 use tandem_state::ClusterState;
@@ -97,59 +104,26 @@ pub fn security_exported(state: &ClusterState, context: &Context) {
     Event::new(Category::SecurityRead).subject(&context.subject).text("audit_request_privilege", context.action.0).record(state);
 }
 
-/// Records a request that was not refused, if it changes replication, settings or the trust between nodes and clusters.
-pub fn request_accepted(cluster: &ClusterService, line: RequestLine<'_>, user: &User) {
-    if let Some(category) = change_category(line) {
-        Event::new(category).request(line).user(user).record(&cluster.state());
-    }
-}
-
-/// The router matches literal segments without decoding them, so percent-encoding the path cannot evade this check.
-fn change_category(line: RequestLine<'_>) -> Option<Category> {
-    if matches!(line.method, "GET" | "HEAD" | "OPTIONS") {
-        return None;
-    }
-    let segments: Vec<&str> = line.path.split('/').skip(1).collect();
-    match segments.as_slice() {
-        ["_cluster", "settings"] => Some(Category::ClusterSettings),
-        ["_settings"] | [_, "_settings"] | [_, "_block", _] => Some(Category::IndexSettings),
-        ["_plugins" | "_opendistro", "_replication", ..] | ["_plugins", "_archive", ..] => Some(Category::Replication),
-        ["_plugins" | "_opendistro", "_security", "authinfo" | "dashboardsinfo" | "kibanainfo" | "tenantinfo" | "health" | "whoami"] => {
-            None
-        }
-        ["_plugins" | "_opendistro", "_security", ..] => Some(Category::SecurityRequest),
-        _ => None,
-    }
-}
-
 impl Event {
+    /// Adds the fields that say which request the event belongs to.
+    fn origin(self, details: &AuditDetails) -> Self {
+        let mut event = self.value("audit_request_id", details.request_id);
+        if let Some((method, path)) = &details.request_line {
+            event = event.request(RequestLine { method, path });
+        }
+        match details.forwarding {
+            Some(Forwarding::Sent) => event.text("audit_forwarding", "sent"),
+            Some(Forwarding::Received) => event.text("audit_forwarding", "received"),
+            None => event,
+        }
+    }
+
     fn subject(self, subject: &Subject) -> Self {
         match subject {
             Subject::User(user) => self.user(user),
             Subject::RemoteCluster { name, .. } => self.text(event::USER, &format!("remote:{name}")),
             Subject::Node => self.text(event::USER, "<NODE>"),
             Subject::Everyone => self.text(event::USER, "<NONE>"),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn changes_of_settings_and_replication_are_recognised() {
-        for (method, path, expected) in [
-            ("PUT", "/_cluster/settings", Some(Category::ClusterSettings)),
-            ("GET", "/_cluster/settings", None),
-            ("PUT", "/logs/_settings", Some(Category::IndexSettings)),
-            ("PUT", "/logs/_doc/_settings", None),
-            ("POST", "/_plugins/_replication/logs/_pause", Some(Category::Replication)),
-            ("DELETE", "/_plugins/_archive", Some(Category::Replication)),
-            ("POST", "/_plugins/_security/authinfo", None),
-            ("POST", "/_bulk", None),
-        ] {
-            assert_eq!(change_category(RequestLine { method, path }), expected, "{method} {path}");
         }
     }
 }

@@ -10,8 +10,9 @@ use crate::snapshots::{COMPLETION_LIMIT, SnapshotState, create, delete, jobs, wi
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Context, Result, Subject, log};
+use tandem_common::{Action, Context, Result, Subject, log};
 use tandem_security::access;
+use tandem_security::audit::AuditedChange;
 use tandem_state::ClusterState;
 use tandem_state::command::snapshots::{PolicyCommand, SnapshotCommand};
 use tandem_state::snapshot_policies::{Execution, ExecutionStatus, SnapshotPolicy, Workflow};
@@ -144,6 +145,11 @@ async fn expire(services: &Services, context: &Context, definition: &Definition,
         return Ok(End::Idle);
     }
     access::require_cluster(&services.access, context, &[DELETE])?;
-    delete::execute(services, &with_time(context, context.timeout), &definition.repository, &expired).await?;
+    let change = AuditedChange::by_policy(&services.cluster.state(), context, Action(DELETE), policy);
+    change.trail().add_subject("repository", &definition.repository);
+    expired.iter().for_each(|name| change.trail().add_subject("snapshot", name));
+    let deleted = delete::execute(services, &with_time(context, context.timeout), &definition.repository, &expired).await;
+    change.end_with(&deleted);
+    deleted?;
     Ok(End::Done(format!("Deletion of {} snapshot(s) has finished.", expired.len())))
 }
