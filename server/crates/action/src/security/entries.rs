@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tandem_common::Settings;
 use tandem_security::authentication::passwords;
-use tandem_security::authorization::{builtin_action_groups, builtin_roles, validate_role, validate_role_mapping};
+use tandem_security::authorization::{
+    builtin_action_groups, builtin_roles, default_roles, effective_role, validate_role, validate_role_mapping,
+};
 use tandem_state::security::tenancy::{GLOBAL_TENANT, alias_of};
 use tandem_state::security::{ActionGroup, Flags, IndexPermission, InternalUser, Role, RoleMapping, SecurityDocument};
 
@@ -83,11 +85,19 @@ impl Kind {
         }
     }
 
+    /// Whether it is a built-in role that a stored one may replace, and none has.
+    pub(super) fn is_default(self, document: &SecurityDocument, name: &str) -> bool {
+        self == Kind::Roles && default_roles().contains_key(name) && !document.roles.contains_key(name)
+    }
+
     /// Returns the names of the entries, the built-in ones included.
     pub(super) fn names(self, document: &SecurityDocument) -> Vec<String> {
         match self {
             Kind::Users => document.users.keys().cloned().collect(),
-            Kind::Roles => builtin_roles().keys().chain(document.roles.keys()).cloned().collect(),
+            Kind::Roles => {
+                let defaults = default_roles().keys().filter(|name| self.is_default(document, name));
+                builtin_roles().keys().chain(defaults).chain(document.roles.keys()).cloned().collect()
+            }
             Kind::RoleMappings => document.role_mappings.keys().cloned().collect(),
             Kind::ActionGroups => builtin_action_groups().keys().chain(document.action_groups.keys()).cloned().collect(),
             Kind::Tenants => [GLOBAL_TENANT.to_owned()].into_iter().chain(document.tenants.keys().cloned()).collect(),
@@ -109,7 +119,7 @@ impl Kind {
                 (entry, user.flags.clone(), user.description.clone())
             }
             Kind::Roles => {
-                let role = builtin_roles().get(name).or_else(|| document.roles.get(name))?;
+                let role = effective_role(document, name)?;
                 let entry = json!({
                     "cluster_permissions": role.cluster_permissions,
                     "index_permissions": role.index_permissions.iter().map(index_permission_json).collect::<Vec<_>>(),

@@ -135,9 +135,10 @@ impl View {
         if self.kind == Kind::Users {
             service_accounts::refuse_credentials(name, &body)?;
         }
+        let is_new = before.is_null() || self.kind.is_default(document, name);
         self.kind.put(document, &self.settings, name, &body)?;
         self.check_references(document, name, &before, &body)?;
-        Ok(before.is_null())
+        Ok(is_new)
     }
 
     fn check_references(&self, document: &SecurityDocument, name: &str, before: &Value, body: &Value) -> Result<(), Refusal> {
@@ -162,7 +163,18 @@ impl View {
 
     fn delete(&self, document: &mut SecurityDocument, name: &str) -> Result<(), Refusal> {
         self.changeable(document, self.kind, name)?.ok_or_else(|| self.kind.not_found(name))?;
+        if self.kind.is_default(document, name) {
+            return Err(Refusal::Status(403, format!("Resource '{name}' is built in.")));
+        }
         self.kind.remove(document, name);
+        // Deleting a role must not grant anything.
+        let is_held =
+            || document.role_mappings.contains_key(name) || document.users.values().any(|user| user.roles.iter().any(|role| role == name));
+        if self.kind.is_default(document, name) && is_held() {
+            return Err(Refusal::bad(format!(
+                "The users of '{name}' would get the built-in role of that name. Take it from them, and delete its mapping first."
+            )));
+        }
         Ok(())
     }
 

@@ -67,7 +67,7 @@ fn contents_of(document: &SecurityDocument) -> Contents {
     let mut contents = Contents::new();
     for kind in Kind::ALL {
         let mut entries = Map::new();
-        for name in kind.names(document).into_iter().filter(|name| !kind.is_builtin(name)) {
+        for name in kind.names(document).into_iter().filter(|name| !kind.is_builtin(name) && !kind.is_default(document, name)) {
             let Some(mut entry) = kind.get(document, &name) else { continue };
             if let Some(user) = document.users.get(&name).filter(|_| kind == Kind::Users) {
                 entry["hash"] = json!(user.hash);

@@ -20,15 +20,16 @@ const REHEARSAL: &str = "/_plugins/_replication/_group/{name}/_rehearsal";
 const SCHEDULE: &str = "/_plugins/_replication/_group/{name}/_rehearsal/_schedule";
 const REPORT: &str = "/_plugins/_replication/_rehearsals/{id}";
 const PROMOTE: Action = Action("indices:admin/plugins/replication/index/promote");
+const REHEARSE: Action = Action(tandem_security::authorization::REHEARSE);
 const STATUS: Action = Action("indices:admin/plugins/replication/index/status_check");
 
-/// Returns the routes of this module. Whoever may promote a group may rehearse that.
+/// Returns the routes of this module. Whoever may only rehearse cannot delete the reports.
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::POST], REHEARSAL, PROMOTE, CHANGE, open),
-        Route::typed(&[Method::DELETE], REHEARSAL, PROMOTE, CHANGE, end),
-        Route::typed(&[Method::PUT], SCHEDULE, PROMOTE, CHANGE, put_schedule),
-        Route::typed(&[Method::DELETE], SCHEDULE, PROMOTE, CHANGE, delete_schedule),
+        Route::typed(&[Method::POST], REHEARSAL, REHEARSE, CHANGE, open),
+        Route::typed(&[Method::DELETE], REHEARSAL, REHEARSE, CHANGE, end),
+        Route::typed(&[Method::PUT], SCHEDULE, REHEARSE, CHANGE, put_schedule),
+        Route::typed(&[Method::DELETE], SCHEDULE, REHEARSE, CHANGE, delete_schedule),
         Route::typed(&[Method::GET], "/_plugins/_replication/_rehearsals", STATUS, &[], list),
         Route::typed(&[Method::GET], REPORT, STATUS, &[], get),
         Route::typed(&[Method::DELETE], REPORT, PROMOTE, CHANGE, forget),
@@ -109,7 +110,7 @@ fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
         Phase::Ended(Ending::ShardLimit) => (RehearsalState::Ended, Some("shard_limit")),
         Phase::Ended(Ending::Collision) => (RehearsalState::Ended, Some("collision")),
     };
-    let sees_all = access::is_unlimited(&app.services.access, &call.context);
+    let sees_all = access::sees_problem_details(&app.services.access, &call.context);
     let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
     RehearsalJson {
         id: one.id.clone(),

@@ -2,8 +2,10 @@
 //! cluster has the roles that its connection is mapped to. Every refusal is audited.
 
 mod expressions;
+mod operators;
 
 pub use crate::authorization::ANY_ACTION;
+pub use operators::{may_open_branch, require_restore_as, require_restorer, sees_problem_details};
 
 use crate::audit;
 use crate::authorization::{Authorizer, Grants};

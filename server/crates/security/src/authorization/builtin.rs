@@ -4,7 +4,7 @@
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
-use tandem_state::security::{ActionGroup, Flags, IndexPermission, Role, RoleMapping};
+use tandem_state::security::{ActionGroup, Flags, IndexPermission, Role, RoleMapping, SecurityDocument};
 
 /// Names, separated by blanks.
 type Names = &'static str;
@@ -125,6 +125,35 @@ const ROLES: &[BuiltinRole] = &[
     ),
 ];
 
+/// The permission to open, end and schedule drills. Whoever may promote has it too.
+pub const REHEARSE: &str = "indices:admin/plugins/replication/index/rehearse";
+pub(super) const PROMOTE: &str = "indices:admin/plugins/replication/index/promote";
+
+const DEFAULT_ROLES: &[BuiltinRole] = &[
+    (
+        "tandem_monitor",
+        "cluster_monitor cluster:monitor/plugins/replication/problems cluster:admin/repository/get cluster:admin/snapshot/get
+         cluster:admin/snapshot/status",
+        &[(
+            "*",
+            "indices_monitor indices:admin/mappings/get indices:admin/plugins/replication/index/status_check
+             indices:admin/plugins/replication/index/stats indices:admin/plugins/replication/follower/stats
+             indices:admin/plugins/replication/autofollow/stats",
+        )],
+    ),
+    (
+        "tandem_drill",
+        "cluster:monitor/main cluster:monitor/plugins/replication/lead cluster:monitor/plugins/replication/problems
+         cluster:admin/plugins/replication/rehearsal/open",
+        &[("*", "indices:admin/plugins/replication/index/status_check indices:admin/plugins/replication/index/rehearse")],
+    ),
+    (
+        "tandem_restore",
+        "cluster:monitor/main cluster:monitor/plugins/archive/status cluster:admin/plugins/archive/get cluster:admin/plugins/archive/restore",
+        &[("*", "indices:admin/plugins/archive/restore indices:monitor/recovery")],
+    ),
+];
+
 /// Built-in entries cannot be changed.
 const RESERVED: Flags = Flags { reserved: true, hidden: false };
 
@@ -134,21 +163,34 @@ fn listed(names: Names) -> Vec<String> {
 
 /// The built-in (`static`) roles.
 pub fn builtin_roles() -> &'static BTreeMap<String, Role> {
-    static BUILT: LazyLock<BTreeMap<String, Role>> = LazyLock::new(|| {
-        let permission = |&(patterns, actions): &(Names, Names)| IndexPermission {
-            index_patterns: listed(patterns),
-            allowed_actions: listed(actions),
-            ..IndexPermission::default()
-        };
-        let role = |&(name, cluster, indices): &BuiltinRole| {
-            let index_permissions = indices.iter().map(permission).collect();
-            let all_tenants = (name == "all_access").then(|| json!({"tenant_patterns": ["*"], "allowed_actions": ["kibana_all_write"]}));
-            let (cluster_permissions, tenant_permissions) = (listed(cluster), all_tenants.into_iter().collect());
-            (name.to_owned(), Role { cluster_permissions, index_permissions, tenant_permissions, description: None, flags: RESERVED })
-        };
-        ROLES.iter().map(role).collect()
-    });
+    static BUILT: LazyLock<BTreeMap<String, Role>> = LazyLock::new(|| build_roles(ROLES, &RESERVED));
     &BUILT
+}
+
+/// The built-in roles that a stored role of the same name replaces, because earlier releases left these names to their users.
+pub fn default_roles() -> &'static BTreeMap<String, Role> {
+    static BUILT: LazyLock<BTreeMap<String, Role>> = LazyLock::new(|| build_roles(DEFAULT_ROLES, &Flags::default()));
+    &BUILT
+}
+
+/// Returns the role that is in effect under a name.
+pub fn effective_role<'a>(document: &'a SecurityDocument, name: &str) -> Option<&'a Role> {
+    builtin_roles().get(name).or_else(|| document.roles.get(name)).or_else(|| default_roles().get(name))
+}
+
+fn build_roles(roles: &[BuiltinRole], flags: &Flags) -> BTreeMap<String, Role> {
+    let permission = |&(patterns, actions): &(Names, Names)| IndexPermission {
+        index_patterns: listed(patterns),
+        allowed_actions: listed(actions),
+        ..IndexPermission::default()
+    };
+    let role = |&(name, cluster, indices): &BuiltinRole| {
+        let index_permissions = indices.iter().map(permission).collect();
+        let all_tenants = (name == "all_access").then(|| json!({"tenant_patterns": ["*"], "allowed_actions": ["kibana_all_write"]}));
+        let (cluster_permissions, tenant_permissions) = (listed(cluster), all_tenants.into_iter().collect());
+        (name.to_owned(), Role { cluster_permissions, index_permissions, tenant_permissions, description: None, flags: flags.clone() })
+    };
+    roles.iter().map(role).collect()
 }
 
 /// The built-in (`static`) action groups.

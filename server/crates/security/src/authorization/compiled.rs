@@ -1,7 +1,7 @@
 //! One version of the security document, with its action groups expanded and its patterns parsed.
 
 use super::attributes::Attributes;
-use super::builtin::{builtin_action_groups, builtin_roles};
+use super::builtin::{PROMOTE, REHEARSE, builtin_action_groups, builtin_roles, default_roles};
 use super::grants::{Grant, Grants, Options};
 use super::pattern::{Pattern, Patterns};
 use super::tenants::{self, TenantPermission, Tenants};
@@ -79,8 +79,13 @@ impl Compiled {
         let system_indices = if SYSTEM_INDICES_ENABLED.get(settings) { SYSTEM_INDICES.get(settings) } else { Vec::new() };
         Self {
             document: document.cloned(),
-            // Built-in roles come last, so they override stored roles of the same name.
-            roles: stored.roles.iter().chain(builtin_roles()).map(|(name, role)| (name.clone(), compile(stored, role))).collect(),
+            // A later role replaces an earlier one of the same name.
+            roles: default_roles()
+                .iter()
+                .chain(&stored.roles)
+                .chain(builtin_roles())
+                .map(|(name, role)| (name.clone(), compile(stored, role)))
+                .collect(),
             tokens: stored.api_tokens.iter().map(|(id, token)| (id.clone(), compile(stored, &token.permissions))).collect(),
             mappings: mappings.map(|(role, mapping)| Mapping::new(role, mapping)).collect(),
             takes_backend_roles: resolution != "MAPPING_ONLY",
@@ -192,7 +197,11 @@ fn compile(document: &SecurityDocument, role: &Role) -> CompiledRole {
 }
 
 fn expand(document: &SecurityDocument, names: &[String]) -> Arc<Patterns> {
-    Arc::new(Patterns::of(actions_of(document, names)))
+    let mut actions = Patterns::of(actions_of(document, names));
+    if actions.matches(PROMOTE) {
+        actions.0.extend(Pattern::parse(REHEARSE).ok());
+    }
+    Arc::new(actions)
 }
 
 /// Expands action groups into their actions. Groups may refer to each other cyclically.
