@@ -162,10 +162,11 @@ impl Conversion {
             let cells: Vec<Cow<'_, str>> = if let Parts::Cells(cells) = parts { cells.iter().map(Cow::from).collect() } else { Vec::new() };
             let content = match parts {
                 Parts::Cells(_) => Ok(Content::Cells(&[], &cells)),
-                Parts::Document { source, id, routing } => Ok(Content::Document(Document {
+                Parts::Document { source, id, routing, index } => Ok(Content::Document(Document {
                     source: source.into(),
                     id: id.clone(),
                     routing: routing.clone(),
+                    index: index.clone(),
                     ..Document::default()
                 })),
                 Parts::Action => bulk::action(text, true)?.1?,

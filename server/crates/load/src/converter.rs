@@ -4,10 +4,11 @@ use super::conversion::Reading;
 use super::dates::{self, Order};
 use super::document::visit_texts;
 use super::mapping::prefixes;
-use super::metadata::{ID, ROUTING};
+use super::metadata::{ID, INDEX, ROUTING, action_id};
 use super::own_format::OwnFormat;
 use super::patterns::Origin;
 use super::reader::Content;
+use super::shared_ids::QUALIFIED_ID;
 use super::tally::{is_missing, read_boolean};
 use super::{Options, numbers, shown};
 use indexmap::{IndexMap, IndexSet};
@@ -23,6 +24,8 @@ pub(crate) struct Converter<'a> {
     date_paths: IndexSet<&'a str>,
     lenient: &'a IndexSet<String>,
     id: Option<&'a str>,
+    /// Whether an id begins with the name of the index that its row is from.
+    qualifies_ids: bool,
     zone: Option<TimeZone>,
     iso: DateFormat,
 }
@@ -87,7 +90,9 @@ impl<'a> Converter<'a> {
         let fields: IndexMap<&str, Field<'_>> = readings.iter().map(field).collect::<Result<_>>()?;
         let date_paths = fields.iter().filter(|(_, field)| field.is_date()).flat_map(|(name, _)| prefixes(name)).collect();
         let zone = options.time_zone.as_deref().map(parse_zone).transpose()?;
-        Ok(Self { fields, date_paths, lenient, id: options.id.as_deref(), zone, iso: DateFormat::new("strict_date_optional_time")? })
+        let qualifies_ids = options.id.as_deref() == Some(QUALIFIED_ID);
+        let id = if qualifies_ids { None } else { options.id.as_deref() };
+        Ok(Self { fields, date_paths, lenient, id, qualifies_ids, zone, iso: DateFormat::new("strict_date_optional_time")? })
     }
 
     /// Returns the id that a row overwrites and its lines; `None` if it has no data; or why it is refused. Fields of text take
@@ -98,19 +103,26 @@ impl<'a> Converter<'a> {
             Content::Cells(_, cells) => {
                 let cells = self.with_formats(cells, as_shown);
                 let cell = |name: &str| Some(cells.get(self.fields.get_index_of(name)?)?.to_string()).filter(|cell| !cell.is_empty());
+                let id = cell(self.id.unwrap_or(ID)).map(|id| self.qualified(cell(INDEX).as_deref(), id));
                 // Dashboards writes a dash for a document without routing.
-                (cell(self.id.unwrap_or(ID)), cell(ROUTING).filter(|routing| routing != "-"), self.of_cells(&cells)?)
+                (id, cell(ROUTING).filter(|routing| routing != "-"), self.of_cells(&cells)?)
             }
             Content::Document(document) => {
                 let id = self.id.filter(|name| *name != ID).map_or_else(|| document.id.clone(), |name| document.id_in(name));
+                let id = id.map(|id| self.qualified(document.index.as_deref(), id));
                 (id, document.routing, self.with_dates(&document.source)?.replace(['\n', '\r'], " "))
             }
-            Content::Action(action, metadata, source) => {
+            Content::Action(action, mut metadata, source) => {
+                if self.qualifies_ids
+                    && let Some(id) = action_id(&metadata)
+                {
+                    let id = self.qualified(metadata.get(INDEX).and_then(Value::as_str), id);
+                    metadata.insert(ID.to_owned(), id.into());
+                }
                 let kept = metadata.into_iter().filter(|(key, value)| key != "_index" && key != "_type" && !(key == ID && value.is_null()));
                 let metadata: Map<_, _> =
                     kept.map(|(key, value)| (if key == ROUTING { "routing".to_owned() } else { key }, value)).collect();
-                let id = metadata.get(ID).filter(|_| matches!(action.as_str(), "index" | "create"));
-                let id = id.map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned));
+                let id = if matches!(action.as_str(), "index" | "create") { action_id(&metadata) } else { None };
                 let source = match source {
                     Some((text, _)) if action == "update" => format!("{text}\n"),
                     Some((text, _)) => format!("{}\n", self.with_dates(text)?),
@@ -127,6 +139,14 @@ impl<'a> Converter<'a> {
         // Data streams take only `create`.
         let action = action_line(if id.is_some() { "index" } else { "create" }, metadata.collect());
         Ok(Some((id, format!("{action}{source}\n"))))
+    }
+
+    /// No index has a colon in its name, so different pairs give different ids.
+    fn qualified(&self, index: Option<&str>, id: String) -> String {
+        match index {
+            Some(index) if self.qualifies_ids => format!("{index}:{id}"),
+            _ => id,
+        }
     }
 
     fn with_formats<'b>(&self, cells: &'b [Cow<'b, str>], as_shown: &'b [(usize, String)]) -> Cow<'b, [Cow<'b, str>]> {

@@ -21,6 +21,8 @@ pub(crate) struct Document<'a> {
     pub(crate) fields: Map<String, Value>,
     pub(crate) id: Option<String>,
     pub(crate) routing: Option<String>,
+    /// The index that it was exported from.
+    pub(crate) index: Option<String>,
     /// The names of the members that are not stored.
     pub(crate) left_out: Vec<String>,
     /// The reserved names, apart from `_source`, of members that are stored under others.
@@ -67,6 +69,7 @@ impl<'a> Document<'a> {
         let outer = members(text).ok_or("it is not strict JSON")?;
         let inner = outer.get(SOURCE).and_then(|source| members(source.get()));
         let (has_source, mut document) = (inner.is_some(), Self::default());
+        document.index = outer.get(INDEX).copied().and_then(id_of);
         let is_hit = has_source || outer.contains_key(INDEX);
         let is_data = |name: &String| !name.starts_with('_') && !OF_THE_SEARCH.contains(&name.as_str());
         let is_reshaped = outer.contains_key(SOURCE) && (!has_source || outer.keys().any(is_data));

@@ -69,6 +69,6 @@ fn document<'a>(columns: &[String], row: &str) -> Result<Document<'a>, String> {
     }
     let members: Vec<String> = columns.iter().zip(cells).map(|(name, cell)| format!("{}:{cell}", Value::from(name.as_str()))).collect();
     let text = format!("{{{}}}", members.join(","));
-    let Document { source, fields, id, routing, left_out, renamed, is_reshaped } = Document::read(&text)?;
-    Ok(Document { source: source.into_owned().into(), fields, id, routing, left_out, renamed, is_reshaped })
+    let Document { source, fields, id, routing, index, left_out, renamed, is_reshaped } = Document::read(&text)?;
+    Ok(Document { source: source.into_owned().into(), fields, id, routing, index, left_out, renamed, is_reshaped })
 }

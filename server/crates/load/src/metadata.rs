@@ -1,5 +1,7 @@
 //! The fields that an export has beside its documents, such as `_id` and `_index`.
 
+use serde_json::{Map, Value};
+
 pub(crate) const ID: &str = "_id";
 pub(crate) const ROUTING: &str = "_routing";
 pub(crate) const INDEX: &str = "_index";
@@ -19,6 +21,11 @@ pub(crate) fn is_left_out(name: &str, is_hit: bool) -> bool {
 /// Whether a document cannot be stored with a field of this name.
 pub(crate) fn is_special(name: &str) -> bool {
     name == ID || name == ROUTING || OF_THE_COPY.contains(&name) || RESERVED.contains(&name)
+}
+
+/// Returns the id in the metadata of a bulk action, which may be a number.
+pub(crate) fn action_id(metadata: &Map<String, Value>) -> Option<String> {
+    metadata.get(ID).filter(|id| !id.is_null()).map(|id| id.as_str().map_or_else(|| id.to_string(), str::to_owned))
 }
 
 /// Makes `source_` of `_source`.

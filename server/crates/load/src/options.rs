@@ -11,7 +11,8 @@ use tandem_common::{Error, Result};
 #[derive(Clone, Debug, Default, clap::Args, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Options {
-    /// The field whose value becomes the id of a document; default: _id if there is one, else one made of the content and the line
+    /// The field whose value becomes the id of a document, or _index:_id for a dump of several indices; default: _id if there is one,
+    /// else one made of the content and the line
     #[arg(long, value_name = "FIELD")]
     pub(crate) id: Option<String>,
     /// The type of a field, such as zip=keyword or place=geo_point; may be given many times

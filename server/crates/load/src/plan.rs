@@ -13,7 +13,10 @@ use super::metadata::{self, ID, INDEX, ROUTING};
 use super::options::by_field;
 use super::survey::Survey;
 use super::traits::Trait;
-use super::{Options, Question, clock_changes, common_format, doubts, idle_options, misfits, own_format, shown, types, unkept};
+use super::{
+    Options, Question, clock_changes, common_format, doubts, field_limit, idle_options, misfits, own_format, shared_ids, shown, types,
+    unkept,
+};
 use indexmap::{IndexMap, IndexSet};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -91,7 +94,7 @@ impl Plan {
         let (columns, given) = (columns_of(surveys, options)?, by_field(&options.types));
         let exports: Vec<_> = surveys.iter().filter_map(|survey| Some((survey, header_of(survey, options)?))).collect();
         let exported = exports.iter().flat_map(|(survey, _)| survey.fields.keys().map(String::as_str));
-        options.check(&columns.keys().copied().chain(exported).flat_map(prefixes).chain([ID]).collect())?;
+        options.check(&columns.keys().copied().chain(exported).flat_map(prefixes).chain([ID, shared_ids::QUALIFIED_ID]).collect())?;
         let parents: IndexSet<&str> = columns.keys().flat_map(|name| prefixes(name).filter(move |parent| parent != name)).collect();
         let mut plan = Plan { mappings: json!({"properties": {}}), ..Plan::default() };
         for survey in surveys {
@@ -135,6 +138,8 @@ impl Plan {
             plan.warnings.extend(idle_options::warnings(options, surveys, columns.values().flatten(), planner.is_zone_used));
         }
         plan.warnings.extend(unkept::warnings(destination.mapping, &plan.mappings, &filled_fields(surveys)));
+        plan.warnings.extend(field_limit::warning(&plan, destination));
+        plan.questions.extend(shared_ids::question(surveys, options));
         repeat_nesting(&mut plan.mappings, destination.mapping);
         if layout_questions > 0 {
             plan.questions.truncate(layout_questions);
@@ -317,7 +322,7 @@ impl<'a> Planner<'a> {
             let typed = column.zip(chosen.get(name.as_str()));
             self.plan.warnings.extend(typed.and_then(|(column, field_type)| misfits::warning(column, field_type, &conversion)));
         }
-        let is_id_unused = self.options.id.as_deref().is_some_and(|id| id != ID);
+        let is_id_unused = self.options.id.as_deref().is_some_and(|id| id != ID && id != shared_ids::QUALIFIED_ID);
         let names = survey.fields.keys().filter(|name| is_metadata(survey, name)).chain(&survey.metadata);
         let left_out: Vec<String> =
             names.filter(|name| *name != ROUTING && (*name != ID || is_id_unused)).map(|name| shown(name)).collect();

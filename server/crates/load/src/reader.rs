@@ -12,7 +12,7 @@ use super::sample::Head;
 use super::short_rows::ShortRows;
 use super::stray_quotes::StrayQuotes;
 use super::table::Table;
-use super::{Options, Question, bulk, changes, delimiter, json, logs, rulers, shown, workbook};
+use super::{Options, Question, bulk, changes, comments, delimiter, json, logs, rulers, shown, workbook};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::borrow::Cow;
@@ -146,10 +146,12 @@ impl Reader {
     pub(crate) fn read(&mut self, chunk: &[u8], is_last: bool, options: &Options, take: &mut dyn FnMut(Row<'_>)) -> Result<()> {
         let text = self.text_of(chunk, is_last, options)?;
         let has_head = || text.contains(['\n', '\r']) || (text.contains('{') && !text.starts_with(export::MARK));
+        let mut rest = text.as_str();
         if self.format.is_none() && (is_last || (text.len() >= HEAD_BYTES && has_head())) {
-            self.detect(Head { text: &text, is_whole: is_last, is_sheet: self.is_workbook() }, options)?;
+            rest = self.skip_comments(rest, options, take);
+            self.detect(Head { text: rest, is_whole: is_last, is_sheet: self.is_workbook() }, options)?;
         }
-        let (mut rest, mut cells) = (text.as_str(), Vec::new());
+        let mut cells = Vec::new();
         while let Some(format) = self.format.filter(|_| !rest.is_empty()) {
             budget::spend(8);
             let line = self.lines_read.saturating_add(1);
@@ -193,6 +195,24 @@ impl Reader {
         }
         self.text = rest.to_owned();
         Ok(())
+    }
+
+    /// Passes the comments above JSON to `take`, and returns the text after them.
+    fn skip_comments<'a>(&mut self, text: &'a str, options: &Options, take: &mut dyn FnMut(Row<'_>)) -> &'a str {
+        let is_table = self.is_workbook() || options.delimiter.is_some() || options.header_line.is_some();
+        if is_table || matches!(options.format, Some(Format::Csv | Format::AccessLog | Format::Lines)) {
+            return text;
+        }
+        let (mut above, json) = text.split_at(comments::length_above_json(text));
+        while !above.trim_start_matches([' ', '\t']).is_empty() {
+            budget::tick();
+            let (line, after) = above.split_at(csv::line_length(above, true).unwrap_or(above.len()));
+            let content = Ok(Content::Skipped(if line_of(line).is_some() { Skip::Title } else { Skip::Blank }));
+            take(Row { line: self.lines_read.saturating_add(1), text: line.trim_end(), content, as_shown: Vec::new() });
+            self.lines_read = self.lines_read.saturating_add(csv::count_lines(line));
+            above = after;
+        }
+        json
     }
 
     /// Returns the text that waits, with that of the chunk.
@@ -251,7 +271,7 @@ impl Reader {
 /// `is_laid_out` says whether the user has spoken of delimiters or headers, so that a log is a table too.
 fn format_of(head: &str, is_laid_out: bool) -> Format {
     let head = head.trim_start();
-    if head.strip_prefix('[').is_some_and(|inside| inside.trim_start().starts_with(['{', '[', ']', '"'])) {
+    if comments::begins_array(head) {
         return Format::Json;
     }
     let lines: Vec<&str> = head.split(['\n', '\r']).filter(|line| line_of(line).is_some()).take(20).collect();

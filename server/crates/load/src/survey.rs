@@ -2,10 +2,11 @@
 
 use super::account::Skipped;
 use super::clock_changes::ClockChanges;
-use super::metadata::ID;
+use super::metadata::{ID, INDEX, action_id};
 use super::patterns::{Origin, Sorter};
 use super::reader::{Content, Reader, Row};
 use super::row_ids::Fingerprint;
+use super::shared_ids::SharedIds;
 use super::tally::{Count, Tally};
 use super::{Options, own_format, shown};
 use indexmap::IndexMap;
@@ -46,6 +47,7 @@ pub struct Survey {
     pub(crate) reshaped_source: Option<u64>,
     /// The first indices that the actions of a bulk file name.
     indices: BTreeSet<String>,
+    pub(crate) ids: SharedIds,
     content: Fingerprint,
     /// The formats that date fields have in the index.
     own_formats: IndexMap<String, String>,
@@ -69,6 +71,7 @@ pub(crate) enum Parts {
         source: String,
         id: Option<String>,
         routing: Option<String>,
+        index: Option<String>,
     },
     /// The text has it all.
     Action,
@@ -104,6 +107,11 @@ impl Survey {
     pub fn new(name: String, mapping: &Value) -> Self {
         let known = mapping["properties"].as_object().into_iter().flat_map(Map::keys).cloned().collect();
         Self { name, reader: Reader::new(known), own_formats: own_format::all(mapping, 0), ..Self::default() }
+    }
+
+    /// Takes over the ids that the survey of the previous file has seen, so that those of all files are compared.
+    pub fn continue_after(&mut self, previous: &mut Survey) {
+        self.ids.seen = std::mem::take(&mut previous.ids.seen);
     }
 
     /// Reads the next chunk of the file.
@@ -146,6 +154,9 @@ impl Survey {
                 if self.fields.is_empty() {
                     self.fields = columns.iter().map(|name| (name.clone(), Tally::default())).collect();
                 }
+                let cell =
+                    |name: &str| Some(&**cells.get(columns.iter().position(|column| column == name)?)?).filter(|cell| !cell.is_empty());
+                self.ids.add(line, cell(INDEX), cell(ID));
                 self.keep(line, text, as_shown, || Parts::Cells(cells.iter().map(|cell| cell.to_string()).collect()));
                 for ((name, tally), cell) in self.fields.iter_mut().zip(cells) {
                     if !cell.is_empty() {
@@ -161,11 +172,14 @@ impl Survey {
                 self.reshaped_source = self.reshaped_source.or(document.is_reshaped.then_some(line));
                 self.metadata.extend(document.left_out.into_iter().chain(document.id.as_ref().map(|_| ID.to_owned())));
                 self.renamed.extend(document.renamed);
+                self.ids.add(line, document.index.as_deref(), document.id.as_deref());
                 let (id, routing) = (document.id, document.routing);
-                self.keep(line, text, as_shown, || Parts::Document { source: document.source.into_owned(), id, routing });
+                let index = document.index;
+                self.keep(line, text, as_shown, || Parts::Document { source: document.source.into_owned(), id, routing, index });
                 document.fields
             }
             Ok(Content::Action(action, metadata, source)) => {
+                self.ids.add(line, metadata.get(INDEX).and_then(Value::as_str), action_id(&metadata).as_deref());
                 let index = metadata.get("_index").and_then(Value::as_str).filter(|_| self.indices.len() < 2);
                 self.indices.extend(index.map(str::to_owned));
                 self.keep(line, text, as_shown, || Parts::Action);

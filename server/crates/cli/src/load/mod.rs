@@ -2,6 +2,7 @@
 
 mod destination;
 mod journal;
+mod limits;
 mod preview;
 mod refused;
 mod sender;
@@ -54,6 +55,9 @@ pub struct Arguments {
     /// Delete what a load has added before it ended early; it has left the journal in its working directory
     #[arg(long, value_name = "JOURNAL", conflicts_with = "files")]
     undo: Option<PathBuf>,
+    /// The memory at which the command stops
+    #[arg(long, value_name = "SIZE", default_value = "1gb", value_parser = limits::parse_memory)]
+    max_memory: u64,
     /// Do not ask before undoing; needed where there is no terminal
     #[arg(long, short)]
     yes: bool,
@@ -79,7 +83,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     let sources: Vec<Source> = arguments.files.iter().map(|path| Source::open(path)).collect::<Result<_>>()?;
     let expected = if existing.is_some() { Value::Null } else { destination::template_mapping(&api, &index).await };
     let destination = Destination { mapping: existing.as_ref().unwrap_or(&expected), exists: existing.is_some() };
-    let mut plan = Plan::new(&survey(&sources, &arguments.options, destination.mapping)?, &arguments.options, destination)?;
+    let mut plan = Plan::new(&survey(&sources, arguments, destination.mapping)?, &arguments.options, destination)?;
     let mut page = preview::page_of(&plan);
     if let Some(count @ 1..) = destination::count(&api, &index).await {
         page.line(&format!("{} has {} already; the rows are added.", arguments.index, counted(count, "document")));
@@ -99,6 +103,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         output.print(&result, &page);
         return Ok(ExitCode::SUCCESS);
     }
+    limits::bound_load(arguments.max_memory);
     let is_stopped = Cell::new(false);
     let mut sender = Box::pin(prepare(&api, &index, arguments, &plan, destination, &is_stopped)).await?;
     // A script may load the same content on purpose, and nobody would read that its rows were left out.
@@ -137,6 +142,9 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     }
     describe_skipped(&plan, &mut page);
     sender.refused.describe(&plan, &arguments.options, &mut page);
+    if sender.refused.is_at_field_limit {
+        page.line(&Box::pin(limits::field_limit_advice(&api, &index, &plan)).await);
+    }
     count_warnings(&plan, &mut page);
     (result["loaded"], result["refused"]) = (json!(sender.loaded()), json!(sender.refused.count));
     (result["already_loaded"], result["loaded_again"]) = (sender.present.into(), sender.repeated.into());
@@ -162,13 +170,17 @@ async fn existing_mapping(api: &Api, index: &str, arguments: &Arguments) -> Resu
     }
 }
 
-fn survey(sources: &[Source], options: &Options, mapping: &Value) -> Result<Vec<Survey>> {
+fn survey(sources: &[Source], arguments: &Arguments, mapping: &Value) -> Result<Vec<Survey>> {
     let (mut progress, total, mut done) = (Progress::new("reading"), sources.iter().map(Source::length).sum(), 0);
-    let mut surveys = Vec::new();
+    let mut surveys: Vec<Survey> = Vec::new();
     for source in sources {
         let (mut survey, mut chunks) = (Survey::new(source.name().to_owned(), mapping), source.chunks()?);
+        limits::bound_survey(arguments.max_memory, source.name());
+        if let Some(previous) = surveys.last_mut() {
+            survey.continue_after(previous);
+        }
         while let Some((chunk, is_last)) = chunks.next_chunk()? {
-            survey.read(&chunk, is_last, options)?;
+            survey.read(&chunk, is_last, &arguments.options)?;
             progress.update(Unit::Bytes, done + chunks.position(), total);
         }
         done += source.length();
@@ -199,11 +211,17 @@ async fn prepare<'a>(
     Destination { exists, .. }: Destination<'_>,
     is_stopped: &'a Cell<bool>,
 ) -> Result<Sender<'a>> {
-    let created = if exists {
-        destination::add_fields(api, index, plan).await?;
-        None
+    let mapped = if exists {
+        destination::add_fields(api, index, plan).await.map(|()| None)
     } else {
-        Some(destination::create(api, index, plan).await?)
+        destination::create(api, index, plan).await.map(Some)
+    };
+    let created = match mapped {
+        Err(error) if limits::is_field_limit(&error.to_string()) => {
+            let advice = limits::field_limit_advice(api, index, plan).await;
+            return Err(Error::named(error.type_name(), error.status(), format!("{error}\n{advice}")));
+        }
+        mapped => mapped?,
     };
     let indices = Indices::behind(api, index).await;
     if indices.are_several {

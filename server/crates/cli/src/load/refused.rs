@@ -23,6 +23,8 @@ pub(super) struct RefusedRows {
     pub(super) count: u64,
     /// Those of them with a value that does not fit the type of its field.
     pub(super) misfits: u64,
+    /// Whether any was refused because the index has too many fields.
+    pub(super) is_at_field_limit: bool,
     first: Vec<String>,
 }
 
@@ -33,7 +35,7 @@ impl RefusedRows {
             format!("{}-refused{}.ndjson", index.replace('/', "_"), if number > 1 { format!("-{number}") } else { String::new() })
         };
         let path = path.or_else(|| (1..).map(|number| PathBuf::from(name(number))).find(|path| !fs::exists(path))).unwrap_or_default();
-        Self { path, file: None, count: 0, misfits: 0, first: Vec::new() }
+        Self { path, file: None, count: 0, misfits: 0, is_at_field_limit: false, first: Vec::new() }
     }
 
     pub(super) fn path(&self) -> Option<&Path> {
@@ -47,6 +49,7 @@ impl RefusedRows {
         refusals.sort_by_key(|refusal| refusal.line);
         let shown = refusals.iter().take(SHOWN_MAX - self.first.len());
         self.first.extend(shown.map(|refusal| format!("  {source}, line {}: {}", refusal.line, refusal.reason)));
+        self.is_at_field_limit |= refusals.iter().any(|refusal| super::limits::is_field_limit(&refusal.reason));
         self.count += refusals.len() as u64;
         self.misfits += refusals.iter().filter(|refusal| refusal.is_misfit).count() as u64;
         let line = |Refusal { line, reason, row, .. }| {

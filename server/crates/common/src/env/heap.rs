@@ -5,7 +5,9 @@
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
+use std::io::Write as _;
 use std::sync::atomic::{AtomicIsize, AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 /// How far a thread's count may be ahead of the shared one, or behind it.
 const STEP: usize = 256 << 10;
@@ -18,6 +20,9 @@ const HUGE_BYTES: usize = 32 << 20;
 static USED: AtomicIsize = AtomicIsize::new(0);
 /// The growth that threads have reported, whatever was freed in between.
 static GROWN: AtomicU64 = AtomicU64::new(0);
+/// The heap at which the process exits, and what it then says. This kind of mutex never allocates.
+static CEILING: AtomicIsize = AtomicIsize::new(isize::MAX);
+static CEILING_MESSAGE: Mutex<String> = Mutex::new(String::new());
 
 thread_local! {
     /// [`STEP`] less the growth that this thread has not reported.
@@ -29,6 +34,23 @@ thread_local! {
 /// Returns the bytes that this process has allocated and not freed.
 pub fn used() -> u64 {
     USED.load(Ordering::Relaxed).max(0) as u64
+}
+
+/// Makes the process print `message` and exit with 1 once its heap exceeds `bytes`. A huge block counts before it is touched.
+///
+/// It is for commands, never for a node: unlike a budget, it also stops a library that allocates whatever a file asks for.
+pub fn exit_above(bytes: u64, mut message: String) {
+    std::mem::swap(&mut *CEILING_MESSAGE.lock().unwrap_or_else(PoisonError::into_inner), &mut message);
+    CEILING.store(isize::try_from(bytes).unwrap_or(isize::MAX), Ordering::Relaxed);
+}
+
+/// Exits if the heap is above the ceiling with `wanted` more bytes. The ceiling is lifted first, because exiting may allocate.
+fn check_ceiling(wanted: isize) {
+    let is_above = USED.load(Ordering::Relaxed).saturating_add(wanted) > CEILING.load(Ordering::Relaxed);
+    if is_above && CEILING.swap(isize::MAX, Ordering::Relaxed) != isize::MAX {
+        let _ = writeln!(std::io::stderr(), "{}", CEILING_MESSAGE.lock().unwrap_or_else(PoisonError::into_inner));
+        std::process::exit(1);
+    }
 }
 
 /// Whether the heap has grown by `bytes` since this last returned true.
@@ -66,6 +88,7 @@ fn report(bytes: isize) {
     if grown > 0 {
         GROWN.fetch_add(grown as u64, Ordering::Relaxed);
         crate::budget::check_at_next_tick();
+        check_ceiling(0);
     }
 }
 
@@ -80,7 +103,9 @@ impl Drop for LastReport {
 
 /// Counts `bytes` unless the allocation has failed.
 fn counted(block: *mut u8, bytes: isize) -> *mut u8 {
-    if !block.is_null() {
+    if block.is_null() {
+        check_ceiling(bytes);
+    } else {
         count(bytes);
     }
     block
