@@ -2,13 +2,12 @@
 # Runs the checks of the archive on the quick build, or on the program in $TANDEM. --help lists the options.
 #
 #   scripts/check/archive.sh                         the long form, against a folder
-#   scripts/check/archive.sh --store s3              the same against SeaweedFS
+#   scripts/check/archive.sh --store s3              the same against SeaweedFS; --store minio takes MinIO
 #   scripts/check/archive.sh --plant BaseSkipped     must fail, and so must the other planted bugs
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=scripts/lib/lib.sh
 source scripts/lib/lib.sh
-need zstd "the package zstd"
 
 if [[ -z ${TANDEM:-} ]]; then
   # The tests' own program takes a planted bug.

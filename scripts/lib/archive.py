@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from . import Failure
 from .clusters import LIMIT_SECONDS, Cluster, awaited
 from .stores import S3_KEYS, Store
 
@@ -42,19 +43,24 @@ class Site:
     store: Store
     secured: bool
     bug: str = ""
+    # More variables for the nodes.
+    variables: Mapping[str, str] = dataclasses.field(default_factory=dict)
 
     def cluster(self, name: str, size: int = 1) -> Cluster:
         """Returns a cluster that is not started yet. Its name gets a number, because a copy runs beside its original."""
-        variables = {**S3_KEYS, "PLANTED_BUG": self.bug}
+        variables = {**S3_KEYS, "PLANTED_BUG": self.bug, **self.variables}
         name = f"{name}{next(NUMBERS)}"
         return Cluster(self.binary, self.folder, name, size, self.store.node_settings(), variables, secured=self.secured)
 
-    def register(self, cluster: Cluster, *, readonly: bool) -> None:
-        cluster.call("PUT", f"/_snapshot/{REPOSITORY}", self.store.repository(readonly=readonly))
+    def register(self, cluster: Cluster, *, readonly: bool, append_only: bool = False) -> None:
+        repository: dict[str, Any] = self.store.repository(readonly=readonly)
+        if append_only:
+            repository["settings"]["append_only"] = True
+        cluster.call("PUT", f"/_snapshot/{REPOSITORY}", repository)
 
-    def start_archive(self, cluster: Cluster, **settings: object) -> None:
+    def start_archive(self, cluster: Cluster, *, append_only: bool = False, **settings: object) -> None:
         """Returns when the archive has all that the cluster has."""
-        self.register(cluster, readonly=False)
+        self.register(cluster, readonly=False, append_only=append_only)
         cluster.call("PUT", ARCHIVE, {"repository": REPOSITORY, "key": KEY, **settings})
         caught_up(cluster)
 
@@ -95,7 +101,7 @@ class Outcome:
 
 
 def restore(cluster: Cluster, request: Mapping[str, object], seconds: float = LIMIT_SECONDS) -> Outcome:
-    """Restores the whole cluster, and waits for the end."""
+    """Starts a restore, and waits for the end."""
     answer = cluster.call("POST", f"{OF_REPOSITORY}/_restore", request, range(200, 600))
     if "error" in answer:
         return Outcome(error=answer["error"]["type"], reason=str(answer["error"]))
@@ -106,3 +112,9 @@ def restore(cluster: Cluster, request: Mapping[str, object], seconds: float = LI
 
     progress = awaited("the end of the restore", ended, seconds)
     return Outcome(answer["plan"]) if progress["state"] == "done" else Outcome(answer["plan"], "failed", str(progress["failures"]))
+
+
+def require_restored(cluster: Cluster, request: Mapping[str, object], seconds: float = LIMIT_SECONDS) -> None:
+    """Restores with the key, and fails unless that succeeds."""
+    if (outcome := restore(cluster, {"key": KEY, **request}, seconds)).error:
+        raise Failure(f"the restore of {request}: {outcome.reason}")

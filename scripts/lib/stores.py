@@ -1,6 +1,7 @@
-"""Places for a repository, with direct access to their objects: a folder, or a bucket of SeaweedFS on loopback."""
+"""Places for a repository, with direct access to their objects: a folder, or a bucket of SeaweedFS or MinIO on loopback."""
 
 import abc
+import base64
 import contextlib
 import hashlib
 import hmac
@@ -16,7 +17,8 @@ from . import Failure
 from .client import Connection, Refused
 from .processes import Child, free_port
 
-KINDS = ("folder", "s3")
+KINDS = ("folder", "s3", "minio")
+KINDS_HELP = "s3 starts SeaweedFS, and needs its program weed; minio needs the program minio (folder)"
 BUCKET, REGION = "tandem", "us-east-1"
 # Of the server that is started here. They guard nothing else.
 S3_KEYS = {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "secret-of-the-test-bucket"}
@@ -111,7 +113,9 @@ class Bucket(Store):
         return send_signed(self.url, "GET", f"/{self.name}/{key}")
 
     def write(self, key: str, content: bytes) -> None:
-        send_signed(self.url, "PUT", f"/{self.name}/{key}", body=content)
+        # Object Lock requires a checksum.
+        checksum = base64.b64encode(hashlib.md5(content).digest()).decode()
+        send_signed(self.url, "PUT", f"/{self.name}/{key}", body=content, extra={"content-md5": checksum})
 
     def remove(self, key: str) -> None:
         send_signed(self.url, "DELETE", f"/{self.name}/{key}")
@@ -140,6 +144,29 @@ def send_signed(
     return text
 
 
+def seaweedfs(data: pathlib.Path, port: int) -> Child:
+    if not shutil.which("weed"):
+        raise Failure("weed is missing; install the package seaweedfs of conda-forge")
+    ports = [f"-{service}={free_port()}" for service in WEED_PORTS]
+    command = ["weed", "server", "-s3", f"-dir={data}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-s3.port={port}", *ports, *WEED_OPTIONS]
+    return Child(command, data.parent / "weed.log", {"PATH": os.environ["PATH"], **S3_KEYS})
+
+
+def minio(data: pathlib.Path, port: int) -> Child:
+    """It has no console and looks for no update, so it uses loopback only."""
+    if not shutil.which("minio"):
+        raise Failure("minio is missing; install the package minio-server of conda-forge")
+    environment = {
+        "PATH": os.environ["PATH"],
+        "HOME": str(data.parent),
+        "MINIO_ROOT_USER": S3_KEYS["AWS_ACCESS_KEY_ID"],
+        "MINIO_ROOT_PASSWORD": S3_KEYS["AWS_SECRET_ACCESS_KEY"],
+        "MINIO_BROWSER": "off",
+        "MINIO_UPDATE": "off",
+    }
+    return Child(["minio", "server", "--quiet", "--address", f"127.0.0.1:{port}", data], data.parent / "minio.log", environment)
+
+
 @contextlib.contextmanager
 def stores(kind: str, folder: pathlib.Path) -> Iterator[Callable[[str], Store]]:
     """Yields a function that makes an empty store with a name. Their data is below `folder`."""
@@ -148,12 +175,9 @@ def stores(kind: str, folder: pathlib.Path) -> Iterator[Callable[[str], Store]]:
     if kind == "folder":
         yield lambda name: Folder(data / name)
         return
-    if not shutil.which("weed"):
-        raise Failure("weed is missing; install the package seaweedfs of conda-forge")
     port = free_port()
-    url, ports = f"http://127.0.0.1:{port}", [f"-{service}={free_port()}" for service in WEED_PORTS]
-    command = ["weed", "server", "-s3", f"-dir={data}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-s3.port={port}", *ports, *WEED_OPTIONS]
-    server = Child(command, folder / "weed.log", {"PATH": os.environ["PATH"], **S3_KEYS})
+    url = f"http://127.0.0.1:{port}"
+    server = minio(data, port) if kind == "minio" else seaweedfs(data, port)
     server.start()
     try:
         # With Object Lock, as the manual advises.

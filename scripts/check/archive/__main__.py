@@ -2,14 +2,15 @@
 
     scripts/check/archive.sh --seeds 0-9 --times 200 --store s3
 
-| part    | what must hold |
-|---------|----------------|
-| model   | After writes, administration and faults, each time gives a state that the cluster had then, or is refused with a reason. |
-| beside  | A restored copy that takes writes changes nothing in the repository. |
-| damage  | A damaged, missing or foreign object is named, and gives no wrong document. |
-| secrecy | The repository, also decompressed, holds no password hash, token or secret. |
+| part       | what must hold |
+|------------|----------------|
+| model      | After writes, administration and faults, each time gives a state that the cluster had then, or is refused with a reason. |
+| beside     | A restored copy that takes writes changes nothing in the repository. |
+| damage     | A damaged, missing or foreign object is named, and gives no wrong document. |
+| secrecy    | The repository, also decompressed, holds no password hash, token or secret. |
+| encryption | An encrypted archive, also decompressed, holds no id, routing or text of a document. |
 
-Even seeds have a standby and a failover, and seeds 3, 7, 11, ... a retention of seconds. A seed decides what is done, but not how it
+Any eight seeds in a row cover the standbys, encryption and expiry of variants.py. A seed decides what is done, but not how it
 interleaves with the work of the servers. After a failure the logs are kept, with the requests in journal.log.
 """
 
@@ -25,12 +26,12 @@ from collections.abc import Callable
 from lib.archive import Site
 from lib.client import PROBLEMS
 from lib.processes import begin_run
-from lib.stores import KINDS, Store, stores
+from lib.stores import KINDS, KINDS_HELP, Store, stores
 from rest_leader.model.__main__ import seeds
 
-from . import beside, damage, model, secrecy
+from . import beside, damage, encryption, model, secrecy
 
-PARTS = ("model", "beside", "damage", "secrecy")
+PARTS = ("model", "beside", "damage", "secrecy", "encryption")
 BUGS = ("MarkBeforePacks", "BaseSkipped", "NeededPackExpired")
 
 
@@ -56,6 +57,8 @@ class Check:
                 beside.trial(seed, site)
             elif part == "damage":
                 damage.trial(seed, site, self.site(f"{name}-foreign"), options.damages)
+            elif part == "encryption":
+                encryption.trial(site)
             else:
                 secrecy.trial(site)
         except PROBLEMS as problem:
@@ -79,7 +82,7 @@ def parsed() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("tandem", help="the binary")
     parser.add_argument("--parts", nargs="+", choices=PARTS, help="(all; with --plant, the model)")
-    parser.add_argument("--store", choices=KINDS, default="folder", help="s3 starts SeaweedFS, and needs its program weed (folder)")
+    parser.add_argument("--store", choices=KINDS, default="folder", help=KINDS_HELP)
     parser.add_argument("--seeds", type=seeds, default=range(10), metavar="FIRST[-LAST]", help="(0-9)")
     parser.add_argument("--times", type=int, default=200, help="how many random times are restored, over all seeds (200)")
     parser.add_argument("--faults", type=int, default=6, help="of each seed (6)")
@@ -91,6 +94,8 @@ def parsed() -> argparse.Namespace:
     parser.add_argument("--plant", choices=BUGS, default="", help="a bug that some seed must fail on; only the tests' `node` takes one")
     parser.add_argument("--keep-going", action="store_true", help="go on after a failure")
     options = parser.parse_args()
+    if options.faults < 1:
+        parser.error("--faults must be at least 1")
     options.parts = options.parts or (PARTS[:1] if options.plant else PARTS)
     return options
 

@@ -5,6 +5,7 @@ import random
 import time
 from typing import Any
 
+from lib import Failure
 from lib.archive import now_millis
 from lib.client import PROBLEMS, Refused
 from lib.clusters import Cluster, awaited
@@ -95,6 +96,32 @@ class Client:
             self.send(kind, "PUT", f"/{target}/_doc/routed{id}?routing={routing}", source, routing=routing)
         else:
             self.send("index", "PUT", f"/{target}/_doc/{id}", source)
+
+    def append(self, target: str, count: int) -> list[str]:
+        """Writes new documents, and returns their ids."""
+        ids = []
+        for _ in range(count):
+            self.number += 1
+            ids.append(f"appended{self.number}")
+            self.send("append", "PUT", f"/{target}/_create/{ids[-1]}", {"@timestamp": "2026-01-01T00:00:00Z", "n": self.number})
+        return ids
+
+    def change_by_query(self, target: str, endpoint: str, ids: list[str], text: str | None = None) -> None:
+        """Deletes documents that `append` has written, or gives them a text. It is not repeated, so there must be no fault."""
+        path = f"/{target}/{endpoint}"
+        body: dict[str, object] = {"query": {"ids": {"values": ids}}}
+        before = self.record.last.documents
+        after = {key: value for key, value in before.items() if key[1] not in ids}
+        if text:
+            body["script"] = {"source": "ctx._source.text = params.text", "params": {"text": text}}
+            after |= {key: [source | {"text": text}, routing] for key, (source, routing) in before.items() if key not in after}
+        self.cluster.call("POST", f"/{target}/_refresh")
+        self.note(f"POST {path} {ids}")
+        sent = now_millis()
+        answer = self.cluster.call("POST", path, body)
+        if answer["updated" if text else "deleted"] != len(ids):
+            raise Failure(f"{path} has not changed {len(ids)} documents: {answer}")
+        self.record.add_gradual(after, path, sent, now_millis())
 
     def send(self, kind: str, method: str, path: str, body: object, *, routing: str | None = None, reads_back: bool = False) -> None:
         """Repeats a write until it is acknowledged. None of them changes anything the second time."""

@@ -69,14 +69,13 @@ def require_no_wrong_document(cluster: Cluster, record: Record) -> None:
             raise Failure(f"the restore has failed, and {index} answers:{shown(lines)}")
 
 
-def is_noticed(site: Site, record: Record, key: str, how: str) -> bool:
+def is_noticed(site: Site, record: Record, key: str) -> bool:
     with site.empty() as cluster:
         outcome = restore(cluster, {"at": "latest", "key": KEY})
         if not outcome.error:
             record.require_last(read_restored(cluster), "the restore succeeds, and")
             return False
-        # Without the only record of a timeline, the repository has no archive.
-        if key not in outcome.reason and (kind_of(key), how) != ("timeline", "missing"):
+        if key not in outcome.reason:
             raise Failure(f"the restore does not name it: {outcome.reason}")
         require_no_wrong_document(cluster, record)
         return True
@@ -91,10 +90,10 @@ def trial(seed: int, site: Site, other: Site, count: int) -> None:
         intact = site.store.read(key)
         harm(site.store, key, how, other.store.read(chance.choice(theirs.keys[kind])))
         try:
-            noticed += is_noticed(site, ours.record, key, how)
+            noticed += is_noticed(site, ours.record, key)
         except Failure as failure:
             raise Failure(f"{key} is {how}: {failure}") from failure
         site.store.write(key, intact)
     print(f"  {noticed} of {min(count, len(CASES))} harmed objects are named, and the others are not needed")
-    if not noticed or is_noticed(site, ours.record, "", ""):
+    if not noticed or is_noticed(site, ours.record, ""):
         raise Failure("no harm had an effect, or the intact archive is refused")

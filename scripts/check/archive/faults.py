@@ -13,10 +13,10 @@ from lib.archive import REPOSITORY, Site, now_millis
 from lib.client import PROBLEMS, call
 from lib.clusters import ADMIN, Cluster, awaited
 from lib.stores import Bucket, Folder
-from rest_leader.link import Link
 
 from .client import Client
 from .facts import OURS, SECURITY, indices
+from .gateway import Gateway
 
 GROUP = "/_plugins/_replication/_group/all"
 ROLES = {
@@ -51,7 +51,7 @@ def protect(leader: Cluster, standby: Cluster) -> None:
 class Faults:
     """`link` is the proxy before a bucket."""
 
-    def __init__(self, seed: int, site: Site, client: Client, standby: Cluster | None, link: Link | None) -> None:
+    def __init__(self, seed: int, site: Site, client: Client, standby: Cluster | None, link: Gateway | None) -> None:
         self.chance, self.site, self.client, self.standby, self.link = random.Random(f"faults {seed}"), site, client, standby, link
 
     def plan(self, count: int) -> list[Fault]:

@@ -31,6 +31,16 @@ class State:
     cause: str = ""
     since: float = 0
     until: float = math.inf
+    # Set while a request changes many documents in no known order. Each is then as in `documents`, or as here.
+    towards: Documents | None = None
+
+    def admits(self, found: "State") -> bool:
+        if self.metadata != found.metadata:
+            return False
+        if self.towards is None:
+            return self.documents == found.documents
+        keys = self.documents.keys() | found.documents.keys()
+        return all(found.documents.get(key) in (self.documents.get(key), self.towards.get(key)) for key in keys)
 
     def differences(self, expected: "State") -> list[str]:
         return differences(self.metadata, expected.metadata) + differences(self.documents, expected.documents)
@@ -63,6 +73,11 @@ class Record:
             self.last.until = answered
             self.states.append(State(metadata, documents, cause, sent))
 
+    def add_gradual(self, documents: Documents, cause: str, sent: float, answered: float) -> None:
+        self.last.until = answered
+        self.states.append(State(self.last.metadata, self.last.documents, f"a part of {cause}", sent, towards=documents))
+        self.add(self.last.metadata, documents, cause, sent, answered)
+
     def require_present(self, cluster: Cluster) -> None:
         """Fails unless a running cluster is in the last state. Otherwise the archive would get the blame for another fault."""
         cluster.settle()
@@ -81,7 +96,7 @@ class Record:
         def is_near(state: State) -> bool:
             return state.since <= at + ROUNDING_MILLIS and state.until >= earliest
 
-        equal = [state for state in self.states if (state.metadata, state.documents) == (found.metadata, found.documents)]
+        equal = [state for state in self.states if state.admits(found)]
         if any(map(is_near, equal)):
             return
         if equal:

@@ -1,6 +1,6 @@
 """Writes a stored sample of the archive's format, which cluster-tests/tests/it/stored.rs restores.
 
-    PYTHONPATH=scripts:scripts/check python3 -m archive.sample target/debug/tandem cluster-tests/data/archive-1.tar.gz
+    PYTHONPATH=scripts:scripts/check python3 -m archive.sample target/debug/tandem cluster-tests/data/archive-2.tar.gz
 
 It holds the `repository`, and in `answers.json` the key and some times, each with requests and what the cluster answered then.
 """
@@ -106,7 +106,7 @@ def main() -> None:
         site = Site(options.tandem, folder, store, secured=True)
         with site.cluster("sample") as cluster:
             send(cluster, BEFORE_THE_START)
-            site.start_archive(cluster, interval=INTERVAL)
+            site.start_archive(cluster, interval=INTERVAL, encrypt=True)
             for chapter in CHAPTERS:
                 send(cluster, chapter)
                 times.append(answers_now(cluster))

@@ -4,9 +4,8 @@ import base64
 import contextlib
 import hashlib
 import re
-import subprocess
 
-from lib import Failure
+from lib import Failure, zstd
 from lib.archive import KEY, Site, caught_up, restore
 from lib.client import Connection
 from lib.clusters import ADMIN, Cluster
@@ -15,8 +14,6 @@ from lib.stores import S3_KEYS
 from .facts import SECURITY, password
 from .model import INTERVAL
 
-# The format's header, and the checksum at the end of a record.
-HEADER_BYTES, CHECKSUM_BYTES = 8, 4
 HASH = re.compile(rb"\$argon2|\$2[aby]\$\d\d\$")
 BASE64 = re.compile(rb"[A-Za-z0-9+/]{24,}")
 CHANNELS = "/_plugins/_notifications/configs"
@@ -46,11 +43,8 @@ def give_secrets(cluster: Cluster, number: int) -> dict[str, str]:
 
 def readings(content: bytes) -> list[bytes]:
     """Returns an object as it is, decompressed, and with all that looks like base64 decoded."""
-    found = [content]
-    if content.startswith((b"TNDMARC", b"TNDMPAK")):
-        frames = content[HEADER_BYTES : -CHECKSUM_BYTES if content.startswith(b"TNDMARC") else None]
-        found.append(subprocess.run(["zstd", "--decompress", "--stdout"], input=frames, capture_output=True, check=True).stdout)
-    return found + [base64.b64decode(run[: len(run) // 4 * 4]) for run in BASE64.findall(found[-1])]
+    found = [content, *zstd.expand_frames(content)]
+    return found + [base64.b64decode(run[: len(run) // 4 * 4]) for reading in found for run in BASE64.findall(reading)]
 
 
 def spellings(secret: str) -> list[bytes]:

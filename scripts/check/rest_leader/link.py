@@ -33,11 +33,19 @@ class Link:
             threading.Thread(target=self.carry, args=(client, server, True), daemon=True).start()
             threading.Thread(target=self.carry, args=(server, client, False), daemon=True).start()
 
+    def swallows(self, chunk: bytes) -> bool:
+        """Whether these bytes of a request, and all later ones of its connection, are dropped in silence."""
+        return False
+
     def carry(self, source: socket.socket, sink: socket.socket, has_requests: bool) -> None:
         """A cut ends a connection with the next bytes that it should carry, so also in the middle of a response."""
         with source, contextlib.suppress(OSError):
             sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             while (chunk := source.recv(CHUNK_BYTES)) and not self.is_cut:
+                if has_requests and self.swallows(chunk):
+                    while source.recv(CHUNK_BYTES):
+                        pass
+                    break
                 if has_requests:
                     self.requests += chunk.count(b" HTTP/1.1\r\n")
                     if b"/_bulk" in chunk:
