@@ -3,13 +3,16 @@
     PYTHONPATH=scripts:scripts/bench python3 -m bench_archive target/release/tandem --store s3
     PYTHONPATH=scripts:scripts/bench python3 -m bench_archive target/debug/tandem --small
 
-| part    | figure |
-|---------|--------|
-| loss    | The acknowledged writes that are missing after three busy nodes are killed and wiped. |
-| serve   | The time until an empty node serves the documents again, and the size of the log. |
-| cpu     | The CPU time of bulk requests, with and without the archive. |
-| latency | The time of a single write, with and without it. |
-| objects | The objects that are written for many busy shards, and for idle ones. |
+| part        | figure |
+|-------------|--------|
+| loss        | The acknowledged writes that are missing after three busy nodes are killed and wiped. |
+| serve       | The time until an empty node serves the documents again, and the size of the log. |
+| cpu         | The CPU time of bulk requests, with and without the archive. |
+| encryption  | The same, with a plain and an encrypted archive. |
+| latency     | The time of a single write, with and without the archive. |
+| objects     | The objects that are written for many busy shards, and for idle ones. |
+| switchovers | What switchovers add to the repository, and the seconds across them that cannot be restored. |
+| history     | The time and memory for restoring ten documents from hours of 100 busy shards, also in the format of 0.11. It needs cc. |
 """
 
 import argparse
@@ -20,12 +23,14 @@ import tempfile
 
 from lib.archive import Site
 from lib.client import PROBLEMS
-from lib.stores import KINDS, stores
+from lib.stores import KINDS, KINDS_HELP, stores
 
-from .cost import cpu, latency, objects
+from .cost import cpu, encryption, latency, objects
+from .history import history
 from .recovery import loss, serve
+from .switchovers import switchovers
 
-PARTS = {part.__name__: part for part in (loss, serve, cpu, latency, objects)}
+PARTS = {part.__name__: part for part in (loss, serve, cpu, encryption, latency, objects, switchovers, history)}
 # The name of an option, its default, its default with --small, and its meaning.
 SIZES = (
     ("rate", 5000, 500, "operations a second before the kill"),
@@ -37,6 +42,9 @@ SIZES = (
     ("writes", 10_000, 500, "single writes to each node"),
     ("busy-shards", 300, 20, "that are written to at once"),
     ("idle", 179, 10, "seconds without writes"),
+    ("megabytes", 1024, 64, "of sources that stay unchanged across the switchovers"),
+    ("switchovers", 10, 2, "of that pair"),
+    ("hours", 12, 1, "of synthesized restore points"),
 )
 
 
@@ -44,7 +52,7 @@ def parsed() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
     parser.add_argument("tandem", help="the binary")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=list(PARTS), help="(all)")
-    parser.add_argument("--store", choices=KINDS, default="folder", help="s3 starts SeaweedFS, and needs its program weed (folder)")
+    parser.add_argument("--store", choices=KINDS, default="folder", help=KINDS_HELP)
     parser.add_argument("--corpus", type=pathlib.Path, help="a folder of bulk files, *.ndjson, in place of generated documents")
     parser.add_argument("--small", action="store_true", help="small sizes, to try the script; the figures then mean little")
     for name, full, small, meaning in SIZES:

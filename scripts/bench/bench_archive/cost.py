@@ -9,7 +9,7 @@ import statistics
 import time
 from collections.abc import Iterator
 
-from lib.archive import OBJECTS, Site, caught_up, kind_of
+from lib.archive import ARCHIVE, OBJECTS, Site, caught_up, kind_of
 from lib.client import Connection
 from lib.clusters import Cluster, awaited
 
@@ -68,6 +68,41 @@ def cpu(site: Site, options: argparse.Namespace) -> Iterator[Figure]:
     yield Figure(f"CPU seconds for {options.bulk_documents:,} documents without the archive, median", plain)
     yield Figure("  between the cheapest and the dearest round, %", percent_more(max(seconds[False]), min(seconds[False])))
     yield Figure("  more with the archive, %", percent_more(archived, plain), 10)
+
+
+def encryption(site: Site, options: argparse.Namespace) -> Iterator[Figure]:
+    """Two nodes take each request in turn, so that a change in the machine's speed hits both. Closing the index stores a base."""
+    requests = list(bulks(itertools.islice(sources(options.corpus), options.bulk_documents)))
+    seconds = []
+    percents = []
+    for _ in range(options.rounds):
+        with site.cluster("plain") as plain, site.cluster("encrypted") as encrypted:
+            clusters = [plain, encrypted]
+            for cluster in clusters:
+                create(cluster, 1, 0)
+                site.start_archive(cluster, interval="1s", encrypt=cluster is encrypted)
+            before = {cluster: cluster.cpu_seconds() for cluster in clusters}
+            for bulk in requests:
+                clusters.reverse()
+                for cluster in clusters:
+                    send(cluster, bulk)
+            for cluster in clusters:
+                cluster.call("POST", f"/{INDEX}/_flush")
+            for cluster in clusters:
+                store_base(cluster)
+            seconds.append(plain.cpu_seconds() - before[plain])
+            percents.append(percent_more(encrypted.cpu_seconds() - before[encrypted], seconds[-1]))
+    yield Figure(f"CPU seconds for {options.bulk_documents:,} documents with a plain archive, median", statistics.median(seconds))
+    yield Figure("  more with an encrypted one, median, %", statistics.median(percents), 3)
+    yield Figure("  in the best round", min(percents))
+    yield Figure("  in the worst round", max(percents))
+
+
+def store_base(cluster: Cluster) -> None:
+    wait_until_quiet(cluster)
+    cluster.call("POST", f"/{INDEX}/_close")
+    caught_up(cluster)
+    awaited("a base", lambda: not cluster.call("GET", ARCHIVE)["bases"]["replay_operations"], pause=1)
 
 
 def latency(site: Site, options: argparse.Namespace) -> Iterator[Figure]:
