@@ -10,13 +10,13 @@ const NOT_YET: &str = "until all nodes are upgraded";
 
 /// Runs this release's command line at a node, and checks its exit code and a part of its output.
 #[track_caller]
-fn expect(node: &TestNode, words: &str, code: i32, part: &str) {
+pub(crate) fn expect(node: &TestNode, words: &str, code: i32, part: &str) {
     let ran = Command::new(CURRENT).args(words.split_whitespace()).env("TANDEM_URL", node.url()).output().unwrap();
     let output = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
     assert!(ran.status.code() == Some(code) && output.contains(part), "{words}: {}\n{output}", ran.status);
 }
 
-fn upgrade(node: &mut TestNode) {
+pub(crate) fn upgrade(node: &mut TestNode) {
     switch(node, CURRENT);
     eventually(LIMIT, "the level has risen", || format_of(node) == tandem_state::FEATURE_LEVEL.to_string());
 }
