@@ -110,7 +110,7 @@ fn rehearsal_json(app: &App, call: &Call, one: &Rehearsal) -> RehearsalJson {
         Phase::Ended(Ending::ShardLimit) => (RehearsalState::Ended, Some("shard_limit")),
         Phase::Ended(Ending::Collision) => (RehearsalState::Ended, Some("collision")),
     };
-    let sees_all = access::sees_problem_details(&app.services.access, &call.context);
+    let sees_all = access::is_unlimited(&app.services.access, &call.context);
     let by_index = one.observed.by_index.iter().map(|(index, activity)| (index.clone(), branch_activity_json(*activity)));
     RehearsalJson {
         id: one.id.clone(),

@@ -1,11 +1,10 @@
-//! What an operator may do with data that it may not read. A role must spell out these cluster permissions, so that `cluster:*` and
-//! `cluster_monitor` grant none of them.
+//! What an operator may do with data that it may not read. A role must spell out these cluster permissions, so that `cluster:*`
+//! grants none of them.
 
 use super::{AccessControl, Caller, has_spelled_out, is_unlimited, refusal, sees_all};
 use tandem_common::{Context, Result};
 use tandem_state::rehearsals::DEFAULT_PREFIX;
 
-const SEE_PROBLEMS: &str = "cluster:monitor/plugins/replication/problems";
 const OPEN_BRANCH: &str = "cluster:admin/plugins/replication/rehearsal/open";
 const RESTORE: &str = "cluster:admin/plugins/archive/restore";
 const RESTORE_INDEX: &str = "indices:admin/plugins/archive/restore";
@@ -15,25 +14,17 @@ const SEARCH: &str = "indices:data/read/search";
 const DRILL_PREFIXES: [&str; 2] = [DEFAULT_PREFIX, "drill-"];
 
 /// The actions that show the documents of an index, or bring them under another name.
-const REVEALING: [&str; 12] = [
+const REVEALING: [&str; 9] = [
     SEARCH,
     "indices:data/read/get",
-    "indices:data/read/mget",
     "indices:data/read/mget[shard]",
     "indices:data/read/explain",
     "indices:data/read/tv",
-    "indices:data/read/mtv",
-    "indices:data/read/mtv[shard]",
     "indices:data/read/plugins/replication/changes",
     "indices:data/changes/get",
     "indices:data/write/update",
     "indices:admin/aliases",
 ];
-
-/// Whether the user sees the reasons of a pair's problems, which may name any index, user or repository.
-pub fn sees_problem_details(access: &AccessControl, context: &Context) -> bool {
-    is_unlimited(access, context) || (has_spelled_out(access, context, SEE_PROBLEMS) && sees_all(access, context))
-}
 
 /// Whether the user may open the branch of a drill under this prefix without a permission on its documents.
 pub fn may_open_branch(access: &AccessControl, context: &Context, prefix: &str) -> bool {

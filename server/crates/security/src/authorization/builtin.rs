@@ -132,8 +132,7 @@ pub(super) const PROMOTE: &str = "indices:admin/plugins/replication/index/promot
 const DEFAULT_ROLES: &[BuiltinRole] = &[
     (
         "tandem_monitor",
-        "cluster_monitor cluster:monitor/plugins/replication/problems cluster:admin/repository/get cluster:admin/snapshot/get
-         cluster:admin/snapshot/status",
+        "cluster_monitor cluster:admin/repository/get cluster:admin/snapshot/get cluster:admin/snapshot/status",
         &[(
             "*",
             "indices_monitor indices:admin/mappings/get indices:admin/plugins/replication/index/status_check
@@ -143,8 +142,7 @@ const DEFAULT_ROLES: &[BuiltinRole] = &[
     ),
     (
         "tandem_drill",
-        "cluster:monitor/main cluster:monitor/plugins/replication/lead cluster:monitor/plugins/replication/problems
-         cluster:admin/plugins/replication/rehearsal/open",
+        "cluster:monitor/main cluster:monitor/plugins/replication/lead cluster:admin/plugins/replication/rehearsal/open",
         &[("*", "indices:admin/plugins/replication/index/status_check indices:admin/plugins/replication/index/rehearse")],
     ),
     (
