@@ -1,5 +1,6 @@
 //! Roles: what a user with few permissions cannot reach, and replication under roles.
 
+pub(crate) mod audit;
 mod changes;
 mod connection;
 mod escalation;
@@ -8,6 +9,7 @@ mod kept;
 mod lost_writes;
 mod matrix;
 mod names;
+pub(crate) mod operators;
 mod replication;
 mod revoked;
 mod tenants;

@@ -1,6 +1,6 @@
 //! `tandem load`.
 
-use super::{LIMIT, at, command, run};
+use super::{LIMIT, at, command, in_shell, run};
 use crate::NODE;
 use flate2::{Compression, write::GzEncoder};
 use serde_json::{Value, json};
@@ -140,4 +140,26 @@ fn interrupt(node: &TestNode, files: &str, end: &str, rest: &str) {
     assert_eq!(running.wait().unwrap().code(), Some(130));
     assert!(has("errors", "ended after 1 row") && has("errors", "--undo") && has("errors", end) && !has("errors", "may be loaded"));
     run(&mut load()).ends_with(0).says(&[rest, "1 row already there"]);
+}
+
+#[test]
+fn a_load_stops_at_its_limits_and_names_the_way_out() {
+    let node = TestNode::start(NODE, "limits");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("file").display().to_string();
+    // It has two cells, which are 80,000 rows and 1,000 columns apart.
+    fs::write(&file, include_bytes!("far-cell.ods")).unwrap();
+    at(&node, &format!("load far {file}")).ends_with(1).says(&["of memory, so nothing was loaded", "--max-memory"]);
+    node.must(404, "GET", "/far", None);
+
+    let document: Value = (0..1_001).map(|number| (format!("f{number}"), 1)).collect();
+    fs::write(&file, format!("{document}\n{document}\n")).unwrap();
+    node.must(200, "PUT", "/old", None);
+    for index in ["new", "old"] {
+        let load = format!("load {index} {file} --once");
+        let refused = at(&node, &load).ends_with(1);
+        refused.says(&["Limit of total fields", "with --once: tandem req PUT"]);
+        in_shell(&node, refused.errors.split_once("with --once: ").unwrap().1).ends_with(0);
+        at(&node, &load).ends_with(0).says(&["2 rows loaded"]);
+    }
 }

@@ -2,6 +2,8 @@
 
 use super::{GROUP, allow_requests, ids, is_not_ready_for, make_standby, next_page, reason};
 use crate::NODE;
+use crate::access::audit::await_line;
+use crate::access::operators::check_roles_on_pair;
 use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, pair, set_remote_roles};
 
@@ -41,6 +43,9 @@ fn a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() {
     let ann = west.client_as("ann", PASSWORD);
     ann.must(200, "PUT", "/shop-a", None);
     ann.must(403, "DELETE", "/shop-a", None);
+    for (node, side) in [(&west, "sent"), (&east, "received")] {
+        await_line(node, "indices:admin/create", &json!({"request_effective_user": "ann", "forwarding": side, "outcome": "success"}));
+    }
     // Only the cluster that runs the request reads its body.
     let refused = ann.must(403, "PUT", "/shop-b", Some(&json!({"aliases": {"payments": {}}})));
     assert!(reason(&refused).contains("name=ann"), "{refused}");
@@ -61,4 +66,5 @@ fn a_user_gains_nothing_by_forwarding_and_a_stranger_learns_only_who_leads() {
     let unknown = "/_plugins/_replication/_group/none/_leader?index=shop-orders";
     assert_eq!(east.anonymous().must(503, "GET", unknown, None), answer("none", false));
     assert_eq!(west.must(503, "GET", &format!("{GROUP}/_leader"), None)["leader"], "east");
+    check_roles_on_pair(&east, &west);
 }

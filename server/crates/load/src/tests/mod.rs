@@ -2,6 +2,7 @@
 
 mod cases;
 mod changes;
+mod dumps;
 mod exports;
 mod meanings;
 mod misreadings;
