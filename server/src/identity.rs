@@ -111,6 +111,10 @@ impl Peer {
 
     /// Returns the identity of a call with these headers.
     pub(crate) fn identify(&self, state: &ClusterState, headers: &HeaderMap) -> Identity {
+        if state.revoked_clusters.contains(text(headers, CLUSTER_UUID_KEY)) {
+            let here = &state.cluster_name;
+            return Identity::Stranger(format!("cluster [{here}] has revoked the caller, which was replaced or removed from its pair"));
+        }
         let claimed = || claimed(&state.membership_id(), headers);
         match &self.proof {
             Proof::NotNeeded => Identity::Insider(claimed()),

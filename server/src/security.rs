@@ -175,9 +175,9 @@ async fn authority(
     password: Result<Option<String>>,
 ) -> Result<(Authority, Option<Arc<Inviter>>)> {
     let reader = folder.clone();
-    let stored = blocking::run(move || reader.authority()).await?;
-    let token = config.join_token.as_ref();
-    // A token for the stored authority was already used, and is only left over in the environment.
+    let (stored, former) = blocking::run(move || Ok((reader.authority()?, reader.former_authorities()?))).await?;
+    let token = config.join_token.as_ref().filter(|token| !former.contains(&token.fingerprint));
+    // A token for the stored authority, or for a former one, was already used, and is only left over in the environment.
     if let Some(stored) = stored.filter(|stored| token.is_none_or(|token| token.fingerprint == stored.fingerprint())) {
         return Ok((stored, None));
     }

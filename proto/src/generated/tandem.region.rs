@@ -271,6 +271,9 @@ pub struct ForwardRequest {
     /// How often the group has been promoted, as far as the caller knows.
     #[prost(uint64, tag = "4")]
     pub promotions: u64,
+    /// The user who has signed in at a standby, as JSON. Empty from other followers, without security, and from release 0.11.
+    #[prost(bytes = "bytes", tag = "5")]
+    pub user: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardResponse {

@@ -1,9 +1,10 @@
 //! `tandem certs`: the certificate authority of a cluster, join tokens, and the certificates of nodes and clients.
 
-use super::output::{Output, print_json};
+use super::output::{Output, print_json, to_json};
 use super::target::{Target, succeeded};
 use super::{complain, say};
 use clap::{Subcommand, ValueEnum};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -53,6 +54,43 @@ enum Verb {
     List(Target),
     /// Makes a node issue new certificates, or read its PEM files again
     Renew(Target),
+    /// Replaces the generated CA of a running cluster, in three steps
+    Rotate {
+        #[command(flatten)]
+        request: RotationRequest,
+        /// Write the CAs that clients should trust to this file
+        #[arg(long, value_name = "FILE")]
+        out: Option<PathBuf>,
+        #[command(flatten)]
+        target: Target,
+    },
+}
+
+#[derive(Debug, Serialize, clap::Args)]
+struct RotationRequest {
+    /// The step to take
+    #[arg(value_enum)]
+    step: RotationStep,
+    /// Switch although other clusters have not confirmed the new CA
+    #[arg(long)]
+    force: bool,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+enum RotationStep {
+    /// Generate a new CA, and trust both
+    Start,
+    /// Issue certificates from the new CA
+    Switch,
+    /// Stop trusting the old CA
+    Finish,
+}
+
+#[derive(Serialize, Deserialize)]
+struct RotationResponse {
+    step: RotationStep,
+    trusted_cas: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -77,6 +115,7 @@ pub(crate) async fn run(arguments: &Arguments, config: &dyn Fn() -> Result<Confi
         Verb::Client { name, out, valid_for } => client(&own_authority(&config()?)?.1, name, out, time(valid_for)?, output)?,
         Verb::List(target) => list(target, output).await?,
         Verb::Renew(target) => renew(target, output).await?,
+        Verb::Rotate { request, out, target } => rotate(target, request, out.as_deref(), output).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -191,5 +230,27 @@ async fn renew(target: &Target, output: Output) -> Result<()> {
     if output == Output::Json {
         print_json(&json!({"renewed": ports}));
     }
+    Ok(())
+}
+
+async fn rotate(target: &Target, request: &RotationRequest, out: Option<&Path>, output: Output) -> Result<()> {
+    let response = succeeded(target.json("POST", "/_plugins/_security/api/ssl/_rotate_ca", Some(&to_json(request))).await?)?;
+    let response: RotationResponse =
+        serde_json::from_value(response).map_err(|error| Error::internal(format!("the response cannot be read: {error}")))?;
+    if let Some(path) = out {
+        fs::write_durably(&std::path::absolute(path)?, response.trusted_cas.as_bytes())?;
+    }
+    let text = match response.step {
+        RotationStep::Start => {
+            "All nodes trust the old and the new CA, and have both in tls/ca.pem.\n\
+             Give both to every client, also to this command. Then run `tandem certs rotate switch`."
+        }
+        RotationStep::Switch => {
+            "All nodes have certificates from the new CA.\n\
+             Replace any client certificates with `tandem certs client`. Then run `tandem certs rotate finish`."
+        }
+        RotationStep::Finish => "All nodes refuse new connections with certificates from the old CA. Remove it from your clients.",
+    };
+    output.print_line(&response, text);
     Ok(())
 }

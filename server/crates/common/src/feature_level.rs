@@ -107,3 +107,15 @@ pub const FENCE_GUARD: u32 = 12;
 pub const PAIR_OPERATIONS: u32 = 12;
 /// Every retired index keeps its aliases for a restore.
 pub const RETIRED_ALIASES: u32 = 12;
+/// The cluster state records deletes and updates by query for the archive.
+pub const BY_QUERY_RECORDS: u32 = 12;
+/// Analysis files of every kind have copies, and single indices are restored with theirs.
+pub const ARCHIVED_FILES: u32 = 12;
+/// A restore can ignore what was written to the repository after a time.
+pub const RESTORE_IGNORE_AFTER: u32 = 12;
+/// Clusters are revoked by their UUIDs.
+pub const REVOKED_CLUSTERS: u32 = 12;
+/// The generated CA can be replaced, and a preflight check compares the CAs of client certificates.
+pub const CA_ROTATION: u32 = 12;
+/// A leader asks its standby to repeat a force merge.
+pub const STANDBY_FORCE_MERGE: u32 = 12;

@@ -30,6 +30,9 @@ pub struct User {
     /// The tenant of Dashboards that the request names. Only requests about indices have it, so it is never stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requested_tenant: Option<String>,
+    /// A digest of the credentials and roles by which a standby has admitted the user. It is set only on the way to the leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_digest: Option<String>,
 }
 
 /// The entry of a security document that a [`User`] has signed in with.

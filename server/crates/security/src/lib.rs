@@ -13,3 +13,4 @@ pub mod audit;
 pub mod authentication;
 pub mod authorization;
 pub mod files;
+pub mod forwarded;

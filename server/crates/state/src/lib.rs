@@ -12,6 +12,8 @@ pub mod allocation;
 pub mod archive;
 pub mod archive_place;
 pub mod archive_restores;
+pub mod by_query;
+pub mod ca_rotation;
 pub mod command;
 pub mod definitions;
 pub mod delay;
@@ -155,6 +157,12 @@ pub struct ClusterState {
     /// What the other clusters of groups have announced, by the alias of the connection.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub known_remotes: BTreeMap<String, Arc<known_remotes::KnownRemote>>,
+    /// The UUIDs of the clusters whose calls are refused, because they were replaced or removed from a pair.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub revoked_clusters: BTreeSet<String>,
+    /// The latest rotation of the generated CA.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_rotation: Option<Arc<ca_rotation::CaRotation>>,
     /// The promotions of this cluster, and the splits between it and others.
     #[serde(default, skip_serializing_if = "promotions::Promotions::is_empty")]
     pub promotions: Arc<promotions::Promotions>,
@@ -207,6 +215,9 @@ pub struct ClusterState {
     /// The archive. It holds a key.
     #[serde(default, skip_serializing_if = "archive::Archive::is_empty")]
     pub archive: Arc<archive::Archive>,
+    /// The latest deletes and updates by query, for the archive.
+    #[serde(default, skip_serializing_if = "by_query::ByQueryLog::is_empty")]
+    pub by_query: Arc<by_query::ByQueryLog>,
     /// Lifecycle policies and the indices that they manage.
     #[serde(default)]
     pub lifecycle: Arc<lifecycle::Lifecycle>,

@@ -1,16 +1,18 @@
 //! The certificate authority that a cluster generates for itself. Every node holds its key, and issues its own certificates.
 
-use super::{random_hex, read_certificates, sha256};
+use super::certificate::to_pem;
+use super::{Description, random_hex, read_certificates, sha256};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
 };
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
 
 const DAY: Duration = Duration::from_secs(24 * 3_600);
-/// The authority is never replaced, because clients and paired clusters have pinned it.
+/// Only an operator replaces the authority, because clients have pinned it.
 const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(30 * 365);
 /// Certificates are backdated by this much, for machines whose clocks are behind.
 const CLOCK_SKEW_MAX: Duration = DAY;
@@ -19,7 +21,7 @@ const ORGANIZATION: &str = "Tandem";
 pub(crate) const NODE_NAMES: &str = "CN=*,OU=node,O=Tandem";
 
 /// A certificate with its private key, both in PEM.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Issued {
     /// The certificate, followed by that of its issuer.
     pub certificate: String,
@@ -33,11 +35,13 @@ impl fmt::Debug for Issued {
     }
 }
 
-/// A certificate authority with its key.
+/// A certificate authority with its key. During a rotation its certificate is followed by that of the other authority, which is trusted too.
 #[derive(Clone, Debug)]
 pub struct Authority {
     own: Issued,
     fingerprint: String,
+    /// What follows an issued certificate, in PEM.
+    chain: String,
 }
 
 impl Authority {
@@ -59,8 +63,12 @@ impl Authority {
     /// # Errors
     /// The certificate or the key cannot be read.
     pub fn of(own: Issued) -> Result<Self> {
-        let fingerprint = read_certificates(own.certificate.as_bytes())?.first().map(|first| sha256(first)).unwrap_or_default();
-        let authority = Self { own, fingerprint };
+        let mut chain = read_certificates(own.certificate.as_bytes())?;
+        let first = chain.first().map(|first| Description::of(first)).transpose()?.unwrap_or_default();
+        if first.subject_dn == first.issuer_dn {
+            chain.truncate(1);
+        }
+        let authority = Self { own, fingerprint: first.fingerprint, chain: to_pem(&chain) };
         authority.issuer()?;
         Ok(authority)
     }
@@ -73,6 +81,11 @@ impl Authority {
     /// The SHA-256 of its certificate.
     pub fn fingerprint(&self) -> &str {
         &self.fingerprint
+    }
+
+    /// The SHA-256 of each certificate that it trusts, its own first.
+    pub fn trusted_fingerprints(&self) -> Vec<String> {
+        read_certificates(self.own.certificate.as_bytes()).unwrap_or_default().iter().map(|certificate| sha256(certificate)).collect()
     }
 
     /// Issues the certificate of a node, valid until `lifetime` after `from_millis`.
@@ -99,7 +112,7 @@ impl Authority {
         params.use_authority_key_identifier_extension = true;
         let key = new_key()?;
         let certificate = params.signed_by(&key, &self.issuer()?).map_err(failed)?;
-        Ok(Issued { certificate: certificate.pem() + &self.own.certificate, key: key.serialize_pem() })
+        Ok(Issued { certificate: certificate.pem() + &self.chain, key: key.serialize_pem() })
     }
 
     fn issuer(&self) -> Result<Issuer<'static, KeyPair>> {
@@ -131,7 +144,7 @@ fn failed(error: rcgen::Error) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Description, names};
+    use super::super::names;
     use super::*;
 
     fn described(issued: &Issued) -> Description {

@@ -16,6 +16,10 @@ const STAYS_OPEN: &str = "stays-open";
 /// A marker file next to the `tls` folder, from before an open node gets that folder until its dual mode is stored.
 const WAS_OPEN: &str = "was-open";
 const DUAL_MODE: &str = "dual-mode";
+/// The key and the certificates of the authority in one file, while `ca.key` and `ca.pem` are replaced one after the other.
+const PENDING_AUTHORITY: &str = "ca.pending";
+/// The fingerprints of the authorities that rotations have replaced, one on each line.
+const FORMER_AUTHORITIES: &str = "former-cas";
 const TOKEN_PREFIX: &str = "token-";
 
 /// The security files of one data directory. Every method blocks.
@@ -128,9 +132,15 @@ impl Folder {
     /// # Errors
     /// Its files are damaged, or the key is missing.
     pub fn authority(&self) -> Result<Option<Authority>> {
-        let Some(certificate) = fs::read_if_exists(&self.authority_file())? else { return Ok(None) };
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        let own = Issued { certificate: text(certificate), key: text(fs::read(&self.path().join("ca.key"))?) };
+        let own = if let Some(pending) = fs::read_if_exists(&self.path().join(PENDING_AUTHORITY))? {
+            let mut key = text(pending);
+            let certificate = key.split_off(key.find("-----BEGIN CERTIFICATE-----").unwrap_or(0));
+            Issued { certificate, key }
+        } else {
+            let Some(certificate) = fs::read_if_exists(&self.authority_file())? else { return Ok(None) };
+            Issued { certificate: text(certificate), key: text(fs::read(&self.path().join("ca.key"))?) }
+        };
         Authority::of(own).map(Some).map_err(|error| Error::Settings { reason: format!("[{}]: {error}", self.path().display()) })
     }
 
@@ -139,9 +149,36 @@ impl Folder {
     /// # Errors
     /// The directory cannot be written.
     pub fn store(&self, authority: &Authority) -> Result<()> {
+        let Issued { certificate, key } = authority.own();
+        let pending = self.path().join(PENDING_AUTHORITY);
+        let replaces = fs::exists(&self.authority_file()) || fs::exists(&pending);
+        if replaces {
+            user::write_secret(&pending, format!("{key}{certificate}").as_bytes())?;
+        }
         // Write the key first, so that the presence of the certificate implies that both files exist.
-        user::write_secret(&self.path().join("ca.key"), authority.own().key.as_bytes())?;
-        Ok(fs::write_durably(&self.authority_file(), authority.own().certificate.as_bytes())?)
+        user::write_secret(&self.path().join("ca.key"), key.as_bytes())?;
+        fs::write_durably(&self.authority_file(), certificate.as_bytes())?;
+        if replaces {
+            fs::remove_file(&pending)?;
+            fs::sync_folder(&self.path())?;
+        }
+        Ok(())
+    }
+
+    /// Returns the fingerprints of the authorities that rotations have replaced.
+    ///
+    /// # Errors
+    /// The directory cannot be read.
+    pub fn former_authorities(&self) -> Result<Vec<String>> {
+        let bytes = fs::read_if_exists(&self.path().join(FORMER_AUTHORITIES))?.unwrap_or_default();
+        Ok(String::from_utf8_lossy(&bytes).lines().map(str::to_owned).collect())
+    }
+
+    pub(crate) fn add_former_authority(&self, fingerprint: &str) -> Result<()> {
+        let mut all = self.former_authorities()?;
+        all.push(fingerprint.to_owned());
+        all.dedup();
+        Ok(fs::write_durably(&self.path().join(FORMER_AUTHORITIES), all.join("\n").as_bytes())?)
     }
 
     /// Creates a single-use join token that this directory's node accepts within `lifetime`. Only its hash is stored.
@@ -243,6 +280,29 @@ mod tests {
             let found = folder.authority().unwrap_or_else(|error| panic!("{what}: {error}"));
             assert!(found.is_some() || position < has_authority, "{what}");
             assert!(folder.redeem(&token.secret).unwrap() || position < has_token, "{what}");
+        }
+    }
+
+    #[test]
+    fn a_crash_while_the_authority_is_replaced_leaves_the_old_or_the_new_one() {
+        let data = tempfile::tempdir().unwrap();
+        let disk = TestDisk::install(data.path()).unwrap();
+        let folder = Folder::of(data.path());
+        let old = Authority::generate().unwrap();
+        let new = Authority::generate().unwrap();
+        folder.secure().unwrap();
+        folder.store(&old).unwrap();
+        let has_old = disk.position();
+        folder.store(&new).unwrap();
+        let mut replay = disk.replay();
+        for position in has_old..=replay.len() {
+            replay.advance(position);
+            for variant in Variant::all(position as u64) {
+                let crashed = tempfile::tempdir().unwrap();
+                replay.state(variant).write_to(crashed.path()).unwrap();
+                let found = Folder::of(crashed.path()).authority().unwrap().unwrap();
+                assert!([old.own(), new.own()].contains(&found.own()), "{}", replay.describe(position));
+            }
         }
     }
 

@@ -1,9 +1,10 @@
 //! The TLS state of a running node: its current certificates, their renewal, dual mode, and the verification of node certificates.
 
 use super::certificate::{REGISTERED_ID, to_pem};
+use super::options::ClientAuth;
 use super::port::{self, Loaded};
 use super::{Authority, Chain, Description, Folder, Options, Port, RemoteCertificates, read_certificates};
-use arc_swap::ArcSwap;
+use arc_swap::{ArcSwap, ArcSwapOption};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::time::Duration;
@@ -27,7 +28,7 @@ pub struct Tls {
     pub(crate) http: Option<ArcSwap<Loaded>>,
     /// Shared with the plain connections, which close when it becomes false.
     pub(crate) dual_mode: Arc<AtomicBool>,
-    authority: Option<Authority>,
+    authority: ArcSwapOption<Authority>,
     folder: Folder,
     /// The hashes of each port's files, taken before they were first loaded.
     first_stamps: Vec<(Port, String)>,
@@ -51,6 +52,7 @@ impl Tls {
             remembered => options.dual_mode.or(remembered).unwrap_or(false),
         };
         let dual_mode = Arc::new(AtomicBool::new(dual_mode));
+        let authority = ArcSwapOption::new(authority.map(Arc::new));
         Ok(Self { options, transport, http, dual_mode, authority, folder, first_stamps, refusal_logged: AtomicI64::new(0) })
     }
 
@@ -60,21 +62,61 @@ impl Tls {
     }
 
     /// The authority of the cluster, unless the node's certificates come from files.
-    pub fn authority(&self) -> Option<&Authority> {
-        self.authority.as_ref()
+    pub fn authority(&self) -> Option<Arc<Authority>> {
+        self.authority.load_full()
+    }
+
+    /// Stores the authority of a step of a rotation, and reloads both ports. Blocks.
+    ///
+    /// It does nothing unless the present authority shares a certificate with it, so files that an operator has put in place since stay.
+    ///
+    /// # Errors
+    /// The data directory cannot be written, or as [`Self::reload`]. The call can be repeated.
+    pub fn rotate_authority(&self, next: Authority) -> Result<()> {
+        let Some(present) = self.authority() else { return Ok(()) };
+        let trusted = present.trusted_fingerprints();
+        if !next.trusted_fingerprints().iter().any(|fingerprint| trusted.contains(fingerprint)) {
+            return Ok(());
+        }
+        if present.fingerprint() != next.fingerprint() {
+            self.folder.add_former_authority(present.fingerprint())?;
+        }
+        self.folder.store(&next)?;
+        self.authority.store(Some(Arc::new(next)));
+        if self.is_https() {
+            self.reload(Port::Http)?;
+        }
+        // Last, because the rotation takes the certificates of this port as proof of the whole step.
+        self.reload(Port::Transport)
+    }
+
+    /// Describes the CAs whose client certificates the REST port accepts.
+    pub fn client_cas(&self) -> Vec<Description> {
+        if matches!(self.options.client_auth, ClientAuth::None) {
+            return Vec::new();
+        }
+        let Some(loaded) = self.slot(Port::Http).map(|slot| slot.load_full()) else { return Vec::new() };
+        loaded.trusted.iter().filter_map(|certificate| Description::of(certificate).ok()).collect()
+    }
+
+    /// Whether the REST port refuses clients without a certificate.
+    pub fn requires_client_certificates(&self) -> bool {
+        matches!(self.options.client_auth, ClientAuth::Require)
     }
 
     /// The certificate of the authority that REST clients trust, in PEM, if the node issues the certificate of that port itself.
-    pub fn authority_for_clients(&self) -> Option<&str> {
-        let authority = self.authority.as_ref().filter(|_| self.is_https() && self.options.http_files.is_none())?;
-        Some(&authority.own().certificate)
+    pub fn authority_for_clients(&self) -> Option<String> {
+        if !self.is_https() || self.options.http_files.is_some() {
+            return None;
+        }
+        Some(self.authority()?.own().certificate.clone())
     }
 
     /// Consumes a join token, and returns the authority if the token was valid. Blocks.
     ///
     /// # Errors
     /// The data directory cannot be read.
-    pub fn redeem(&self, secret: &str) -> Result<Option<&Authority>> {
+    pub fn redeem(&self, secret: &str) -> Result<Option<Arc<Authority>>> {
         Ok(if self.folder.redeem(secret)? { self.authority() } else { None })
     }
 
@@ -114,10 +156,16 @@ impl Tls {
     /// As [`Self::open`]; the old certificates stay in use.
     pub fn reload(&self, port: Port) -> Result<()> {
         let slot = self.slot(port).ok_or_else(|| Error::illegal_argument("SSL for HTTP is disabled"))?;
-        let loaded = port::load(port, &self.options, self.authority())?;
+        // If another reload ends meanwhile, it may have had a newer authority, so this one starts again.
+        let loaded = loop {
+            let before = slot.load_full();
+            let loaded = Arc::new(port::load(port, &self.options, self.authority().as_deref())?);
+            if Arc::ptr_eq(&slot.compare_and_swap(&before, Arc::clone(&loaded)), &before) {
+                break loaded;
+            }
+        };
         let until = tandem_common::units::iso_time(loaded.leaf.not_after_millis);
         log::info!(port = port.as_str(), subject = loaded.leaf.subject_dn, until, "a new certificate is in use");
-        slot.store(Arc::new(loaded));
         Ok(())
     }
 

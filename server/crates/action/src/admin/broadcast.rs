@@ -48,8 +48,20 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         resolve::refuse_read_only(&state)?;
         found.iter().try_for_each(|index| resolve::refuse_blocked(&index.name, state.metadata_blocks(index)))?;
     }
-    let shards = found.iter().flat_map(|index| (0u32..).zip(state.shards(&index.uuid)).map(move |(number, _)| (index, number)));
-    let running: Vec<_> = shards.map(|(index, number)| follow_moves(services, context, Arc::clone(&state), index, number, order)).collect();
+    Ok(run_unchecked(services, context, &state, &found, order).await)
+}
+
+/// Runs `order` on every copy of these indices, whatever their blocks.
+#[tandem_common::boxed]
+pub async fn run_unchecked(
+    services: &Services,
+    context: &Context,
+    state: &Arc<ClusterState>,
+    indices: &[Arc<IndexMetadata>],
+    order: BroadcastAction,
+) -> ShardsHeader {
+    let shards = indices.iter().flat_map(|index| (0u32..).zip(state.shards(&index.uuid)).map(move |(number, _)| (index, number)));
+    let running: Vec<_> = shards.map(|(index, number)| follow_moves(services, context, Arc::clone(state), index, number, order)).collect();
     let mut header = ShardsHeader::default();
     for shard in tandem_common::join_all(running).await {
         header.total += shard.total;
@@ -57,7 +69,7 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
         header.failed += shard.failed;
         header.failures.extend(shard.failures);
     }
-    Ok(header)
+    header
 }
 
 /// Runs `order` on the copies of one shard. If one of them has just moved or been removed, a refresh or flush is run again.

@@ -7,7 +7,7 @@ use tandem_common::settings::catalogue::DUAL_MODE;
 use tandem_common::{Context, Error, NodeId, Result, Settings, blocking, log};
 
 /// Starts watching the setting. Called once the node has joined its cluster.
-pub fn start(services: &Services) {
+pub(super) fn start(services: &Services) {
     let Some(tls) = services.cluster.tls().cloned() else { return };
     let mut states = services.cluster.watch();
     services.tasks.spawn("dual-mode", async move {

@@ -3,10 +3,10 @@
 mod dual_mode;
 pub mod pairing;
 pub mod remotes;
+mod rotation;
 pub mod trusted;
 
 pub(crate) use dual_mode::check_settings;
-pub use dual_mode::start;
 
 use super::Services;
 use super::ask::{STATS_TIMEOUT, ask};
@@ -28,6 +28,12 @@ pub struct NodeCertificates {
     pub transport: Vec<Description>,
     /// Whether the node is in dual mode.
     pub is_dual_mode: bool,
+}
+
+/// Starts applying the cluster state to the TLS of this node. Called once the node has joined its cluster.
+pub fn start(services: &Services) {
+    dual_mode::start(services);
+    rotation::start(services);
 }
 
 /// Returns the certificates of this node.

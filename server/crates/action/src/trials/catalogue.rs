@@ -95,6 +95,7 @@ kinds! {
     Connection: "connection", Serving, Definitions, "remote clusters of the leader are not reached";
     RemoteSearch: "remote_search", Serving, Definitions, "remote clusters would refuse searches that they allow the leader";
     Setting: "setting", Serving, Definitions, "settings would refuse what the leader allows";
+    ClientCa: "client_ca", Serving, Definitions, "client certificates that the leader accepts would be refused";
 }
 
 impl Kind {

@@ -5,6 +5,7 @@
 //! that both clusters have hides no other.
 
 mod catalogue;
+mod client_cas;
 mod indices;
 mod node;
 #[cfg(test)]
@@ -15,6 +16,7 @@ mod stored;
 mod write;
 
 pub use catalogue::{About, Kind};
+pub use client_cas::signs_in_by_certificate;
 pub use indices::FileUsers;
 pub use node::{destinations_of, of_snapshots, sign_in_files};
 pub use tandem_ingest::trial::databases_of;
@@ -75,7 +77,9 @@ crate::requests! {
         node::run(services, context, version, trials).await
     }
     /// The trials that another node passes if its settings allow what those of this node allow.
-    GetSettingTrials -> Vec<Trial>, "Trials/Settings" => "Trials/Settings" { Ok(settings::trials(services)) }
+    GetSettingTrials -> Vec<Trial>, "Trials/Settings" => "Trials/Settings" {
+        Ok([settings::trials(services), client_cas::trials(services)].concat())
+    }
 }
 
 /// Runs trials, each on the nodes that would do its work.

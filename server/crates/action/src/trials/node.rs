@@ -1,7 +1,7 @@
 //! Runs trials on this node: those that compute one after the other on one thread, and those that wait for something outside together.
 
 use super::indices::IndexTrials;
-use super::{Kind, NODE_LIMIT, Trial, remote_search, settings, stored, write};
+use super::{Kind, NODE_LIMIT, Trial, client_cas, remote_search, settings, stored, write};
 use crate::{Services, notifications};
 use serde_json::Value;
 use std::path::Path;
@@ -78,6 +78,7 @@ fn compute_all(services: &Services, state: &ClusterState, trials: Vec<Trial>) ->
             Kind::IndexTemplate => Some(indices.of_template(name)),
             Kind::LegacyTemplate => Some(indices.of_legacy_template(name)),
             Kind::DataStream => Some(indices.of_stream(name)),
+            Kind::ClientCa => Some(client_cas::check(services, &trial.wanted)),
             Kind::Setting => Some(settings::check(&settings, services.memory.total, name, &trial.wanted)),
             Kind::Repository
             | Kind::Snapshots

@@ -39,8 +39,9 @@ const TRANSIENT_KINDS: [&str; 14] = [
     "no_evidence",
 ];
 /// The kinds whose messages name no index, user, file or setting, so that anybody who may ask for the status may read them.
-const PUBLIC_KINDS: [&str; 17] = [
+const PUBLIC_KINDS: [&str; 18] = [
     "upgrade_pending",
+    "users_unchecked",
     "no_standby",
     "two_leaders",
     "leader_unreachable",
@@ -260,6 +261,12 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                         &message,
                         "Finish the upgrade. Until then, go by `tandem replication readiness` at the standby.",
                     );
+                    if state.security.is_some() && group.options.forward_writes {
+                        let message = format!(
+                            "until {other} is upgraded, a deleted user or an old password can write through a standby that is paused or behind"
+                        );
+                        list.add(Warning, "users_unchecked", &message, "Finish the upgrade. Until then, do not leave the group paused.");
+                    }
                 }
                 PeerAnswer::NoReport(why) => {
                     let advice = format!("Run `tandem doctor` at {other}.");

@@ -2,6 +2,7 @@
 
 use super::{RestoreRequest, parts};
 use crate::peers::calls::{RestoreOnLeader, call};
+use crate::peers::forwarded_user;
 use crate::relay;
 use serde_json::Value;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use tandem_common::security::User;
 use tandem_common::settings::catalogue::STANDBY_ALLOWED_CLUSTERS;
 use tandem_common::{Context, Error, Result, Subject, log};
 use tandem_following::{CcrServices, roles};
-use tandem_security::{access, audit};
+use tandem_security::{access, audit, forwarded};
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::standby::RestoreDefinition;
@@ -80,7 +81,8 @@ pub(super) async fn restore(
     let command = RestoreDefinition { definition: definition.clone(), overwrite: request.overwrite, if_digest: request.if_digest };
     authorize(services, context, state, &command)?;
     let Some(group) = state.followed_standby_group() else { return commit(services, context, context, command).await };
-    let user = Caller::of(services, context).ok().filter(|_| group.options.forward_requests).map(|caller| caller.user);
+    let user =
+        Caller::of(services, context).ok().filter(|_| group.options.forward_requests).map(|caller| forwarded_user(services, &caller.user));
     let request = RestoreOnLeader(roles::leader_role(group.rule.roles.as_ref()), command, user);
     call(services, (&group.rule.leader_alias, &group.peer), request, RESTORE_LIMIT).await?;
     let is_back =
@@ -133,6 +135,9 @@ pub(crate) async fn restore_for_standby(
     command: RestoreDefinition,
     user: Option<Arc<User>>,
 ) -> Result<()> {
+    if let Some(user) = &user {
+        forwarded::admit(&services.access, context, user)?;
+    }
     let (state, asked) = (services.cluster.state(), &command.definition);
     let Change { kind, name, .. } = asked;
     let present = Definitions::of_cluster(&state).change(kind, name);

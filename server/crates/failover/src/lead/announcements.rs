@@ -3,12 +3,15 @@
 //! A cluster speaks only for itself. Its call changes the trust in the UUID that the listener has authenticated, and its reply changes only
 //! the connection that has verified it. Neither adds a trusted cluster, a role or a subject, and neither pins an unpinned connection.
 //! The cluster managers speak, because the nodes of a cluster differ in the middle of a rotation.
+//!
+//! A standby also adopts the revocations of its leader, so that they hold after a failover.
 
 use super::background;
 use super::calls::{self, Call};
-use crate::peers;
+use crate::{peers, revocation};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::certificates::trusted::{ca_fingerprints, check_cas};
@@ -31,19 +34,54 @@ pub(super) const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many addresses of a cluster are stored, and how long each may be.
 const ADDRESSES_MAX: usize = 16;
 const ADDRESS_BYTES_MAX: usize = 300;
+/// How many revocations are announced and adopted.
+const REVOKED_MAX: usize = 512;
 
 /// How a cluster is reached and recognized.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Announcement {
     cluster_uuid: String,
     addresses: Vec<String>,
     /// In PEM; empty without TLS, and if there are too many to store.
     trusted_cas: String,
+    /// The fingerprints of the CAs that the sender accepts from the receiver.
+    #[serde(default)]
+    accepted_cas: BTreeSet<String>,
+    /// For the other cluster of a pair: the UUIDs that the sender has revoked.
+    #[serde(default)]
+    revoked: Vec<String>,
 }
 
-fn own_announcement(services: &CcrServices) -> Announcement {
+/// The `accepted_cas` that each partner has last announced to this node, by its UUID.
+#[derive(Default)]
+struct AcceptedCas(Mutex<BTreeMap<String, BTreeSet<String>>>);
+
+/// On the cluster manager: whether a cluster has said that it accepts a CA from this one.
+pub(super) fn has_accepted(services: &CcrServices, uuid: &str, fingerprint: &str) -> bool {
+    services.memory::<AcceptedCas>().0.lock().get(uuid).is_some_and(|accepted| accepted.contains(fingerprint))
+}
+
+/// Returns the CAs of a cluster that both its trust entry and the pinned connections to it accept.
+fn accepted_cas(services: &CcrServices, state: &ClusterState, uuid: &str) -> BTreeSet<String> {
+    let remotes = services.remotes.list(state);
+    let connections = remotes.iter().filter(|remote| remote.known(state).is_some_and(|known| known.cluster_uuid == uuid));
+    let pins = connections.map(|remote| pinned_cas(remote)).filter(|pinned| !pinned.is_empty());
+    let trusted = trusted_clusters(state).get(uuid).map(|cluster| ca_fingerprints(&cluster.certificates.trusted_cas));
+    pins.chain(trusted).reduce(|one, other| &one & &other).unwrap_or_default()
+}
+
+fn pinned_cas(remote: &RemoteCluster) -> BTreeSet<String> {
+    let mut pinned = ca_fingerprints(&remote.settings().trusted_cas);
+    pinned.extend(remote.settings().fingerprints.iter().cloned());
+    pinned
+}
+
+fn own_announcement(services: &CcrServices, receiver: &Peer) -> Announcement {
     let state = services.cluster.state();
+    let is_pair = state.standby_group().is_some_and(|group| group.peer.uuid == receiver.uuid);
     Announcement {
+        accepted_cas: accepted_cas(services, &state, &receiver.uuid),
+        revoked: if is_pair { state.revoked_clusters.iter().take(REVOKED_MAX).cloned().collect() } else { Vec::new() },
         cluster_uuid: state.cluster_uuid.clone(),
         addresses: state.nodes.values().take(ADDRESSES_MAX).map(|node| node.transport_address.clone()).collect(),
         trusted_cas: services
@@ -105,9 +143,9 @@ async fn announce(services: &CcrServices, peer: &Peer) -> Result<()> {
     };
     let described = peers::describe(&remote, COMMIT_TIMEOUT * 4).await?;
     let theirs = if described.feature_level >= feature_level::PAIR_OPERATIONS {
-        calls::exchange(&remote, &Call::Announce(own_announcement(services)), COMMIT_TIMEOUT * 2).await?
+        calls::exchange(&remote, &Call::Announce(own_announcement(services, peer)), COMMIT_TIMEOUT * 2).await?
     } else {
-        Announcement { cluster_uuid: described.cluster_uuid, addresses: described.addresses, trusted_cas: String::new() }
+        Announcement { cluster_uuid: described.cluster_uuid, addresses: described.addresses, ..Announcement::default() }
     };
     let theirs = checked(services, &peer.uuid, theirs)?;
     let state = services.cluster.state();
@@ -118,7 +156,23 @@ async fn announce(services: &CcrServices, peer: &Peer) -> Result<()> {
     }
     let removed = state.known_remotes.keys().filter(|alias| services.remotes.get(&state, alias).is_err());
     update.known.extend(removed.map(|alias| (alias.clone(), None)));
-    commit(services, peer, update).await
+    services.memory::<AcceptedCas>().0.lock().insert(peer.uuid.clone(), theirs.accepted_cas);
+    commit(services, peer, update).await?;
+    if state.followed_standby_group().is_some_and(|group| group.peer.uuid == peer.uuid) {
+        adopt_revocations(services, &state, &theirs.revoked).await?;
+    }
+    Ok(())
+}
+
+/// Leaves out the clusters that an operator has connected with this one.
+async fn adopt_revocations(services: &CcrServices, state: &ClusterState, revoked: &[String]) -> Result<()> {
+    for uuid in revoked {
+        let is_in_use = *uuid == state.cluster_uuid || trusted_clusters(state).contains_key(uuid) || is_partner(state, uuid);
+        if !is_in_use && !state.revoked_clusters.contains(uuid) && state.revoked_clusters.len() < REVOKED_MAX {
+            revocation::revoke(services, &background(COMMIT_TIMEOUT), uuid).await?;
+        }
+    }
+    Ok(())
 }
 
 /// On the cluster manager: stores what the authenticated `caller` announces, and returns this cluster's announcement.
@@ -127,7 +181,7 @@ pub(super) async fn accept(services: &CcrServices, caller: &Peer, theirs: Announ
     let theirs = checked(services, &caller.uuid, theirs)?;
     let state = services.cluster.state();
     if !is_partner(&state, &caller.uuid) {
-        return Ok(own_announcement(services));
+        return Ok(own_announcement(services, caller));
     }
     let mut update = UpdateRemotes::default();
     for remote in services.remotes.list(&state) {
@@ -138,8 +192,9 @@ pub(super) async fn accept(services: &CcrServices, caller: &Peer, theirs: Announ
     if trusted_clusters(&state).get(&caller.uuid).is_some_and(|known| replaces_cas(&known.certificates.trusted_cas, &theirs.trusted_cas)) {
         update.trusted_cas = Some((caller.uuid.clone(), theirs.trusted_cas));
     }
+    services.memory::<AcceptedCas>().0.lock().insert(caller.uuid.clone(), theirs.accepted_cas);
     commit(services, caller, update).await?;
-    Ok(own_announcement(services))
+    Ok(own_announcement(services, caller))
 }
 
 /// Whether the CAs of a trusted cluster have changed. One that has none stored is verified by this cluster's own, and stays so.
@@ -158,6 +213,7 @@ fn checked(services: &CcrServices, sender: &str, mut theirs: Announcement) -> Re
     }
     theirs.addresses.retain(|address| address.len() <= ADDRESS_BYTES_MAX);
     theirs.addresses.truncate(ADDRESSES_MAX);
+    theirs.revoked.truncate(REVOKED_MAX);
     Ok(theirs)
 }
 
@@ -179,8 +235,7 @@ fn update_connection(state: &ClusterState, remote: &RemoteCluster, theirs: &Anno
         addresses,
         ca_fingerprints: announced.iter().cloned().collect(),
     };
-    let mut pinned = ca_fingerprints(&settings.trusted_cas);
-    pinned.extend(settings.fingerprints.iter().cloned());
+    let pinned = pinned_cas(remote);
     let pins_a_ca = announced.iter().chain(before.iter().flat_map(|known| &known.ca_fingerprints)).any(|ca| pinned.contains(ca));
     if pins_a_ca && !settings.is_plain && !announced.is_empty() && pinned != announced {
         let pins = update.pins.get_or_insert_with(|| UpdateClusterSettings { persistent: Settings::new(), transient: Settings::new() });

@@ -41,6 +41,8 @@ pub(super) enum Call {
     /// For a witness: the caller has left the pair of the record with this id. It sends the record if a quorum has switched that off.
     /// Needs feature level 12.
     Dismiss(String, Option<Arc<Record>>),
+    /// For a witness: the caller has replaced the other cluster of the record with this id. Needs feature level 12.
+    RevokeReplaced(String),
 }
 
 /// The body of [`Call::Configure`].

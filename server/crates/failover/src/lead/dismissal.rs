@@ -1,9 +1,9 @@
-//! Dismisses the witness of a pair that is removed: it stops trusting the clusters that it no longer votes for.
+//! A witness stops trusting the clusters that it no longer votes for, because their pair was removed or they were replaced.
 
 use super::calls::{self, Call};
 use super::configure::CHECK_LIMIT;
 use super::{background, commit};
-use crate::{allowlists, peers};
+use crate::{allowlists, peers, revocation};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::certificates::trusted;
@@ -11,6 +11,7 @@ use tandem_cluster::transport::RemoteCluster;
 use tandem_common::settings::catalogue::WITNESS_ALLOWED_CLUSTERS;
 use tandem_common::{Error, Result, Settings, feature_level, log};
 use tandem_following::CcrServices;
+use tandem_state::ClusterState;
 use tandem_state::command::{Command, UpdateClusterSettings};
 use tandem_state::groups::Peer;
 use tandem_state::lead::{Change, Mode, Record};
@@ -39,10 +40,7 @@ pub(crate) async fn dismiss(services: &CcrServices, record: &Record, ended: Opti
 pub(super) async fn answer(services: &CcrServices, caller: &Peer, id: &str, ended: Option<Arc<Record>>) -> Result<()> {
     let context = background(CHECK_LIMIT);
     let mut state = services.cluster.read_index(&context).await?;
-    let is_witnessed = |record: &Arc<Record>| record.is_contender(&caller.uuid) && !record.is_contender(&state.cluster_uuid);
-    let Some(known) = state.leads.votes.get(id).map(|vote| Arc::clone(&vote.record)).filter(is_witnessed) else {
-        return Err(Error::named("security_exception", 403, format!("this cluster is not the witness of cluster [{}]", caller.name)));
-    };
+    let known = witnessed_record(&state, caller, id)?;
     if let Some(ended) = ended.filter(|ended| ended.terms.mode == Mode::Off && ended.continues(&known)) {
         ended.check()?;
         state = commit(services, &context, id, Change::Learn(ended)).await?;
@@ -64,4 +62,32 @@ pub(super) async fn answer(services: &CcrServices, caller: &Peer, id: &str, ende
         }
     }
     Ok(())
+}
+
+/// Tells the witness that the other cluster of a record, which is switched off by now, was replaced.
+pub(crate) async fn revoke_replaced(services: &CcrServices, record: &Record) -> Result<()> {
+    let remote = reach(services, &record.terms.witness).await?;
+    calls::call(&remote, &Call::RevokeReplaced(record.id.clone()), CHECK_LIMIT).await.map(drop)
+}
+
+/// On the witness. The word of another cluster revokes none that has a role, a group or a vote here.
+#[tandem_common::boxed]
+pub(super) async fn answer_replaced(services: &CcrServices, caller: &Peer, id: &str) -> Result<()> {
+    let context = background(CHECK_LIMIT);
+    let state = services.cluster.read_index(&context).await?;
+    let record = witnessed_record(&state, caller, id)?;
+    let replaced = &record.other(&caller.uuid).uuid;
+    if trusted_clusters(&state).get(replaced).is_some_and(|trusted| !trusted.roles.is_empty())
+        || state.groups.values().any(|group| group.peer.uuid == *replaced)
+        || state.leads.votes.values().any(|vote| vote.record.terms.mode != Mode::Off && vote.record.is_contender(replaced))
+    {
+        return Err(Error::illegal_argument(format!("cluster [{replaced}] has another use for this cluster")));
+    }
+    revocation::revoke(services, &context, replaced).await
+}
+
+fn witnessed_record(state: &ClusterState, caller: &Peer, id: &str) -> Result<Arc<Record>> {
+    let is_witnessed = |record: &Arc<Record>| record.is_contender(&caller.uuid) && !record.is_contender(&state.cluster_uuid);
+    let record = state.leads.votes.get(id).map(|vote| Arc::clone(&vote.record)).filter(is_witnessed);
+    record.ok_or_else(|| Error::named("security_exception", 403, format!("this cluster is not the witness of cluster [{}]", caller.name)))
 }

@@ -4,6 +4,7 @@
 //! called by another cluster (`serve`) or by a client (`configure`, `promote`, `status`).
 
 pub(crate) mod announcements;
+mod ca_rotation;
 mod calls;
 mod configure;
 mod contend;
@@ -25,6 +26,7 @@ mod voting;
 
 pub use crate::assessment::election::{LeadStatus, Report, Takeover, accepted_in_sync, describe_objection};
 pub use crate::assessment::fitness::is_ready;
+pub use ca_rotation::{RotationRequest, rotate_ca};
 pub use configure::{check, configure, reconfigure, switch_off};
 pub(crate) use configure::{check_here, check_witness, is_among};
 pub use copies::{describe_clones, keep, objection_type};

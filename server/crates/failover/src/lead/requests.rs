@@ -2,6 +2,7 @@
 
 use super::Report;
 use super::announcements::{self, Announcement};
+use super::ca_rotation::{self, RotationRequest};
 use super::leader_watch::{self, WitnessView};
 use super::{Reports, voting};
 use tandem_action::ask::{self, ask};
@@ -23,6 +24,10 @@ tandem_action::requests! {
     /// The addresses and CAs that another cluster announces. Needs feature level 12.
     AcceptAnnouncement(caller: Peer, theirs: Announcement) -> Announcement, "Lead/Announce" => "Lead/Announce" {
         announcements::accept(services, &caller, theirs).await
+    }
+    /// Takes a step in the rotation of the CA. Needs feature level 12.
+    TakeRotationStep(asked: RotationRequest) -> String, "Lead/RotateCa" => "Lead/RotateCa" {
+        ca_rotation::take_step(services, context, asked).await
     }
 
     /// A request to the voter from the cluster with this UUID.

@@ -50,6 +50,7 @@ pub async fn answer(services: &CcrServices, context: &Context, call: &Bytes) -> 
             return to_bytes(&reconnect_check::check_own(services, state.group(&group)?).await);
         }
         Call::Dismiss(id, ended) => super::dismissal::answer(services, &caller, &id, ended).await.map(|()| None)?,
+        Call::RevokeReplaced(id) => super::dismissal::answer_replaced(services, &caller, &id).await.map(|()| None)?,
         Call::Probe => allow_as_witness(&state, &caller).map(|()| None)?,
         Call::Configure(asked) => configured(services, context, &caller, *asked).await?,
         Call::Yield(group) => Some(released(services, &caller, &group).await?),

@@ -6,7 +6,7 @@ use super::parts::{self, Obstacles};
 use super::verdict::{first_after_fork, is_to_be_written, judge};
 use crate::peers::calls::{CALL_LIMIT, ReplayLost, call};
 use crate::peers::replay::{Batch, Conflict, Current, LostWrite, Mode, Outcome, Verdict};
-use crate::peers::{describe, retry_once};
+use crate::peers::{describe, forwarded_user, retry_once};
 use crate::relay;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, Subject, feature
 use tandem_following::{CcrServices, roles};
 use tandem_indices::ShardKey;
 use tandem_indices::history::guard::{CHANGES, Follower};
-use tandem_security::access;
+use tandem_security::{access, forwarded};
 use tandem_shard::{IndexShard, Lineage, LoggedKind};
 use tandem_state::groups::Peer;
 use tandem_state::{IndexMetadata, IndexState, ReplicationEntry, resolve};
@@ -95,12 +95,15 @@ pub(crate) async fn answer(services: &CcrServices, context: &Context, batch: Bat
             return Err(Error::named("security_exception", 403, reason));
         }
     }
+    if let Some(user) = &batch.user {
+        forwarded::admit(&services.access, context, user)?;
+    }
     let user = batch.user.as_ref().filter(|_| batch.restore.is_some() && state.security.is_some());
     let as_user = user.map(|user| relay::admit_user(services, context, user)).transpose()?;
     submit(services, as_user.as_ref().unwrap_or(context), Batch { user: None, ..batch }).await
 }
 
-async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationEntry, batch: Batch) -> Result<Vec<Outcome>> {
+async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationEntry, mut batch: Batch) -> Result<Vec<Outcome>> {
     let (alias, count) = (entry.leader_alias.as_str(), batch.writes.len());
     let refusal = |why: &str| Error::illegal_argument(format!("lost writes cannot be taken to the leader [{alias}]: {why}"));
     if !services.source_of(entry).shares_history() {
@@ -115,6 +118,12 @@ async fn pass_on(services: &CcrServices, context: &Context, entry: &ReplicationE
         return Err(refusal("not all of its nodes are upgraded"));
     }
     let uuid = if entry.leader_cluster.is_empty() { leader.cluster_uuid } else { entry.leader_cluster.clone() };
+    if let Subject::User(user) = &context.subject
+        && batch.restore.is_none()
+        && services.cluster.state().followed_standby_group().is_some_and(|group| group.peer.uuid == uuid)
+    {
+        batch.user = Some(forwarded_user(services, user));
+    }
     let peer = Peer { uuid, name: leader.cluster_name };
     let batch = Batch { index: entry.leader_index.clone(), role: roles::leader_role(entry.roles.as_ref()), hops: batch.hops + 1, ..batch };
     let outcomes = call(services, (alias, &peer), ReplayLost(Box::new(batch)), context.remaining()).await?;

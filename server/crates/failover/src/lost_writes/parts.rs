@@ -1,6 +1,7 @@
 //! Brings the fields, aliases and settings that an index gave up back to the cluster that leads it.
 
 use super::leader;
+use crate::peers::forwarded_user;
 use crate::peers::replay::{Batch, Conflict, LostWrite, Mode, Outcome, Verdict};
 use serde_json::Value;
 use tandem_action::admin::aliases::{self, AliasAction};
@@ -32,7 +33,7 @@ pub(super) fn lost_fields(state: &ClusterState, index: &str) -> Vec<Change> {
 pub(crate) async fn restore_part(services: &CcrServices, context: &Context, request: RestoreDefinition) -> Result<()> {
     let index = request.definition.name.clone();
     let forwards = services.cluster.state().group_of_follower(&index).is_some_and(|group| group.options.forward_requests);
-    let user = Caller::of(services, context).ok().filter(|_| forwards).map(|caller| caller.user);
+    let user = Caller::of(services, context).ok().filter(|_| forwards).map(|caller| forwarded_user(services, &caller.user));
     let batch = Batch { index, mode: Mode::Write, restore: Some(request), user, ..Batch::default() };
     leader::submit(services, context, batch).await.map(drop)
 }

@@ -5,12 +5,13 @@
 
 use super::{ACTION, handover, submit};
 use crate::peers::calls::{self, CALL_LIMIT, Credentials, GroupView, Remember, Replace, Replacement};
-use crate::{lead, peers, synchronous};
+use crate::{lead, peers, revocation, synchronous};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::certificates::trusted;
 use tandem_common::json::to_bytes;
 use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
-use tandem_common::{Backoff, Context, Error, Reconciler, Result, Settings, log, retry};
+use tandem_common::{Backoff, Context, Error, Reconciler, Result, Settings, feature_level, log, retry};
 use tandem_following::{CcrServices, names, roles};
 use tandem_indices::history::guard::{Follower, VALIDATE};
 use tandem_state::command::operations::OperationCommand;
@@ -198,9 +199,20 @@ pub(super) async fn replace(services: &CcrServices, state: &ClusterState, caller
         }
         lead::configure(services, &Context::background(ACTION), name, None).await?;
     }
+    if state.feature_level < feature_level::REVOKED_CLUSTERS {
+        trusted::remove(&services.cluster, &Context::background(ACTION), &lost.uuid).await?;
+    }
     submit(&services.cluster, OperationCommand::ReplacePeer { group: name.to_owned(), lost: lost.uuid.clone(), peer: caller.clone() })
         .await?;
     log::warn!(group = name, lost = lost.uuid, by = caller.uuid, name = caller.name, "a rebuilt cluster replaces the follower of a group");
+    if state.group(name)?.options.standby {
+        log::warn!(advice = revocation::rotation_advice(state, &lost.name), "the former standby is revoked");
+    }
+    if let Some(record) = state.leads.record(name)
+        && let Err(error) = lead::dismissal::revoke_replaced(services, record).await
+    {
+        log::warn!(witness = record.terms.witness.name, lost = lost.uuid, %error, "the witness may still trust the replaced cluster");
+    }
     Ok(())
 }
 

@@ -4,7 +4,6 @@ use crate::peers;
 use crate::peers::calls::{self, OperatePair};
 use crate::peers::pair::{PairCall, PairTask};
 use serde::de::DeserializeOwned;
-use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Context, Error, Result, Subject, feature_level};
 use tandem_following::CcrServices;
@@ -38,7 +37,7 @@ impl<'a> ReachedPeer<'a> {
             )));
         }
         let timeout = if matches!(task, PairTask::Failover(..)) { context.remaining() } else { TASK_TIMEOUT };
-        let user = if let Subject::User(user) = &context.subject { Some(Arc::clone(user)) } else { None };
+        let user = if let Subject::User(user) = &context.subject { Some(peers::forwarded_user(self.services, user)) } else { None };
         let reply = calls::call(self.services, (&self.alias, self.peer), OperatePair(Box::new(PairCall { user, task })), timeout).await?;
         serde_json::from_value(reply).map_err(|_| Error::internal(format!("the reply of cluster [{name}] cannot be read")))
     }

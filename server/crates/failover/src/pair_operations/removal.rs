@@ -7,8 +7,8 @@ use super::peer::ReachedPeer;
 use super::removal_steps::{self, PRIVILEGE, RemovalPlan};
 use super::{RunMode, current_state, follow_up, unlink};
 use crate::assessment::labels::ClusterLabels;
-use crate::lead;
 use crate::peers::pair::{PairTask, RemovalStep};
+use crate::{lead, revocation};
 use tandem_action::security::caller::require_full_admin;
 use tandem_api::pair_operations::PairOperationState::{Done, Planned};
 use tandem_api::pair_operations::{Acceptance, PairOperation, RemovalRequest};
@@ -168,6 +168,9 @@ impl Removal<'_> {
             lead::switch_off(self.services, self.context, &seat.record().group, lacks_quorum).await.map_err(|error| interrupted(&error))?;
         }
         self.step(None, RemovalStep::Detach(self.request)).await?;
+        if unlink::revokes_peer(self.state, &self.own.record) {
+            revocation::revoke(self.services, self.context, &self.own.record.peer.uuid).await.map_err(|error| interrupted(&error))?;
+        }
         let mut outcome = PairOperation::new(Done, format!("{here} has left its pair with {other}."));
         outcome.follow_up = self.step(None, RemovalStep::Unlink).await?;
         let advice = format!(
@@ -198,6 +201,10 @@ impl Removal<'_> {
         }
         plan.steps.extend(self.own.witness.iter().map(|witness| format!("{witness} stops trusting {here}.")));
         plan.steps.extend(self.own.unlinking.iter().cloned());
+        if unlink::revokes_peer(self.state, record) {
+            plan.steps.push(format!("{here} revokes {other}, until `tandem protect` names it again."));
+            plan.warnings.push(revocation::rotation_advice(self.state, other));
+        }
         plan.follow_up.clone_from(&self.own.follow_up);
         plan
     }

@@ -4,14 +4,14 @@
 
 use super::{leader_change, maintenance, removal_steps};
 use crate::peers::pair::{PairCall, PairTask};
-use crate::{operations, relay, standby};
+use crate::{operations, standby};
 use bytes::Bytes;
 use std::sync::Arc;
 use tandem_common::json::to_bytes;
 use tandem_common::{Action, Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
-use tandem_security::access;
+use tandem_security::{access, forwarded};
 use tandem_state::groups::Peer;
 
 /// The permission of the routes.
@@ -38,7 +38,7 @@ async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: 
     let is_secured = standby::check_cluster(services, &state, caller)?;
     let subject = match call.user {
         _ if !is_secured => Subject::Everyone,
-        Some(user) => Subject::User(Arc::new(relay::as_known_here(&user, &state.cluster_uuid))),
+        Some(user) => Subject::User(Arc::new(forwarded::admit(&services.access, context, &user)?)),
         None => return Err(Error::named("security_exception", 403, "an operation on a secured pair needs a user")),
     };
     let context = &Context { subject, action: PROTECT, ..context.clone() };

@@ -96,6 +96,12 @@ pub(super) fn plan(state: &ClusterState, removal: &PairRemoval) -> (RemovePair, 
     (RemovePair::Unlink(update, trust), steps)
 }
 
+/// Whether a leader that leaves its pair alone revokes the standby, which would otherwise go on following when it returns.
+pub(super) fn revokes_peer(state: &ClusterState, removal: &PairRemoval) -> bool {
+    let keeps_roles = matches!(withdraw_trust(state, &removal.peer, &mut Vec::new()), Some(TrustCommand::Put { .. }));
+    !(removal.is_standby || removal.are_both_detached || removal.keeps_link || keeps_roles)
+}
+
 /// Takes back the roles of the set-up. A cluster that an operator has given another role stays trusted with that.
 fn withdraw_trust(state: &ClusterState, peer: &Peer, steps: &mut Vec<String>) -> Option<TrustCommand> {
     let here = &state.cluster_name;

@@ -11,9 +11,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::trials::{Failing, Trial};
+use tandem_common::error::ShardFailure;
 use tandem_common::json::to_bytes;
 use tandem_common::security::User;
-use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_common::{Context, Error, IndexUuid, Result, SeqNo};
 use tandem_following::{CcrServices, roles};
 use tandem_proto::region as wire;
 use tandem_state::command::standby::RestoreDefinition;
@@ -106,6 +107,20 @@ calls! {
     ReplayLost(batch: Box<replay::Batch>) -> Vec<replay::Outcome>, "ReplayLost";
     /// Does a task for an operator of the other cluster of the pair. The task decides the type of the reply. Needs feature level 12.
     OperatePair(call: Box<PairCall>) -> serde_json::Value, "OperatePair";
+    /// Repeats a force merge of the caller, which is the leader. Needs feature level 12.
+    MergeOnStandby(merge: StandbyMerge) -> Vec<ShardFailure>, "ForceMerge";
+}
+
+/// The body of [`MergeOnStandby`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct StandbyMerge {
+    /// The name of the index, and its UUID in the leader.
+    pub(crate) index: String,
+    pub(crate) uuid: IndexUuid,
+    /// The last operation that each shard must have before it merges.
+    pub(crate) checkpoints: Vec<(u32, SeqNo)>,
+    pub(crate) max_segments: Option<usize>,
+    pub(crate) only_primaries: bool,
 }
 
 /// The reply to [`GetReadiness`].

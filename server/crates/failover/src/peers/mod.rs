@@ -9,7 +9,16 @@ pub(crate) use connections::{
     connection_for, connection_to, describe, forget, identify, identify_with_level, is_replaced, last_known_level, reach,
 };
 
+use std::sync::Arc;
+use tandem_common::security::User;
 use tandem_common::{Error, Result};
+use tandem_following::CcrServices;
+use tandem_security::forwarded;
+
+/// Returns a user who has just signed in here, as it is sent to the other cluster of the pair.
+pub(crate) fn forwarded_user(services: &CcrServices, user: &User) -> Arc<User> {
+    Arc::new(forwarded::with_digest(&services.access, &services.cluster.state(), user))
+}
 
 /// Makes an idempotent call, and repeats it once after a connection error: only a call reveals that an idle connection is broken.
 pub(crate) async fn retry_once<T, F: Future<Output = Result<T>>>(call: impl Fn() -> F) -> Result<T> {

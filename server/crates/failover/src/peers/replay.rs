@@ -136,6 +136,7 @@ pub(crate) struct Batch {
     /// A lost part of the index, which is restored instead of any writes.
     pub(crate) restore: Option<RestoreDefinition>,
     /// The user who restores it, if the group forwards requests. The leader then checks that user instead of the connection.
+    /// With writes, a standby names its user only so that the leader can refuse an outdated one.
     pub(crate) user: Option<Arc<User>>,
     /// The `leader_cluster_role` of the caller.
     pub(crate) role: String,

@@ -120,7 +120,7 @@ pub async fn introduce(services: &CcrServices, context: &Context) -> Result<Intr
         cluster_name: state.cluster_name.clone(),
         cluster_uuid: state.cluster_uuid.clone(),
         seeds: facts.published_seeds.clone(),
-        authority: tls.and_then(|tls| tls.authority_for_clients()).map(str::to_owned),
+        authority: tls.and_then(|tls| tls.authority_for_clients()),
         without_standby: own.filter(|own| own.options.synchronous).map(|own| WithoutStandby::of(&own.options)),
         asynchronous: own.is_some_and(|own| own.options.forward_requests && !own.options.synchronous),
         facts,

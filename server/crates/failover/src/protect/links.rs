@@ -4,7 +4,7 @@ use super::{GROUP, Introduction, Request, Role, Share, group};
 use crate::consents::{Consent, FORWARDER_ROLE, lacking_consents};
 use crate::group_api::prerequisites::IDENTIFY_LIMIT;
 use crate::lead::announcements::{is_partner, replaces_cas};
-use crate::{lead, peers};
+use crate::{lead, peers, revocation};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,9 +17,11 @@ use tandem_common::settings::catalogue::{
     DELETE_WITH_LEADER, KEEP_DELETED, REMOTE_FINGERPRINTS, REMOTE_PROXY_ADDRESS, REMOTE_SEEDS, REMOTE_TRUSTED, WITNESS_ALLOWED_CLUSTERS,
 };
 use tandem_common::units::format_time;
-use tandem_common::{Context, Result, Settings, join_all};
+use tandem_common::{Context, Result, Settings, feature_level, join_all};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::revocation::Revocation;
 use tandem_state::groups::Peer;
 use tandem_state::trust::{DEFAULT_REMOTE_ROLE, trusted_clusters};
 
@@ -88,6 +90,7 @@ async fn connect_failure(address: &str) -> Option<String> {
 pub(super) struct Links {
     /// By cluster UUID.
     trust: Vec<(String, trusted::Change)>,
+    revocations: Vec<Revocation>,
     settings: Map<String, Value>,
     /// The name of each cluster that no connection reaches yet, and the addresses to try.
     unreached: Vec<(String, Vec<String>)>,
@@ -100,6 +103,10 @@ impl Links {
     /// Returns the changes, and adds their steps to `share`. Pure.
     pub(super) fn plan(state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) -> Self {
         let mut links = Self::default();
+        for (_, cluster) in request.clusters().filter(|(_, cluster)| state.revoked_clusters.contains(&cluster.cluster_uuid)) {
+            share.steps.push(format!("{} lifts its revocation of {}.", state.cluster_name, cluster.cluster_name));
+            links.revocations.push(Revocation::Lift(cluster.cluster_uuid.clone()));
+        }
         let other = match share.role {
             Role::Leader => &request.standby,
             Role::Standby => &request.leader,
@@ -113,6 +120,7 @@ impl Links {
         // The witness calls nobody, so it needs no trust here: the connection is pinned to its authority.
         if let Some(witness) = &request.witness {
             links.witness_alias = Some(links.connect(state, request, witness, connections, share));
+            links.revoke_lost_witness(state, request, connections, share);
         }
         for consent in lacking_consents(state, &other.peer(), &group::whole_cluster().options) {
             links.consent(state, consent, &[request.id_of(other)], share);
@@ -124,9 +132,27 @@ impl Links {
                 share.obstacles.push(format!("{here} has a standby already, {name}, which answers."));
             } else {
                 share.warnings.push(format!("{here} gives up its former standby {name}. Make sure that it is gone, and was not promoted."));
+                if state.feature_level >= feature_level::REVOKED_CLUSTERS || state.security.is_some() {
+                    share.steps.push(format!("{here} revokes the former {name}, whose UUID is {}.", old.uuid));
+                }
+                share.warnings.push(revocation::rotation_advice(state, &format!("the former {name}")));
             }
         }
         links
+    }
+
+    /// A witness gets no trust here, but it may share this cluster's certificates. One that answers, or is trusted, may have other uses.
+    fn revoke_lost_witness(&mut self, state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) {
+        let Some(Peer { uuid, name }) = state.leads.record(GROUP).map(|record| &record.terms.witness) else { return };
+        let is_in_use = request.clusters().any(|(_, cluster)| cluster.cluster_uuid == *uuid)
+            || connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == *uuid))
+            || trusted_clusters(state).contains_key(uuid)
+            || is_partner(state, uuid);
+        let can_revoke = state.security.is_some() && state.feature_level >= feature_level::REVOKED_CLUSTERS;
+        if can_revoke && !is_in_use && !state.revoked_clusters.contains(uuid) {
+            share.steps.push(format!("{} revokes its former witness {name}, whose UUID is {uuid}.", state.cluster_name));
+            self.revocations.push(Revocation::Revoke(uuid.clone()));
+        }
     }
 
     /// Without this setting a standby keeps every index that its leader deletes. The leader needs it after a failover.
@@ -315,6 +341,9 @@ impl Links {
 
     #[tandem_common::boxed]
     pub(super) async fn apply(self, services: &CcrServices, context: &Context) -> Result<()> {
+        for change in self.revocations {
+            services.cluster.submit(context, Command::Revocation(change)).await?;
+        }
         for (uuid, change) in self.trust {
             trusted::put(services, context, &uuid, change).await?;
         }

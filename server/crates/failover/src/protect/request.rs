@@ -62,7 +62,7 @@ impl Request {
         self.asynchronous || (self.without_standby.is_none() && present.asynchronous)
     }
 
-    fn clusters(&self) -> impl Iterator<Item = (Role, &Introduction)> {
+    pub(super) fn clusters(&self) -> impl Iterator<Item = (Role, &Introduction)> {
         let witness = self.witness.iter().map(|witness| (Role::Witness, witness));
         [(Role::Leader, &self.leader), (Role::Standby, &self.standby)].into_iter().chain(witness)
     }

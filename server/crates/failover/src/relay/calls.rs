@@ -2,7 +2,7 @@
 
 use super::catch_up::CatchUp;
 use super::{Purpose, Request, Response};
-use crate::peers::{connection_for, identify};
+use crate::peers::{connection_for, forwarded_user, identify};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -24,7 +24,7 @@ const OPTIONAL_LIMIT: Duration = Duration::from_secs(5);
 const SILENCE: Duration = Duration::from_secs(2);
 
 /// What one cluster asks of the other.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Call {
     /// Runs a request.
     Run(Purpose, Box<Request>),
@@ -50,8 +50,9 @@ pub(super) enum Reply {
 struct Unanswered(Mutex<Option<Instant>>);
 
 impl Call {
-    pub(super) fn run(purpose: &Purpose, request: &Request) -> Self {
-        Self::Run(purpose.clone(), Box::new(request.clone()))
+    pub(super) fn run(services: &CcrServices, purpose: &Purpose, request: &Request) -> Self {
+        let user = request.user.as_deref().map(|user| forwarded_user(services, user));
+        Self::Run(purpose.clone(), Box::new(Request { user, ..request.clone() }))
     }
 }
 

@@ -15,8 +15,8 @@ pub use catch_up::show_on_standby;
 pub use purpose::{Kind, Purpose};
 pub use reads::{LocalRead, forward_read};
 pub use route::forward;
+pub(crate) use serve::admit_user;
 pub use serve::{ACTION, Handler, answer};
-pub(crate) use serve::{admit_user, as_known_here};
 
 use crate::lead;
 use bytes::Bytes;

@@ -64,7 +64,7 @@ pub async fn forward_read(
             LeaderStatus::Leading if reach == Reach::Mixed => {
                 return Err(refusal(group, "the request also names indices outside the group"));
             }
-            LeaderStatus::Leading => match send(services, context, group, Call::run(purpose, request)).await {
+            LeaderStatus::Leading => match send(services, context, group, Call::run(services, purpose, request)).await {
                 Ok(Reply::Answered(response, _)) => return Ok(Some(response)),
                 Ok(Reply::Failed(error)) => return Err(error),
                 Err(error) if !error.is_retryable() || now >= until => return Err(refusal(group, &error.to_string())),

@@ -34,7 +34,7 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
     let Some(group) = state.relaying_group() else { return Ok(None) };
     match purpose.kind {
         Kind::Change | Kind::Deletion => change(services, context, purpose, request).await,
-        Kind::Context => use_context(services, context, group, Call::run(purpose, request)).await,
+        Kind::Context => use_context(services, context, group, Call::run(services, purpose, request)).await,
         Kind::Read if state.refuses_stale_reads() => forward_read(services, context, purpose, request, LocalRead::Untried).await,
         Kind::Refresh | Kind::Read => {
             let is_due = match Role::of(services, context, group) {
@@ -46,7 +46,7 @@ pub async fn forward(services: &CcrServices, context: &Context, purpose: &Purpos
                 return Ok(None);
             }
             // Without a leader, what this cluster has is the best that there is.
-            match calls::send_if_there(services, group, Call::run(purpose, request)).await {
+            match calls::send_if_there(services, group, Call::run(services, purpose, request)).await {
                 Ok(reply) => finish(services, context, group, reply).await,
                 Err(error) => {
                     let (leader, is_refresh) = (&group.peer.name, purpose.kind == Kind::Refresh);
@@ -74,6 +74,7 @@ pub(super) fn is_readable(state: &ClusterState, group: &Group, purpose: &Purpose
 #[tandem_common::boxed]
 async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, request: &Request) -> Result<Option<Response>> {
     let until = clock::now() + CLIENT_PATIENCE.min(context.remaining());
+    let call = Call::run(services, purpose, request);
     let mut was_between = false;
     loop {
         let state = services.cluster.state();
@@ -93,7 +94,7 @@ async fn change(services: &CcrServices, context: &Context, purpose: &Purpose, re
                 return Err(not_done(group, "this cluster has only just begun to follow it"));
             }
             Role::Follows => match services.leader_watch.guard(until, calls::reach(services, group)).await {
-                Ok(Ok(remote)) => match send_change(services, context, (&remote, group), Call::run(purpose, request), until).await? {
+                Ok(Ok(remote)) => match send_change(services, context, (&remote, group), call.clone(), until).await? {
                     Reply::NotLeading => Some("it does not hold the leader lease".to_owned()),
                     reply => return finish(services, context, group, reply).await,
                 },

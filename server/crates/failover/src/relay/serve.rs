@@ -14,10 +14,9 @@ use tandem_common::settings::catalogue::ALLOWED_REQUEST_FORWARDERS;
 use tandem_common::{Action, Context, Error, Result, Subject, pattern};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
-use tandem_security::access;
+use tandem_security::{access, forwarded};
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, Peer};
-use tandem_state::standby::OWN_ADMINISTRATOR;
 
 /// The permission of a connection to forward requests for its users.
 pub const ACTION: Action = Action("cluster:admin/plugins/replication/forward_requests");
@@ -54,7 +53,11 @@ pub async fn answer<H: Handler>(
         return encode(&Reply::NotLeading);
     }
     refuse_outside(&state, group, &purpose)?;
-    let user = request.user.as_deref().map(|user| Arc::new(as_known_here(user, &state.cluster_uuid)));
+    let user = match request.user.as_deref().map(|user| forwarded::admit(&services.access, context, user)).transpose() {
+        Ok(user) => user.map(Arc::new),
+        // After an error of the call itself, the standby might answer a read from its own copy.
+        Err(error) => return encode(&Reply::Failed(error)),
+    };
     let reply = match handler.run(Request { user, body: message.body, ..request }).await {
         Ok(response) if response.status < 300 => Reply::Answered(response, CatchUp::after(services, group, &purpose).await),
         Ok(response) => Reply::Answered(response, None),
@@ -66,11 +69,11 @@ pub async fn answer<H: Handler>(
 /// Returns the context in which another kind of call is checked as its user, like a forwarded request.
 ///
 /// # Errors
-/// The caller may not forward requests.
+/// The caller may not forward requests, or has an outdated copy of the user.
 pub(crate) fn admit_user(services: &CcrServices, context: &Context, user: &User) -> Result<Context> {
     let state = services.cluster.state();
     require_forwarder(services, context, &state, &shared_group(&state, context, &state.cluster_uuid)?.peer)?;
-    Ok(Context { subject: Subject::User(Arc::new(as_known_here(user, &state.cluster_uuid))), ..context.clone() })
+    Ok(Context { subject: Subject::User(Arc::new(forwarded::admit(&services.access, context, user)?)), ..context.clone() })
 }
 
 fn require_forwarder(services: &CcrServices, context: &Context, state: &ClusterState, peer: &Peer) -> Result<()> {
@@ -118,15 +121,4 @@ fn refuse_outside(state: &ClusterState, group: &Group, purpose: &Purpose) -> Res
     Err(Error::illegal_argument(format!(
         "in cluster [{here}], which leads, the request names indices outside replication group [{name}]; send it there"
     )))
-}
-
-/// An internal user gets the roles that it has in this cluster now, and none if it was deleted. Only `admin` is not the same in both.
-pub(crate) fn as_known_here(user: &User, cluster_uuid: &str) -> User {
-    let mut user = user.clone();
-    if user.name != OWN_ADMINISTRATOR
-        && let Some(account) = &mut user.account
-    {
-        cluster_uuid.clone_into(&mut account.cluster);
-    }
-    user
 }

@@ -194,11 +194,14 @@ impl Attempt<'_> {
         }
         let context = Context { deadline: clock::now() + FORCE_MERGE_LIMIT, ..self.permitted("indices:admin/forcemerge")? };
         self.update_settings(Settings::new().set(BLOCKS_WRITE.key, "true")).await?;
-        for order in [BroadcastAction::Refresh, BroadcastAction::ForceMerge { max_segments: Some(segments), only_primaries: false }] {
+        let merge = BroadcastAction::ForceMerge { max_segments: Some(segments), only_primaries: false };
+        for order in [BroadcastAction::Refresh, merge] {
             if let Some(failure) = broadcast::execute(self.services, &context, self.names(), order).await?.failures.pop() {
                 return Err(*failure.reason);
             }
         }
+        // A standby that is away must not hold up the policy, so its failure is only logged.
+        tandem_failover::force_merge::on_standby(self.services, &context, &self.present(), merge).await;
         Ok(())
     }
 

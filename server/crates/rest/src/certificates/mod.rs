@@ -12,10 +12,12 @@ use http::Method;
 use serde_json::{Map, Value, json};
 use tandem_action::certificates::{self, NodeCertificates};
 use tandem_action::monitor::nodes;
+use tandem_action::security::caller::require_full_admin;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::DUAL_MODE;
 use tandem_common::units::iso_time;
 use tandem_common::{Action, Error, NodeId, Result};
+use tandem_failover::lead::{self, RotationRequest};
 use tandem_tls::{Description, Port};
 
 const PORTS: [Port; 2] = [Port::Http, Port::Transport];
@@ -31,6 +33,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::new(&[Method::GET], "/_opendistro/_security/api/ssl/certs", info, &[], own_list),
         Route::new(&[Method::PUT], "/_plugins/_security/api/ssl/{port}/reloadcerts", reloading, &[], reload),
         Route::new(&[Method::PUT], "/_opendistro/_security/api/ssl/{port}/reloadcerts", reloading, &[], reload),
+        Route::new(&[Method::POST], "/_plugins/_security/api/ssl/_rotate_ca", Action("security:api/ssl/ca/rotate"), &[], rotate_ca),
     ];
     [own, remotes::routes()].concat()
 }
@@ -82,6 +85,24 @@ async fn reload(app: App, call: Call) -> Result<Response> {
     };
     certificates::reload(&app.services, port).await?;
     Response::ok(&json!({"message": format!("updated {} certs", port.as_str())}))
+}
+
+#[response]
+struct RotationJson {
+    step: String,
+    /// The CAs that clients should trust, in PEM.
+    trusted_cas: String,
+}
+
+async fn rotate_ca(app: App, call: Call) -> Result<Response> {
+    if let Some(refusal) = refuse_unless_admin(&app, &call, "SSL", "POST", "ssl/certs/reload")? {
+        return Ok(refusal);
+    }
+    // Unlike a reload, it can lock every client out.
+    require_full_admin(&app.services, &call.context, "rotating the CA")?;
+    let request: RotationRequest = remotes::body(call.required_json()?)?;
+    let trusted_cas = lead::rotate_ca(&app.services, request).await?;
+    Response::ok(&RotationJson { step: request.step.as_str().to_owned(), trusted_cas })
 }
 
 fn port_named(name: &str) -> Option<Port> {

@@ -33,7 +33,7 @@ fn refusal(app: &App, call: &Call, method: &'static str) -> Result<Option<Respon
     refuse_unless_admin(app, call, "NODESDN", method, "nodesdn")
 }
 
-fn body<T: DeserializeOwned>(value: Value) -> Result<T> {
+pub(super) fn body<T: DeserializeOwned>(value: Value) -> Result<T> {
     serde_json::from_value(value).map_err(|error| Error::illegal_argument(format!("the body is not valid: {error}")))
 }
 

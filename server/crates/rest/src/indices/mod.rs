@@ -18,6 +18,7 @@ use tandem_action::admin::get_index::{self, IndexDescription};
 use tandem_action::admin::{delete_index, open_close, put_mapping};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Context, Error, Result};
+use tandem_failover::force_merge::in_both_regions;
 use tandem_security::audit::AuditedChange;
 use tandem_state::resolve::{IndexNames, IndicesOptions, Purpose};
 
@@ -204,13 +205,14 @@ async fn force_merge(app: App, call: Call) -> Result<Response> {
         "Force-merge indices [{}], maxSegments[{asked}], onlyExpungeDeletes[{only_deletes}], flush[{flush}], primaryOnly[{only_primaries}]",
         split_list(call.value("index")).join(", ")
     );
-    if call.params.bool("wait_for_completion", true)? {
-        app.services.task_manager.describe(call.context.task, || description);
-        return run_broadcast(app, call, order_to_merge).await;
-    }
     let indices = call.indices(IndicesOptions::default())?;
-    detached(&app, &call, description, move |services, context| async move {
-        let shards = broadcast::execute(&services, &context, indices, order_to_merge).await?;
+    let services = app.services.clone();
+    if call.params.bool("wait_for_completion", true)? {
+        services.task_manager.describe(call.context.task, || description);
+        return Response::broadcast(&in_both_regions(&services, &call.context, indices, order_to_merge).await?);
+    }
+    detached(&app, &call, description, move |_, context| async move {
+        let shards = in_both_regions(&services, &context, indices, order_to_merge).await?;
         Ok(json!({"_shards": CopiesJson::of(&shards)}))
     })
 }

@@ -19,6 +19,12 @@ impl Command {
         if matches!(self, Command::NoteLeaderPosition(_) | Command::RestoreDefinition(_) | Command::PurgeDefinitions(_)) {
             state.require_feature_level(feature_level::KEPT_DELETIONS, "deleted indices and definitions")?;
         }
+        if matches!(self, Command::Revocation(_)) {
+            state.require_feature_level(feature_level::REVOKED_CLUSTERS, "the revocation of a cluster")?;
+        }
+        if matches!(self, Command::RotateCa(_)) {
+            state.require_feature_level(feature_level::CA_ROTATION, "the rotation of the CA")?;
+        }
         if matches!(self, Command::UpdateRemotes(_)) {
             state.require_feature_level(feature_level::PAIR_OPERATIONS, "the addresses of remote clusters")?;
         }
@@ -37,6 +43,9 @@ impl Command {
         };
         if matches!(self, Command::Archive(_)) || matches!(self, Command::Snapshot(command) if is_of_archive(command)) {
             state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
+        }
+        if matches!(self, Command::RecordByQuery(_)) {
+            state.require_feature_level(feature_level::BY_QUERY_RECORDS, "the records of deletes and updates by query")?;
         }
         if matches!(self, Command::Rehearsal(_)) {
             state.require_feature_level(feature_level::REHEARSALS, "rehearsals")?;

@@ -9,6 +9,7 @@
 
 mod aliases;
 pub mod archive;
+pub mod ca_rotation;
 mod changed;
 pub mod chunk;
 mod create_index;
@@ -44,6 +45,7 @@ mod replication_metadata;
 mod replication_rules;
 mod reroute;
 mod retired;
+pub mod revocation;
 mod scripts;
 mod search_pipelines;
 pub mod security;
@@ -185,6 +187,10 @@ pub enum Command {
     Trust(Box<trust::TrustCommand>),
     /// Stores the addresses and CAs that another cluster has announced.
     UpdateRemotes(Box<known_remotes::UpdateRemotes>),
+    /// Revokes a cluster, or lifts that.
+    Revocation(revocation::Revocation),
+    /// Takes a step in the replacement of the generated CA.
+    RotateCa(ca_rotation::RotateCa),
     /// Changes whether the writes of an index wait for a synchronous follower.
     Synchronous(Box<synchronous::SynchronousCommand>),
     /// Changes replication groups or their moments.
@@ -221,6 +227,8 @@ pub enum Command {
     PurgeDefinitions(Vec<String>),
     /// Starts, stops or changes the archive.
     Archive(Box<archive::ArchiveCommand>),
+    /// Records a delete or update by query for the archive.
+    RecordByQuery(Box<crate::by_query::RecordByQuery>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -256,8 +264,10 @@ impl Command {
             Command::Lifecycle(command) => ("NORMAL", command.source()),
             Command::Trust(command) => ("NORMAL", command.source()),
             Command::UpdateRemotes(_) => ("NORMAL", "update-remote-clusters".into()),
+            Command::Revocation(_) => ("NORMAL", "update-revoked-clusters".into()),
+            Command::RotateCa(_) => ("NORMAL", "rotate-ca".into()),
             Command::Channel(_) => ("NORMAL", "notification-channels".into()),
-            Command::Archive(_) => ("NORMAL", "archive".into()),
+            Command::Archive(_) | Command::RecordByQuery(_) => ("NORMAL", "archive".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateFaultyDisks(_) => ("IMMEDIATE", "fs-health-monitor".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
@@ -363,6 +373,11 @@ impl Command {
             Command::Workload(command) => command.apply(state, facts),
             Command::Lifecycle(command) => command.apply(state, facts),
             Command::UpdateRemotes(command) => command.apply(state, facts),
+            Command::Revocation(command) => {
+                command.apply(state);
+                Ok(())
+            }
+            Command::RotateCa(command) => command.apply(state),
             Command::Trust(command) => command.apply(state, facts),
             Command::Synchronous(command) => command.apply(state, facts),
             Command::Group(command) => command.apply(state, facts),
@@ -382,6 +397,7 @@ impl Command {
             Command::RestoreDefinition(command) => command.apply(state),
             Command::PurgeDefinitions(ids) => standby::purge(state, ids),
             Command::Archive(command) => command.apply(state, facts),
+            Command::RecordByQuery(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

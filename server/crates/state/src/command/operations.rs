@@ -1,5 +1,6 @@
 //! The commands of switchovers, failbacks and rejoins. A command about a step names its position, so a late one changes nothing.
 
+use super::revocation::Revocation;
 use super::{Command, Facts, synchronous};
 use crate::ClusterState;
 use crate::groups::{MetadataPart, Peer};
@@ -7,7 +8,7 @@ use crate::operations::{Consent, Definition, Kind, Operation, Operations, Outcom
 use crate::standby::SAVED_OBJECTS_INDEX;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use tandem_common::{Error, IndexUuid, Result};
+use tandem_common::{Error, IndexUuid, Result, feature_level};
 
 /// How many operations run at once.
 const RUNNING_MAX: usize = 128;
@@ -27,7 +28,7 @@ pub enum OperationCommand {
     Allow(String, Consent),
     /// Keeps a group as the cluster of this name has defined it.
     Remember(String, Arc<Definition>),
-    /// Puts a rebuilt cluster in the place of a group's follower.
+    /// Puts a rebuilt cluster in the place of a group's follower, and from feature level 12 on revokes that.
     ReplacePeer {
         /// The group, which this cluster leads.
         group: String,
@@ -146,6 +147,9 @@ fn replace_peer(state: &mut ClusterState, name: &str, lost: &str, peer: &Peer) -
     group.epoch += 1;
     group.confirmed = Some(MetadataPart::joining(version));
     synchronous::release(state, &members, lost);
+    if state.feature_level >= feature_level::REVOKED_CLUSTERS {
+        Revocation::Revoke(lost.to_owned()).apply(state);
+    }
     Ok(())
 }
 

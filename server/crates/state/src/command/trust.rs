@@ -61,6 +61,9 @@ impl TrustCommand {
         let mut trust = document.trust.clone();
         self.change(&mut trust)?;
         Arc::make_mut(document).trust = trust;
+        if let Self::Pair { uuid, .. } | Self::Put { uuid, .. } = self {
+            state.revoked_clusters.remove(uuid);
+        }
         Ok(())
     }
 

@@ -5,12 +5,14 @@ use super::guarded;
 use crate::write::shard_bulk::{Outcome, ShardBulk};
 use crate::write::{refresh, route, wire};
 use crate::{RefreshPolicy, Services};
+use bytes::Bytes;
 use std::sync::Arc;
-use tandem_cluster::ClusterService;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result};
+use tandem_common::json::to_bytes;
+use tandem_common::{Context, Error, Result, Subject};
 use tandem_proto::region as message;
+use tandem_security::forwarded;
 use tandem_state::ClusterState;
 
 /// The outcome of an attempt.
@@ -27,10 +29,12 @@ impl Attempt {
     }
 }
 
-/// Writes the items at `destination`. `path` lists the clusters that have already forwarded them.
+/// Writes the items at `destination`. `path` lists the clusters that have already forwarded them. `at_arrival` is the state before the
+/// first attempt.
 pub(super) async fn make(
     services: &Services,
     context: &Context,
+    at_arrival: &ClusterState,
     destination: &Destination,
     bulk: ShardBulk,
     wait_for: Option<&str>,
@@ -44,7 +48,7 @@ pub(super) async fn make(
     // A call to a lost leader may hang, so it is aborted as soon as the index is promoted.
     let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination;
     let changed = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
-    let ready = match request_of(&services.cluster, context, target, &bulk, wait_for, path) {
+    let ready = match request_of(services, context, at_arrival, target, &bulk, wait_for, path) {
         Ok(request) => {
             let connecting = services.cluster.while_holds(connect(services, context, &target.alias), is_same, changed);
             let connected = guarded(services, context, &bulk.index.name, connecting).await;
@@ -71,8 +75,9 @@ pub(super) async fn make(
 }
 
 fn request_of(
-    cluster: &ClusterService,
+    services: &Services,
     context: &Context,
+    at_arrival: &ClusterState,
     target: &Target,
     bulk: &ShardBulk,
     wait_for: Option<&str>,
@@ -82,10 +87,21 @@ fn request_of(
         let index = &bulk.index.name;
         return Err(Error::illegal_argument(format!("[refresh] cannot be used with a write to [{index}], which is a delayed follower")));
     }
-    let path = destination::extended(path, &cluster.state().cluster_uuid, &target.cluster)?;
+    let path = destination::extended(path, &services.cluster.state().cluster_uuid, &target.cluster)?;
     let mut write = wire::bulk_to_wire(context, bulk, wait_for)?;
     write.index_uuid = target.uuid.to_string();
-    Ok(message::ForwardRequest { index: target.index.clone(), write: Some(write), path, promotions: target.promotions })
+    let user = user_for(services, context, at_arrival, &target.cluster)?;
+    Ok(message::ForwardRequest { index: target.index.clone(), write: Some(write), path, promotions: target.promotions, user })
+}
+
+/// Returns the user of a write for the cluster with the UUID `leader`; nothing unless the two clusters share their users.
+pub(super) fn user_for(services: &Services, context: &Context, at_arrival: &ClusterState, leader: &str) -> Result<Bytes> {
+    match &context.subject {
+        Subject::User(user) if at_arrival.standby_group().is_some_and(|group| group.peer.uuid == leader) => {
+            to_bytes(&forwarded::with_digest(&services.access, at_arrival, user))
+        }
+        _ => Ok(Bytes::new()),
+    }
 }
 
 /// Returns the remote cluster once a connection to it is open. Connecting first distinguishes a write that was never sent from one that may

@@ -1,7 +1,7 @@
 //! Serves the writes that a follower cluster forwards.
 //!
 //! The follower has authorized its user. This module authorizes the follower itself: it must be among the allowed forwarders, and the roles
-//! of its connection must allow each write.
+//! of its connection must allow each write. A standby's copy of the user must also be current.
 
 use super::destination::Destination;
 use super::{attempt, left_out, names};
@@ -15,7 +15,7 @@ use tandem_common::settings::catalogue::ALLOWED_FORWARDERS;
 use tandem_common::{Context, Error, Result, Subject, pattern};
 use tandem_indices::history::guard::Follower;
 use tandem_proto::region as message;
-use tandem_security::access;
+use tandem_security::{access, forwarded};
 use tandem_state::{index_names, resolve};
 
 /// The leader times out up to this long before the caller, so that the leader's error still reaches the caller.
@@ -29,6 +29,11 @@ const ANSWER_MARGIN: Duration = Duration::from_millis(500);
 #[tandem_common::boxed]
 pub async fn answer(services: &Services, context: &Context, request: message::ForwardRequest) -> Result<message::ForwardResponse> {
     require_forwarder(services, context)?;
+    if !request.user.is_empty() {
+        let user =
+            serde_json::from_slice(&request.user).map_err(|_| Error::illegal_argument("the user of a forwarded write cannot be read"))?;
+        forwarded::admit(&services.access, context, &user)?;
+    }
     let context = &Context { deadline: context.deadline - ANSWER_MARGIN.min(context.remaining() / 10), ..context.clone() };
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
@@ -53,7 +58,7 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
         // Adding fields needs two permissions: the user's, which the follower has checked, and the follower's, which is checked here.
         bulk.fixed_mapping |= !permissions.may_add_fields(&index.name);
         let destination = Destination::of(&state, index, bulk.shard);
-        outcomes.extend(attempt::make(services, context, &destination, bulk, wait_for.as_deref(), &request.path).await.outcomes);
+        outcomes.extend(attempt::make(services, context, &state, &destination, bulk, wait_for.as_deref(), &request.path).await.outcomes);
     }
     Ok(message::ForwardResponse { write: Some(wire::response_to_wire(context, outcomes)?), promotions })
 }

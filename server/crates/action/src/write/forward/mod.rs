@@ -32,6 +32,7 @@ use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::ids::operation_id;
 use tandem_common::{Backoff, Context, Error, planted};
+use tandem_security::forwarded::OUTDATED_USER;
 use tandem_state::lead::is_lead_block;
 use tandem_state::{ClusterState, IndexMetadata, REPLICATION_BLOCK};
 
@@ -102,6 +103,7 @@ pub(super) async fn execute(
     unknown: &UnknownNames,
 ) -> Vec<Outcome> {
     let began = clock::now();
+    let at_arrival = services.cluster.state();
     let mut waiting: BTreeMap<usize, (ShardItem, EarlierAttempts)> =
         std::mem::take(&mut bulk.items).into_iter().map(|(position, item)| (position, (item, EarlierAttempts::default()))).collect();
     let mut done: Vec<Outcome> = Vec::with_capacity(waiting.len());
@@ -138,7 +140,7 @@ pub(super) async fn execute(
                 done.extend(waiting.iter().map(|(position, (_, doubt))| (*position, Err(doubt.error().unwrap_or_else(|| error.clone())))));
                 return done;
             }
-            attempt = attempt::make(services, context, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]) => attempt,
+            attempt = attempt::make(services, context, &at_arrival, &destination, ShardBulk { items, ..bulk.clone() }, wait_for, &[]) => attempt,
         };
         let patience = client_patience(&state, context, &bulk.index.name).unwrap_or(if was_forwarded { RETRIES_MAX } else { LEAD_WAIT });
         let pause = backoff.step();
@@ -192,6 +194,9 @@ async fn stranded(services: &Services, name: &str) -> Error {
 
 /// Whether another attempt may succeed. A write that was never forwarded is retried only during a handover of the lead.
 fn should_retry(error: &Error, is_here: bool, was_forwarded: bool) -> bool {
+    if error.type_name() == OUTDATED_USER {
+        return false;
+    }
     let became_follower = matches!(error, Error::ClusterBlock { blocks, .. } if blocks.iter().any(|block| block.id == REPLICATION_BLOCK));
     is_lead_block(error) || (is_here && became_follower) || (was_forwarded && matches!(error.status(), 503 | 504))
 }

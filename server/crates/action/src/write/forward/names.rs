@@ -8,6 +8,7 @@ use crate::write::{DocumentAction, DocumentWrite};
 use std::collections::BTreeMap;
 use tandem_common::{Context, Error, Result, poll_until};
 use tandem_proto::region as message;
+use tandem_security::forwarded::OUTDATED_USER;
 use tandem_state::groups::Group;
 use tandem_state::{ClusterState, IndexMetadata, index_names};
 
@@ -114,7 +115,8 @@ pub fn group_for_new<'a>(state: &'a ClusterState, name: &str) -> Option<&'a Grou
 pub(in crate::write) async fn create_missing(services: &Services, context: &Context, name: &str, asked: Option<&str>) -> Result<()> {
     let patience = client_patience(&services.cluster.state(), context, name).unwrap_or_default().min(context.remaining());
     let is_settled = |outcome: &Result<()>| {
-        !outcome.as_ref().is_err_and(|error| matches!(error.status(), 503 | 504)) || is_given_up(services, context, name, PAUSE_MIN)
+        !outcome.as_ref().is_err_and(|error| matches!(error.status(), 503 | 504) && error.type_name() != OUTDATED_USER)
+            || is_given_up(services, context, name, PAUSE_MIN)
     };
     poll_until(PAUSE_MIN, patience, || create_once(services, context, name, asked), is_settled).await
 }
@@ -144,8 +146,9 @@ pub(super) async fn create_on_leader(services: &Services, context: &Context, gro
         return Err(unavailable("while that is paused"));
     }
     let path = destination::extended(path, &services.cluster.state().cluster_uuid, &group.peer.uuid)?;
+    let user = attempt::user_for(services, context, &services.cluster.state(), &group.peer.uuid)?;
     let remote = attempt::connect(services, context, &group.rule.leader_alias).await?;
-    let request = message::ForwardRequest { index: name.to_owned(), write: None, path, promotions: group.promotions };
+    let request = message::ForwardRequest { index: name.to_owned(), write: None, path, promotions: group.promotions, user };
     attempt::call(context, &remote, request).await?;
     let followed = services.cluster.wait_for(context, |state| index_names::write_index(state, name).ok().map(|_| ())).await;
     followed.ok_or_else(|| unavailable("yet"))

@@ -151,7 +151,12 @@ pub(super) fn stands_for(tried: &ClusterState, now: &ClusterState) -> bool {
             && is_same(&tried.templates, &now.templates)
             && is_same(&tried.scripts, &now.scripts)
             && is_same(&tried.analysis_files, &now.analysis_files)
-            && trials::sign_in_files(tried) == trials::sign_in_files(now))
+            && trials::sign_in_files(tried) == trials::sign_in_files(now)
+            && signs_in_by_certificate(tried) == signs_in_by_certificate(now))
+}
+
+fn signs_in_by_certificate(state: &ClusterState) -> bool {
+    state.security.as_ref().is_some_and(|document| trials::signs_in_by_certificate(&document.config))
 }
 
 fn real_indices(state: &ClusterState) -> impl Iterator<Item = &IndexMetadata> {

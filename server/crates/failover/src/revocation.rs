@@ -1,0 +1,24 @@
+//! Revokes a cluster that has lost its place in a group, so that its disks get nothing if somebody starts them again.
+
+use tandem_common::{Context, Result};
+use tandem_following::CcrServices;
+use tandem_state::ClusterState;
+use tandem_state::command::Command;
+use tandem_state::command::revocation::Revocation;
+
+/// Refuses all further calls of the cluster with this UUID. Needs feature level 12.
+pub(crate) async fn revoke(services: &CcrServices, context: &Context, uuid: &str) -> Result<()> {
+    services.cluster.submit(context, Command::Revocation(Revocation::Revoke(uuid.to_owned()))).await.map(drop)
+}
+
+/// Names the secrets that stay on the disks of a former standby. Pure.
+pub(crate) fn rotation_advice(state: &ClusterState, former: &str) -> String {
+    let mut secrets = vec!["the credentials of repositories and notification channels"];
+    if state.archive.config.is_some() {
+        secrets.push("the archive's key");
+    }
+    if state.security.is_some() {
+        secrets.extend(["passwords", "the keys of the sign-in configuration", "any CA or certificate that it shared"]);
+    }
+    format!("If others may get at the disks of {former}, rotate the keys that it had: {}.", secrets.join(", "))
+}
