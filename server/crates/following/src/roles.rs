@@ -95,6 +95,7 @@ pub fn require_definitions(services: &Services, context: &Context, roles: Option
 
 /// Requires the user's permission on each of these followers. The refusal names none of them.
 pub fn require_each(services: &Services, context: &Context, action: &str, followers: &[String]) -> Result<()> {
+    context.audit.add_indices(followers.iter().filter(|name| !name.contains('*')));
     let Some(caller) = Caller::of(&services.access, context) else { return Ok(()) };
     followers.iter().try_for_each(|follower| caller.require_whole(&[action], follower))
 }

@@ -92,6 +92,7 @@ impl ClusterService {
     /// replication group that fails because this cluster does not hold the lead, or because its synchronous follower does not confirm it.
     #[tandem_common::boxed]
     pub async fn submit(&self, context: &Context, command: Command) -> Result<Arc<ClusterState>> {
+        context.audit.with(|details| details.indices.extend(tandem_state::command::changed_by(&self.state(), &command).0));
         let guarded = guarded::indices(&self.state(), &command);
         for index in &guarded {
             self.wait_for_lead(context, index).await?;

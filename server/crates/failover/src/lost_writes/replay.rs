@@ -114,6 +114,7 @@ pub async fn read(
     highest: Mark,
 ) -> Result<Page> {
     require(services, context, index, &READ)?;
+    tandem_security::audit::index_read(&services.cluster.state(), context, context.action.0, index);
     if !(1..=ENTRIES_MAX).contains(&size) {
         return Err(Error::illegal_argument(format!("[size] must be between 1 and {ENTRIES_MAX}")));
     }

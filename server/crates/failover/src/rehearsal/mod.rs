@@ -19,6 +19,7 @@ use tandem_action::admin::publish::publish;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Error, Result, Subject, ids};
 use tandem_following::{CcrServices, roles};
+use tandem_security::access;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::rehearsals::RehearsalCommand;
@@ -132,9 +133,11 @@ async fn terms_of(services: &CcrServices, context: &Context, name: &str, request
     }
     let (state, (group, _)) = (services.cluster.state(), groups::get(services, context, name)?);
     state.followed_group(name)?;
-    // Whoever may read the branch reads every document of the group.
-    groups::require_whole(services, context, &state, &group, "indices:data/read/search")?;
-    roles::require_each(services, context, "indices:admin/create", &[format!("{prefix}*")])?;
+    if !access::may_open_branch(&services.access, context, &prefix) {
+        // Whoever may read the branch reads every document of the group.
+        groups::require_whole(services, context, &state, &group, "indices:data/read/search")?;
+        roles::require_each(services, context, "indices:admin/create", &[format!("{prefix}*")])?;
+    }
     if !groups::leader_takes_part(services, &group) {
         return Err(Error::illegal_argument(format!(
             "replication group [{name}] has no consistent points, because its leader is read over REST"

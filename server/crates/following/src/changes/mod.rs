@@ -198,6 +198,7 @@ pub fn readable_unfiltered(services: &CcrServices, context: &Context, name: &str
         return Err(Error::illegal_argument(format!("changes are read from one index, and [{name}] stands for [{}]", found.len())));
     };
     Caller::of(&services.access, context).map_or(Ok(()), |caller| caller.require_whole(&[action], &index.name))?;
+    tandem_security::audit::index_read(&state, context, action, &index.name);
     if index.state == IndexState::Close {
         return Err(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
     }
