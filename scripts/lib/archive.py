@@ -21,6 +21,8 @@ OBJECTS = "tandem/archive/"
 KEY = "dGhlIGtleSBvZiB0aGUgYXJjaGl2ZSdzIGNoZWNrcyE="
 # The kinds of object, by a part of their keys. The first that fits counts.
 KINDS = {"timeline": "/timelines/", "full mark": "/full/", "mark": "/marks/", "pack": "/packs/", "file": "/file-", "base": "/bases/"}
+# A short archive has none of these.
+OPTIONAL_KINDS = {"pack index": ".index", "end of a timeline": ".ended"}
 
 NUMBERS = itertools.count()
 
@@ -31,7 +33,7 @@ def now_millis() -> float:
 
 
 def kind_of(key: str) -> str:
-    return next((kind for kind, part in KINDS.items() if part in key), "other")
+    return next((kind for kind, part in (OPTIONAL_KINDS | KINDS).items() if part in key), "other")
 
 
 @dataclasses.dataclass

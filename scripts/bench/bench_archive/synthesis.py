@@ -49,8 +49,7 @@ class Synthesizer:
         newest = {kind_of(key): key for key in keys}
         self.timeline = read_record(store, newest["timeline"]) | {"began_millis": self.began_millis}
         self.template = read_record(store, newest["full mark"])
-        for field in ("timeline", "earlier_packs"):
-            self.template.pop(field, None)
+        self.template.pop("timeline", None)
         self.catalogue = self.template["changes"] | {"floors": [self.mark_id(1)]}
         for logs in self.catalogue["logs"].values():
             for log in logs:
@@ -96,7 +95,7 @@ class Synthesizer:
         return {"key": key, "blocks": [{"offset": len(PACK_HEADER), "length": len(frame), "sha256": digest, "spans": spans}]}, positions
 
     def write_marks(self) -> None:
-        """Writes them as this release does: a full mark has an index of the packs since the full mark before it."""
+        """Writes them as this release does: a full mark comes with an index of the packs since the full mark before it."""
         earlier: dict[int, Any] = {}
         for number in range(1, self.seconds + 1):
             pack, positions = self.write_pack(number)
@@ -108,22 +107,26 @@ class Synthesizer:
                 "packs": [pack],
             }
             is_full = mark["id"]["is_full"]
+            earlier[number] = pack
             if is_full:
-                mark |= {"changes": self.catalogue | mark["changes"], "timeline": self.timeline, "earlier_packs": pack_index(earlier)}
+                mark |= {"changes": self.catalogue | mark["changes"], "timeline": self.timeline}
+                if mark["previous_full"]:
+                    write_record(self.store, self.key("packs", number, "00000000.index"), pack_index(mark["previous_full"], earlier))
                 earlier.clear()
-            else:
-                earlier[number] = pack
             write_record(self.store, self.key("full" if is_full else "marks", number, f"{self.millis(number)}-00000000"), mark)
 
     def downgrade(self) -> None:
         """Removes what release 0.11 did not write."""
-        for key in self.store.objects(f"{OBJECTS}{self.timeline['id']}/full/"):
-            mark = read_record(self.store, key)
-            del mark["timeline"], mark["earlier_packs"]
-            write_record(self.store, key, mark)
+        for key in self.store.objects(OBJECTS):
+            if kind_of(key) == "pack index":
+                self.store.remove(key)
+            elif kind_of(key) == "full mark":
+                mark = read_record(self.store, key)
+                del mark["timeline"]
+                write_record(self.store, key, mark)
 
 
-def pack_index(packs: dict[int, Any]) -> object:
+def pack_index(after: object, packs: dict[int, Any]) -> object:
     """`packs` are by the number of their mark. Each has one block, and each span one operation."""
     blocks = []
     spans = collections.defaultdict(list)
@@ -132,4 +135,4 @@ def pack_index(packs: dict[int, Any]) -> object:
         blocks.append({"mark": number, "key": pack["key"]} | {field: block[field] for field in ("offset", "length", "sha256")})
         for skipped, span in enumerate(block["spans"]):
             spans[span["index"]].append([span["shard"], place, skipped, span["first"], 1])
-    return {"blocks": blocks, "spans": spans}
+    return {"after": after, "blocks": blocks, "spans": spans}
