@@ -1,7 +1,9 @@
 //! `tandem protect`, and the protected clusters that other tests start from.
 
+mod certificates;
 mod command;
 mod contexts;
+mod erasure;
 mod fallback;
 mod handover;
 mod operations;
@@ -11,6 +13,7 @@ mod remedies;
 mod removal;
 mod resync;
 mod retention;
+mod revocation;
 mod silent_link;
 mod status;
 

@@ -2,6 +2,7 @@
 
 use super::{LIMIT, Load, refuses, tandem};
 use crate::NODE;
+use crate::cli::at;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt as _;
 use tandem_cluster_tests::client::{Client, Request};
@@ -40,6 +41,34 @@ fn a_node_joins_by_a_token_that_works_once() {
     refuses(&mut joiner(&first, "d", &foreign.text()), "which is not trusted");
     assert_eq!(std::fs::read_dir(first.data().join("tls")).unwrap().count(), 3, "the authority, its key, and the unused token");
     assert!([first.log(), second.log()].iter().all(|log| !log.contains(&fresh.secret) && !log.contains(&token)));
+}
+
+#[test]
+#[ignore = "ci"]
+fn the_generated_ca_is_rotated_under_load_and_a_used_token_may_stay_configured() {
+    let mut first = TestNode::new(NODE, "tokens", "a", vec!["cluster.initial_cluster_manager_nodes=a".to_owned()]);
+    first.secure();
+    first.restart();
+    let mut second = joiner(&first, "b", &tandem(&first, &["certs", "token"]).unwrap());
+    second.restart();
+    first.must(200, "GET", "/_cluster/health?wait_for_nodes=2", None);
+    let old_certificate = first.client_certificate("app");
+    let accepts_old = || second.client().with_certificate(&old_certificate).json("GET", "/", None).is_ok();
+    let trusting_old = second.client();
+    let load = Load::start(second.client());
+    at(&first, "certs rotate finish").ends_with(1).says(&["next step", "start"]);
+    for step in ["start", "start", "switch", "finish"] {
+        assert!(accepts_old(), "before {step}");
+        at(&second, &format!("certs rotate {step}")).ends_with(0);
+        load.move_to(second.client());
+        load.goes_on();
+    }
+    assert!(load.finish() > 0);
+    assert!(!accepts_old() && trusting_old.json("GET", "/", None).is_err());
+    assert_eq!(first.authority().own(), second.authority().own());
+    second.kill();
+    second.restart();
+    second.must(200, "GET", "/_cluster/health?wait_for_nodes=2&wait_for_status=green", None);
 }
 
 #[test]

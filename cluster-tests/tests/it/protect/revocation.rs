@@ -1,0 +1,114 @@
+//! Clusters and users whose access was taken away.
+
+use super::{Clusters, GROUP, LIMIT, wait_until_leading, wait_until_ready, write};
+use crate::cli::at;
+use serde_json::json;
+use tandem_cluster_tests::process::{TestNode, eventually};
+
+const API: &str = "/_plugins/_security/api";
+const PASSWORD: &str = "Quiet-Heron-71-kettle";
+
+/// Puts an empty cluster of the same name in the place of `node`, and returns the stopped one.
+fn replace(node: &mut TestNode) -> TestNode {
+    node.kill();
+    let mut empty = node.twin();
+    empty.restart();
+    std::mem::replace(node, empty)
+}
+
+fn await_refusal(by: &TestNode) {
+    eventually(LIMIT, "a revoked cluster is refused", || by.log().contains("has revoked the caller"));
+}
+
+#[test]
+#[ignore = "ci"]
+fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
+    let mut clusters = Clusters::start(TestNode::secure);
+    let Clusters { east, west, .. } = &clusters;
+    write(east, 201, "/orders/_doc/1");
+    let put_role = |status: u16, name: &str, action: &str| {
+        let role = json!({"cluster_permissions": ["cluster_composite_ops"], "index_permissions": [{"index_patterns": ["orders"], "allowed_actions": [action]}]});
+        east.must(status, "PUT", &format!("{API}/roles/{name}"), Some(&role));
+    };
+    let put_user = |status: u16, name: &str, password: &str| {
+        east.must(
+            status,
+            "PUT",
+            &format!("{API}/internalusers/{name}"),
+            Some(&json!({"password": password, "opendistro_security_roles": [name]})),
+        );
+    };
+    let [deleted, changed, demoted, kept] = ["deleted", "changed", "demoted", "kept"].map(|name| {
+        put_role(201, name, "indices_all");
+        put_user(201, name, PASSWORD);
+        west.client_as(name, PASSWORD)
+    });
+    let token = json!({"name": "app", "cluster_permissions": ["cluster_composite_ops"], "index_permissions": [{"index_pattern": ["orders"], "allowed_actions": ["indices_all"]}]});
+    let (_, token) = east.client().json("POST", &format!("{API}/apitokens"), Some(&token)).unwrap();
+    let revoked = west.anonymous().with_header("authorization", &format!("ApiKey {}", token["token"].as_str().unwrap()));
+    clusters.protect("--async").ends_with(0);
+    let outdated = [(deleted, 403), (revoked, 403), (changed, 503), (demoted, 503)];
+    for (client, _) in &outdated {
+        client.must(200, "PUT", "/orders/_doc/1", Some(&json!({})));
+    }
+
+    west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
+    east.must(200, "DELETE", &format!("{API}/internalusers/deleted"), None);
+    east.must(200, "DELETE", &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()), None);
+    put_user(200, "changed", "Another-Otter-52-lamp");
+    put_role(200, "demoted", "read");
+    for (client, status) in &outdated {
+        for answer in [client.must(*status, "PUT", "/orders/_doc/2", Some(&json!({}))), client.must(*status, "DELETE", "/orders", None)] {
+            assert!(answer.to_string().contains("outdated users"), "{answer}");
+        }
+    }
+    kept.must(201, "PUT", "/orders/_doc/2", Some(&json!({})));
+    write(west, 200, "/orders/_doc/2");
+    west.must(200, "POST", &format!("{GROUP}/_resume"), Some(&json!({})));
+
+    let old_uuid = west.must(200, "GET", "/", None)["cluster_uuid"].as_str().unwrap().to_owned();
+    let mut old = replace(&mut clusters.west);
+    clusters.protect("--yes").ends_with(0).says(&["east revokes the former west", &old_uuid, "rotate the keys"]);
+    for node in [&clusters.east, &clusters.witness] {
+        node.must(404, "GET", &format!("{API}/remote_clusters/{old_uuid}"), None);
+    }
+    old.restart();
+    await_refusal(&clusters.east);
+    old.kill();
+
+    replace(&mut clusters.witness);
+    clusters.protect("--yes").ends_with(0).says(&["east revokes its former witness", "west revokes its former witness"]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn a_revocation_holds_without_certificates_and_after_a_switchover() {
+    let mut clusters = Clusters::start(|_| ());
+    write(&clusters.east, 201, "/orders/_doc/1");
+    clusters.protect("--without-standby stop").ends_with(0);
+    let mut old = replace(&mut clusters.west);
+    clusters.protect("--yes").ends_with(0);
+    write(&clusters.east, 201, "/orders/_doc/new");
+    old.restart();
+    await_refusal(&clusters.east);
+    let (status, answer) = old.client().json("PUT", "/orders/_doc/stale?timeout=1s", Some(&json!({}))).unwrap();
+    assert!(status >= 400, "{answer}");
+    clusters.east.must(404, "GET", "/orders/_doc/stale", None);
+    old.must(404, "GET", "/orders/_doc/new?preference=_local", None);
+
+    let connection = json!({"alias": "successor", "seeds": [clusters.west.seed()]});
+    eventually(LIMIT, "the new standby has adopted the revocation", || {
+        old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
+        clusters.west.log().contains("has revoked the caller")
+    });
+    at(&clusters.west, "dr switchover --yes").ends_with(0);
+    wait_until_leading(&clusters.west.client());
+    wait_until_ready(&clusters.east.client());
+    assert_ne!(old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap().0, 200);
+
+    clusters.east.kill();
+    at(&clusters.west, "dr remove --yes --accept-data-loss").ends_with(0);
+    clusters.east.restart();
+    let (status, answer) = clusters.east.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
+    assert!(status != 200 && answer.to_string().contains("revoked"), "{answer}");
+}
