@@ -101,7 +101,7 @@ fn a_revocation_holds_without_certificates_and_after_a_switchover() {
         old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
         clusters.west.log().contains("has revoked the caller")
     });
-    at(&clusters.west, "dr switchover --yes").ends_with(0);
+    at(&clusters.west, "dr switchover --to west --yes").ends_with(0);
     wait_until_leading(&clusters.west.client());
     wait_until_ready(&clusters.east.client());
     assert_ne!(old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap().0, 200);
