@@ -205,6 +205,15 @@ impl Repository {
         Ok(key)
     }
 
+    /// Removes a probe, unless the repository is append-only.
+    pub async fn remove_probe(&self, key: &str) -> Result<()> {
+        if self.append_only {
+            return Ok(());
+        }
+        let hint = "if the credentials are not meant to delete, register the repository with [append_only: true]";
+        self.remove(key).await.map_err(|error| Error::named(error.type_name(), error.status(), format!("{error}; {hint}")))
+    }
+
     /// Checks that this node sees the probe, and can write, list and remove next to it.
     pub async fn check_probe(&self, key: &str) -> Result<()> {
         if self.get(key).await?.is_none_or(|found| found != key.as_bytes()) {
@@ -212,7 +221,7 @@ impl Repository {
         }
         let own = self.write_probe().await?;
         let listed = self.list(PROBES).await;
-        self.remove(&own).await?;
+        self.remove_probe(&own).await?;
         if listed?.iter().all(|(key, _)| *key != own) {
             return Err(self.failure("the store does not list a file that was just written"));
         }
@@ -244,7 +253,7 @@ impl Repository {
     /// Removes a folder of a file system if it is empty. Its name has no slash at the end.
     pub async fn prune(&self, folder: &str) -> Result<()> {
         layout::check_key(folder)?;
-        self.require_writable("cannot delete from a readonly repository")?;
+        self.require_deletable("cannot delete from a readonly repository")?;
         self.store.prune(folder).await.map_err(|error| self.failure(error))
     }
 
@@ -258,8 +267,22 @@ impl Repository {
     /// Removes an object, if it exists.
     pub async fn remove(&self, key: &str) -> Result<()> {
         layout::check_key(key)?;
-        self.require_writable("cannot delete from a readonly repository")?;
+        self.require_deletable("cannot delete from a readonly repository")?;
         self.store.remove(key).await.map_err(|error| self.failure(error))
+    }
+
+    /// Returns when an object was written, by the store's clock; `None` if there is none.
+    pub async fn written_millis(&self, key: &str) -> Result<Option<i64>> {
+        layout::check_key(key)?;
+        self.store.written_millis(key).await.map_err(|error| self.failure(error))
+    }
+
+    /// Lists the objects and folders right below a folder, sorted by key. A length is given only where it costs no further request.
+    pub async fn list_children(&self, folder: &str) -> Result<Vec<(String, Option<u64>)>> {
+        let mut children = self.store.list_children(folder).await.map_err(|error| self.failure(error))?;
+        children.retain(|(key, _)| key.starts_with(folder) && layout::check_key(key).is_ok());
+        children.sort();
+        Ok(children)
     }
 
     /// Lists the objects below a folder with their lengths, sorted by key. Foreign files are left out.

@@ -9,6 +9,7 @@
 #![warn(missing_docs)]
 
 mod catalog;
+mod cipher;
 pub mod integrity;
 pub mod layout;
 mod options;
@@ -18,6 +19,7 @@ mod sweep;
 mod tests;
 mod transfer;
 
+pub use cipher::Cipher;
 pub use store::AwsSigner;
 pub use transfer::Progress;
 
@@ -52,9 +54,10 @@ pub struct Repository {
     name: String,
     metadata: RepositoryMetadata,
     readonly: bool,
+    append_only: bool,
     store: Box<dyn Store>,
     snapshot_throttle: Throttle,
-    restore_throttle: Throttle,
+    restore_throttle: Arc<Throttle>,
     tombstone_retention: Option<Duration>,
     /// Manifests never change, so they are cached by UUID.
     manifests: Cache,
@@ -98,9 +101,10 @@ impl Repositories {
             name: name.to_owned(),
             metadata: metadata.clone(),
             readonly: options.readonly,
+            append_only: options.append_only,
             store,
             snapshot_throttle: throttle(options.snapshot_rate),
-            restore_throttle: throttle(options.restore_rate),
+            restore_throttle: Arc::new(throttle(options.restore_rate)),
             tombstone_retention: options.tombstone_retention,
             manifests: Cache::default(),
         };
@@ -118,6 +122,28 @@ impl Repository {
     /// Whether this cluster may only read it.
     pub fn is_readonly(&self) -> bool {
         self.readonly
+    }
+
+    /// Whether this cluster may add objects, but delete none.
+    pub fn is_append_only(&self) -> bool {
+        self.append_only
+    }
+
+    /// Returns a read-only view without all that was written after a time, by the store's clock. In a versioned S3 bucket, it also has the
+    /// objects that were overwritten or deleted since.
+    pub fn as_of(&self, millis: i64) -> Result<Arc<Repository>> {
+        let store = self.store.as_of(millis).ok_or_else(|| self.failure("a web server does not tell when its objects were written"))?;
+        Ok(Arc::new(Repository {
+            name: self.name.clone(),
+            metadata: self.metadata.clone(),
+            readonly: true,
+            append_only: false,
+            store,
+            snapshot_throttle: throttle(0),
+            restore_throttle: Arc::clone(&self.restore_throttle),
+            tombstone_retention: None,
+            manifests: Cache::default(),
+        }))
     }
 
     /// Keeps a folder that has held a snapshot from being made anew, also on a node that has never seen it.
@@ -141,6 +167,12 @@ impl Repository {
     /// Fails with `refusal` if the repository is read-only.
     pub fn require_writable(&self, refusal: &str) -> Result<()> {
         if self.readonly { Err(self.failure(refusal)) } else { Ok(()) }
+    }
+
+    /// The same, and also fails if the repository is append-only. Even a new snapshot deletes an object, its marker.
+    pub fn require_deletable(&self, refusal: &str) -> Result<()> {
+        self.require_writable(refusal)?;
+        if self.append_only { Err(self.failure("this needs to delete objects, but the repository is [append_only]")) } else { Ok(()) }
     }
 
     fn failure(&self, detail: impl std::fmt::Display) -> Error {

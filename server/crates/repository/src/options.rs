@@ -15,6 +15,8 @@ const TOMBSTONE_RETENTION: &str = "tombstone_retention";
 #[derive(Clone, Copy)]
 pub(crate) struct Options {
     pub(crate) readonly: bool,
+    /// Whether the credentials of the nodes may not delete.
+    pub(crate) append_only: bool,
     pub(crate) snapshot_rate: u64,
     pub(crate) restore_rate: u64,
     /// How long the tombstone of a snapshot is kept; `None` is for ever.
@@ -39,6 +41,7 @@ impl Options {
         };
         Ok(Self {
             readonly: metadata.kind == "url" || flag(settings, "readonly")?.unwrap_or(false),
+            append_only: flag(settings, "append_only")?.unwrap_or(false),
             snapshot_rate: rate("max_snapshot_bytes_per_sec", "40mb")?,
             restore_rate: rate("max_restore_bytes_per_sec", "0")?,
             tombstone_retention: parse_time(settings.text(TOMBSTONE_RETENTION).unwrap_or("1d"), TOMBSTONE_RETENTION)?,

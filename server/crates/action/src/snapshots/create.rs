@@ -157,7 +157,7 @@ async fn prepare(services: &Services, state: &ClusterState, name: &str, snapshot
     }
     let repository = services.repositories.get(state, name).await?;
     state.refuse_on_standby(&format!("the snapshots of repository [{name}]"))?;
-    repository.require_writable("cannot create snapshot in a readonly repository")?;
+    repository.require_deletable("cannot create snapshot in a readonly repository")?;
     let mut earlier = repository.snapshots().await?;
     // A snapshot that has a manifest but is still running in the cluster state may yet be aborted.
     earlier.retain(|manifest| !state.snapshots.running.contains_key(&manifest.header.uuid));

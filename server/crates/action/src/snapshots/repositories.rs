@@ -140,7 +140,7 @@ async fn verify_on_nodes(services: &Services, context: &Context, name: &str, met
     let asked: Vec<_> = nodes.iter().map(|node| ask(services, &asking, &node.id, request.clone(), VERIFY_LIMIT)).collect();
     let responses = tandem_common::join_all(asked).await;
     if let Some(key) = &probe {
-        repository.remove(key).await.map_err(|error| failed(error.to_string()))?;
+        repository.remove_probe(key).await.map_err(|error| failed(error.to_string()))?;
     }
     let describe = |node: &DiscoveryNode, error: &Error| format!("[{}, '{}']", node.name, error.cause().unwrap_or(error));
     let faults: Vec<String> =
@@ -164,7 +164,7 @@ fn inaccessible(services: &Services, name: &str, error: &Error) -> Error {
 pub async fn cleanup(services: &Services, _context: &Context, name: &str) -> Result<FileCount> {
     let repository = services.repositories.get(&services.cluster.state(), name).await?;
     services.cluster.state().refuse_on_standby(&format!("the files of repository [{name}]"))?;
-    repository.require_writable("cannot run cleanup on readonly repository")?;
+    repository.require_deletable("cannot run cleanup on readonly repository")?;
     let removed = repository.sweep().await?;
     repository.publish().await?;
     Ok(removed)

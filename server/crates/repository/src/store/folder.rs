@@ -8,7 +8,7 @@
 //! A mount can also hang, so nothing here touches it on a thread that requests need.
 
 use super::http::time_limit;
-use super::{Head, RECORD_BYTES_MAX, Source, Store};
+use super::{Child, Head, RECORD_BYTES_MAX, Source, Store};
 use crate::layout::{ARCHIVE, CATALOG, CATALOG_LIST, DATA, ROOT};
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -48,6 +48,8 @@ pub(super) struct Folder {
     base: PathBuf,
     /// Its location below `base`, unresolved.
     spelled: PathBuf,
+    /// Files that were modified after this time count as missing.
+    as_of: Option<i64>,
 }
 
 impl Folder {
@@ -61,7 +63,7 @@ impl Folder {
             let Ok(allowed) = resolved(Path::new(path)) else { continue };
             if let Some(root) = resolved(&allowed.join(location)).ok().filter(|root| root.starts_with(&allowed)) {
                 let base = PathBuf::from(paths.iter().find(|first| !first.is_empty()).unwrap_or(path));
-                return Ok(Self { root, allowed, seen_mark: None, used: Arc::default(), spelled: base.join(location), base });
+                return Ok(Self { root, allowed, seen_mark: None, used: Arc::default(), spelled: base.join(location), base, as_of: None });
             }
         }
         let hint = if paths.is_empty() { " because this setting is empty" } else { "" };
@@ -212,17 +214,29 @@ fn length_of(path: &Path) -> Result<Option<u64>> {
     }
 }
 
+fn modified_millis(path: &Path) -> Result<Option<i64>> {
+    match fs::modified_millis(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        millis => Ok(Some(millis?)),
+    }
+}
+
+/// Whether `path` is a file that was modified after `as_of`.
+fn is_hidden(path: &Path, as_of: Option<i64>) -> Result<bool> {
+    Ok(as_of.is_some() && modified_millis(path)? > as_of && !path.is_dir())
+}
+
 /// Adds the files below `path` to `found`. Links are not followed.
-fn walk(path: &Path, prefix: &str, depth: usize, found: &mut Vec<(String, u64)>) -> Result<()> {
+fn walk(path: &Path, prefix: &str, depth: usize, as_of: Option<i64>, found: &mut Vec<(String, u64)>) -> Result<()> {
     for name in fs::list(path)? {
         let child = path.join(&name);
-        if child.is_symlink() {
+        if child.is_symlink() || is_hidden(&child, as_of)? {
             continue;
         }
         if !child.is_dir() {
             found.extend(length_of(&child)?.map(|length| (format!("{prefix}{name}"), length)));
         } else if depth < DEPTH_MAX {
-            walk(&child, &format!("{prefix}{name}/"), depth + 1, found)?;
+            walk(&child, &format!("{prefix}{name}/"), depth + 1, as_of, found)?;
         }
     }
     Ok(())
@@ -260,7 +274,11 @@ impl Store for Folder {
     }
 
     fn get<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Bytes>>> {
-        self.at(key, |path| {
+        let as_of = self.as_of;
+        self.at(key, move |path| {
+            if is_hidden(&path, as_of)? {
+                return Ok(None);
+            }
             if length_of(&path)?.is_some_and(|length| length > RECORD_BYTES_MAX) {
                 return Err(Error::illegal_argument(format!("[{}] is too large for a record", path.display())));
             }
@@ -269,7 +287,11 @@ impl Store for Folder {
     }
 
     fn read<'a>(&'a self, key: &'a str, offset: u64, length: u64) -> BoxFuture<'a, Result<Bytes>> {
+        let as_of = self.as_of;
         self.moving(length, key, move |path| {
+            if is_hidden(&path, as_of)? {
+                return Err(Error::Io { reason: format!("[{}] was written later", path.display()) });
+            }
             let mut bytes = vec![0; length as usize];
             File::open_read(&path)?.read_exact_at(&mut bytes, offset)?;
             Ok(Bytes::from(bytes))
@@ -278,12 +300,35 @@ impl Store for Folder {
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
         let prefix = folder.to_owned();
+        let as_of = self.as_of;
         let has_shard_files = folder.starts_with(DATA) || (folder.starts_with(ARCHIVE) && folder.ends_with("/bases/"));
         self.moving(if has_shard_files { DATA_LISTING_BYTES } else { 0 }, folder, move |path| {
             let mut found = Vec::new();
-            walk(&path, &prefix, 0, &mut found)?;
+            walk(&path, &prefix, 0, as_of, &mut found)?;
             Ok(found)
         })
+    }
+
+    fn list_children<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<Child>>> {
+        let prefix = folder.to_owned();
+        let as_of = self.as_of;
+        self.at(folder, move |path| {
+            let mut children = Vec::new();
+            for name in fs::list(&path)? {
+                if !is_hidden(&path.join(&name), as_of)? {
+                    children.push((format!("{prefix}{name}"), None));
+                }
+            }
+            Ok(children)
+        })
+    }
+
+    fn as_of(&self, millis: i64) -> Option<Box<dyn Store>> {
+        Some(Box::new(Self { as_of: Some(millis), ..self.clone() }))
+    }
+
+    fn written_millis<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<i64>>> {
+        self.at(key, |path| modified_millis(&path))
     }
 
     fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {

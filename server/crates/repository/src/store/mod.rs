@@ -22,6 +22,9 @@ pub(crate) const KINDS: [&str; 5] = ["azure", "fs", "gcs", "s3", "url"];
 /// The largest record or listing that is read into memory.
 const RECORD_BYTES_MAX: u64 = 512 << 20;
 
+/// The key of an object or a folder, without a slash at its end, and the length if it is known.
+type Child = (String, Option<u64>);
+
 /// A store of objects, addressed by key. The caller has validated the keys.
 pub(crate) trait Store: Send + Sync {
     /// Prepares the store for a repository that may be new, unless it is at the `former` location. Only a file system needs that.
@@ -40,6 +43,21 @@ pub(crate) trait Store: Send + Sync {
 
     /// Lists all objects below a folder, whose key ends with a slash, with their lengths.
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>>;
+
+    /// Lists the objects and folders right below a folder. A web server lists none.
+    fn list_children<'a>(&'a self, _folder: &'a str) -> BoxFuture<'a, Result<Vec<Child>>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
+
+    /// Returns a store whose reads and listings ignore all that was written after a time; `None` if it cannot tell.
+    fn as_of(&self, _millis: i64) -> Option<Box<dyn Store>> {
+        None
+    }
+
+    /// Returns when an object was last written; `None` if there is none.
+    fn written_millis<'a>(&'a self, _key: &'a str) -> BoxFuture<'a, Result<Option<i64>>> {
+        read_only()
+    }
 
     /// Describes an object; `None` if there is none.
     fn head<'a>(&'a self, _key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {

@@ -5,23 +5,28 @@
 //! builder here is told exactly one source of credentials, and that is a role only if the node's settings name it.
 
 mod answer;
+mod as_of;
 mod aws_signer;
 mod azure;
 mod client;
 mod gcs;
+mod hedge;
 mod s3;
 mod s3_credentials;
 mod token_file;
 mod transport;
+mod versions;
 
 pub use aws_signer::AwsSigner;
 
-use super::{Head, Source, Store};
+use super::{Child, Head, Source, Store};
+use crate::layout::ARCHIVE;
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use object_store::path::Path;
 use object_store::{GetOptions, MultipartUpload, ObjectStore, ObjectStoreExt as _};
+use std::sync::Arc;
 use tandem_common::{Error, Result, Settings, log};
 
 /// A larger file is uploaded in parts of this size.
@@ -34,10 +39,13 @@ const LISTED_MAX: usize = 20_000_000;
 /// Reads a variable of the environment.
 type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
+#[derive(Clone)]
 pub(super) struct Cloud {
-    bucket: Box<dyn ObjectStore>,
+    bucket: Arc<dyn ObjectStore>,
     /// The client that deletes, if it is another.
-    deleter: Option<Box<dyn ObjectStore>>,
+    deleter: Option<Arc<dyn ObjectStore>>,
+    /// Only for S3.
+    versions: Option<versions::Versions>,
     /// Empty, or ends with a slash.
     base_path: String,
 }
@@ -50,17 +58,22 @@ impl Cloud {
             return Err(Error::illegal_argument("base_path must not contain [.], [..] or a backslash"));
         }
         let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-        let mut deleter: Option<Box<dyn ObjectStore>> = None;
-        let bucket: Box<dyn ObjectStore> = match kind {
+        let mut deleter: Option<Arc<dyn ObjectStore>> = None;
+        let mut versions = None;
+        let bucket: Arc<dyn ObjectStore> = match kind {
             "azure" => {
                 let (blobs, own) = azure::open(settings, node, &variable)?;
-                deleter = Some(Box::new(own));
-                Box::new(blobs)
+                deleter = Some(Arc::new(own));
+                Arc::new(blobs)
             }
-            "gcs" => Box::new(gcs::open(settings, node, &variable)?),
-            _ => Box::new(s3::open(settings, node, &variable)?),
+            "gcs" => Arc::new(gcs::open(settings, node, &variable)?),
+            _ => {
+                let (objects, lister) = s3::open(settings, node, &variable)?;
+                versions = Some(lister);
+                Arc::new(objects)
+            }
         };
-        Ok(Self { bucket, deleter, base_path: parts.iter().flat_map(|part| [*part, "/"]).collect() })
+        Ok(Self { bucket, deleter, versions, base_path: parts.iter().flat_map(|part| [*part, "/"]).collect() })
     }
 
     fn path(&self, key: &str) -> Result<Path> {
@@ -93,10 +106,28 @@ impl Cloud {
         Err(Error::internal(format!("[{key}] is not there after its upload")))
     }
 
-    async fn list_all(&self, folder: &str) -> Result<Vec<(String, u64)>> {
+    async fn put_once(&self, key: &str, bytes: Bytes) -> Result<()> {
+        self.bucket.put(&self.path(key)?, bytes.into()).await.map(drop).map_err(failed)
+    }
+
+    fn key(&self, path: &str) -> Option<String> {
+        path.strip_prefix(&self.base_path).map(str::to_owned)
+    }
+
+    async fn children_until(&self, folder: &str, millis: i64) -> Result<Vec<Child>> {
+        let listed = self.bucket.list_with_delimiter(Some(&self.path(folder)?)).await.map_err(failed)?;
+        let objects = listed.objects.iter().filter(|object| object.last_modified.timestamp_millis() <= millis);
+        let objects = objects.map(|object| (&object.location, Some(object.size)));
+        let children = objects.chain(listed.common_prefixes.iter().map(|path| (path, None)));
+        Ok(children.filter_map(|(path, length)| Some((self.key(path.as_ref())?, length))).collect())
+    }
+
+    async fn list_until(&self, folder: &str, millis: i64) -> Result<Vec<(String, u64)>> {
         let (mut objects, mut found) = (self.bucket.list(Some(&self.path(folder)?)), Vec::new());
         while let Some(object) = objects.try_next().await.map_err(failed)? {
-            found.extend(object.location.as_ref().strip_prefix(&self.base_path).map(|key| (key.to_owned(), object.size)));
+            if object.last_modified.timestamp_millis() <= millis {
+                found.extend(self.key(object.location.as_ref()).map(|key| (key, object.size)));
+            }
             if found.len() > LISTED_MAX {
                 return Err(Error::internal(format!("the listing of [{folder}] does not end")));
             }
@@ -118,7 +149,19 @@ impl Store for Cloud {
     }
 
     fn list<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<(String, u64)>>> {
-        Box::pin(self.list_all(folder))
+        Box::pin(self.list_until(folder, i64::MAX))
+    }
+
+    fn list_children<'a>(&'a self, folder: &'a str) -> BoxFuture<'a, Result<Vec<Child>>> {
+        Box::pin(self.children_until(folder, i64::MAX))
+    }
+
+    fn as_of(&self, millis: i64) -> Option<Box<dyn Store>> {
+        Some(Box::new(as_of::PastBucket { cloud: self.clone(), millis }))
+    }
+
+    fn written_millis<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<i64>>> {
+        Box::pin(async move { Ok(found(self.bucket.head(&self.path(key)?).await)?.map(|object| object.last_modified.timestamp_millis())) })
     }
 
     fn head<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<Option<Head>>> {
@@ -130,14 +173,22 @@ impl Store for Cloud {
     }
 
     fn put<'a>(&'a self, key: &'a str, bytes: Bytes) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async move { self.bucket.put(&self.path(key)?, bytes.into()).await.map(drop).map_err(failed) })
+        // Other keys are rewritten or removed soon, which an attempt that lands late would undo.
+        if !key.starts_with(ARCHIVE) {
+            return Box::pin(self.put_once(key, bytes));
+        }
+        Box::pin(hedge::upload(bytes.len() as u64, move || self.put_once(key, bytes.clone())))
     }
 
     fn upload<'a>(&'a self, key: &'a str, length: u64, source: &'a dyn Source) -> BoxFuture<'a, Result<()>> {
         if length > PART_BYTES {
             return Box::pin(self.upload_in_parts(key, length, source));
         }
-        Box::pin(async move { self.put(key, source.read(0, length).await?).await })
+        Box::pin(async move {
+            let bytes = source.read(0, length).await?;
+            // Many files share the link, so a large one is slow without being stalled.
+            if length <= hedge::SMALL_BYTES { self.put(key, bytes).await } else { self.put_once(key, bytes).await }
+        })
     }
 
     fn remove<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<()>> {

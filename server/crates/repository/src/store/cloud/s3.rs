@@ -3,6 +3,7 @@
 use super::client::{self, Client, base_of, check_label, url_of};
 use super::s3_credentials::Credentials;
 use super::transport::{RETRIES, Server, Transport};
+use super::versions::Versions;
 use super::{Variables, failed, unusable};
 use crate::options::flag;
 use crate::store::required;
@@ -31,14 +32,15 @@ const KMS_BUCKET_KEY: &str = "server_side_encryption_bucket_key_enabled";
 const OWNER: &str = "expected_bucket_owner";
 
 /// Opens the bucket. Blocking.
-pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>) -> Result<AmazonS3> {
+pub(super) fn open(settings: &Settings, node: &Settings, variable: Variables<'_>) -> Result<(AmazonS3, Versions)> {
     let client = Client::of(&client::S3, settings, node)?;
     let (url, region) = address(settings, &client, variable)?;
     let http = client.http()?;
     let credentials = Credentials::of(&client, &region, &http, variable)?;
     let owner = settings.text(OWNER).filter(|text| !text.is_empty()).map(|owner| header_value(OWNER, owner)).transpose()?;
     let signer = Signer { credentials, region, owner, object_headers: object_headers(settings)? };
-    unsigned(&base_of(&url), Transport::new(http, Server::S3(signer)))
+    let transport = Transport::new(http, Server::S3(signer));
+    Ok((unsigned(&base_of(&url), transport.clone())?, Versions { url, transport }))
 }
 
 /// Returns a client that leaves the signing to its transport. `url` already names the bucket, in either style.
