@@ -3,14 +3,17 @@
 mod problems;
 
 pub use problems::problems;
+pub(crate) use problems::{exact_time, shortening_notice};
 pub use tandem_api::archive::ArchiveState as Phase;
 
+use crate::write::flush;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_api::protection::ArchiveSummary;
 use tandem_common::env::clock;
+use tandem_common::units::format_time;
 use tandem_common::{Context, Error};
 use tandem_failover::pair_status::ArchiveReport;
 use tandem_following::CcrServices;
@@ -19,6 +22,8 @@ use tandem_state::archive::{ArchiveConfig, Check};
 
 /// How long the cluster manager may take to answer.
 const ASK_LIMIT: Duration = Duration::from_secs(2);
+/// The archive counts as failing while one round takes longer than this.
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How the archive stands.
 #[derive(Clone, Debug)]
@@ -35,6 +40,8 @@ pub struct Status {
     pub last_check: Option<Check>,
     /// On a standby: the name of its leader, which alone can change the archive.
     pub leader: Option<String>,
+    /// The retention before it was last shortened, if that was done in this cluster.
+    pub former_retention: Option<Duration>,
 }
 
 /// What the writer knows. Times are epoch milliseconds.
@@ -68,6 +75,17 @@ pub struct Progress {
     pub replay_operations: u64,
     /// The time of the cluster manager when it answered.
     pub now_millis: Option<i64>,
+    /// The restore points that are not written yet.
+    pub queued: Option<QueuedPoints>,
+}
+
+/// The restore points that wait for the repository.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QueuedPoints {
+    /// How many.
+    pub count: usize,
+    /// The time of the first.
+    pub oldest_millis: i64,
 }
 
 impl Status {
@@ -89,6 +107,10 @@ impl Status {
 #[derive(Default)]
 pub(crate) struct Published(pub(crate) parking_lot::Mutex<Progress>);
 
+/// The backlog of that writer.
+#[derive(Default)]
+pub(crate) struct Queued(pub(crate) parking_lot::Mutex<Option<QueuedPoints>>);
+
 tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
@@ -97,7 +119,12 @@ tandem_action::requests! {
 }
 
 fn published(services: &CcrServices) -> Progress {
-    let progress = services.memory::<Published>().0.lock().clone();
+    let mut progress = services.memory::<Published>().0.lock().clone();
+    progress.queued = *services.memory::<Queued>().0.lock();
+    let waited = flush::round_duration(services);
+    if waited > STALL_TIMEOUT && progress.error.is_none() {
+        progress.error = Some(format!("the repository or a node has not answered for {}", format_time(waited)));
+    }
     Progress { now_millis: Some(clock::wall_millis()), ..progress }
 }
 
@@ -130,7 +157,15 @@ pub async fn get(services: &CcrServices, context: &Context) -> Status {
     };
     let key_id = config.as_ref().and_then(|config| crate::format::Key::parse(&config.key.0).ok()).map(|key| key.id());
     let leader = state.followed_standby_group().map(|group| group.peer.name.clone());
-    Status { phase, config, key_id, progress, last_check: state.archive.last_check.clone(), leader }
+    Status {
+        phase,
+        config,
+        key_id,
+        progress,
+        last_check: state.archive.last_check.clone(),
+        leader,
+        former_retention: state.archive.former_retention(),
+    }
 }
 
 impl Progress {

@@ -9,6 +9,8 @@ use tandem_common::units::{format_time, iso_time};
 
 /// How much older than two intervals the newest restorable time may be.
 const DELAY_MAX: Duration = Duration::from_secs(60);
+/// How long a restore point may wait for the repository without a warning.
+const QUEUED_MAX: Duration = Duration::from_secs(5);
 /// How long a first check, or one that is due, may take to end.
 const CHECK_GRACE: Duration = Duration::from_secs(3_600);
 /// How old the last check may be where none is scheduled.
@@ -33,21 +35,30 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
     };
     let start = format!("start {}", quoted(&config.repository));
     let new_timeline = || RemedyCommand { cost: Some(NEW_TIMELINE_COST.to_owned()), ..command(&format!("{start} --new-timeline")) };
+    let mut found = Vec::new();
+    if status.progress.now_millis.unwrap_or(now_millis) < config.kept_until_millis {
+        let message = shortening_notice(config.retention, config.kept_until_millis);
+        let former = status.former_retention.map_or_else(|| "TIME".to_owned(), |former| exact_time(former).0);
+        let undo = command(&format!("{start} --retention {former}"));
+        let advice = "If that is a mistake, set the former retention again before then.";
+        found.push(problem("archive_retention_shortened", Severity::Warning, message, advice, vec![undo]));
+    }
     match status.phase {
         Phase::Off | Phase::Standby => return Vec::new(),
         Phase::Stopped => {
             let message = "the archive is stopped, so no later time can be restored".to_owned();
-            return vec![problem("archive_stopped", Severity::Warning, message, "Start it again.", vec![command(&start)])];
+            found.push(problem("archive_stopped", Severity::Warning, message, "Start it again.", vec![command(&start)]));
+            return found;
         }
         Phase::Starting | Phase::Running | Phase::Incomplete | Phase::Failing => {}
     }
 
     let progress = &status.progress;
-    let mut found = Vec::new();
     let reasons = reasons_for_lag(status, config.interval, now_millis);
     if !reasons.is_empty() {
         // An index that has just appeared is lacking until its base is stored.
-        let is_catching_up = status.phase == Phase::Starting || (status.phase == Phase::Incomplete && progress.bases_running > 0);
+        let is_catching_up =
+            matches!(status.phase, Phase::Starting | Phase::Running) || (status.phase == Phase::Incomplete && progress.bases_running > 0);
         let severity = if is_catching_up && excessive_lag(status, config.interval, now_millis).is_none() {
             Severity::Warning
         } else {
@@ -85,6 +96,20 @@ pub fn problems(status: &Status, cluster_name: &str, now_millis: i64) -> Vec<Pro
     found
 }
 
+/// Says what a shortened retention will do. The unit is spelled out, because `1m` is easily meant as a month.
+pub(crate) fn shortening_notice(retention: Duration, effective_millis: i64) -> String {
+    let words = exact_time(retention).1;
+    format!("the retention of the archive is shortened: from {} on, all that is older than {words} expires", iso_time(effective_millis))
+}
+
+/// Formats a time without rounding, as an option takes it and in words.
+pub(crate) fn exact_time(time: Duration) -> (String, String) {
+    let units = [(86_400_000, "d", "day"), (3_600_000, "h", "hour"), (60_000, "m", "minute"), (1_000, "s", "second")];
+    let (millis, symbol, word) = units.into_iter().find(|unit| time.as_millis().is_multiple_of(unit.0)).unwrap_or((1, "ms", "millisecond"));
+    let count = time.as_millis() / millis;
+    (format!("{count}{symbol}"), format!("{count} {word}{}", if count == 1 { "" } else { "s" }))
+}
+
 /// Returns why the whole cluster cannot be restored to about the present.
 fn reasons_for_lag(status: &Status, interval: Duration, now_millis: i64) -> Vec<String> {
     let progress = &status.progress;
@@ -92,6 +117,12 @@ fn reasons_for_lag(status: &Status, interval: Duration, now_millis: i64) -> Vec<
     reasons.extend(progress.lacking.iter().map(|(index, reason)| format!("the archive lacks {index}: {reason}")));
     if let Some(lag) = excessive_lag(status, interval, now_millis) {
         reasons.push(format!("the newest time to which the whole cluster can be restored is {} ago", format_time(lag)));
+    }
+    if let Some(queued) = progress.queued {
+        let waited = age(queued.oldest_millis, progress.now_millis.unwrap_or(now_millis));
+        if waited > QUEUED_MAX {
+            reasons.push(format!("restore points have waited for the repository for {} ({} queued)", format_time(waited), queued.count));
+        }
     }
     if reasons.is_empty() && status.phase != Phase::Running {
         reasons.push(format!("the archive is {}", status.phase));
@@ -112,7 +143,7 @@ fn age(then_millis: i64, now_millis: i64) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::status::Progress;
+    use crate::status::{Progress, QueuedPoints};
     use tandem_common::civil::DAY_MILLIS;
     use tandem_state::archive::{ArchiveConfig, Check, KeyText};
 
@@ -129,11 +160,12 @@ mod tests {
             kept_until_millis: 0,
             check_every: Some(day),
             key: KeyText(String::new()),
+            encrypt: false,
             timeline: None,
         };
         let progress = Progress { began_millis: Some(0), restorable_to_millis: Some(NOW), ..Progress::default() };
         let last_check = Some(Check { at_millis: NOW - 2 * DAY_MILLIS, ..Check::default() });
-        let mut status = Status { phase, config: Some(config), key_id: None, progress, last_check, leader: None };
+        let mut status = Status { phase, config: Some(config), key_id: None, progress, last_check, leader: None, former_retention: None };
         change(&mut status);
         problems(&status, "east", NOW).iter().map(|problem| format!("{} {}", problem.severity.as_str(), problem.kind)).collect()
     }
@@ -148,6 +180,17 @@ mod tests {
         assert_eq!(found(Phase::Incomplete, |_| ()), ["critical archive_behind"]);
         assert_eq!(found(Phase::Failing, |_| ()), ["critical archive_behind"]);
         assert_eq!(found(Phase::Stopped, |_| ()), ["warning archive_stopped"]);
+    }
+
+    #[test]
+    fn a_stalled_upload_and_a_shortened_retention_are_problems_while_they_last() {
+        let queued =
+            |oldest_millis| found(Phase::Running, |status| status.progress.queued = Some(QueuedPoints { count: 1, oldest_millis }));
+        assert!(queued(NOW - 1_000).is_empty());
+        assert_eq!(queued(NOW - 6_000), ["warning archive_behind"]);
+        let kept_until = |millis| found(Phase::Running, |status| status.config.as_mut().unwrap().kept_until_millis = millis);
+        assert!(kept_until(NOW).is_empty());
+        assert_eq!(kept_until(NOW + 1), ["warning archive_retention_shortened"]);
     }
 
     #[test]

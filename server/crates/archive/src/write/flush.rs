@@ -19,6 +19,8 @@ use tokio::sync::watch;
 const FLUSH_LIMIT: Duration = Duration::from_secs(10);
 /// How long a deletion or a shutdown waits. It does not wait at all for a round that has already taken longer.
 const BRIEF_LIMIT: Duration = Duration::from_secs(3);
+/// How long a request waits for a restore point to be taken.
+const POINT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The least time from one round to one that was asked for. It is the shortest interval.
 const SPACING: Duration = Duration::from_millis(100);
 /// The pause before another round, while a base is being stored.
@@ -40,6 +42,20 @@ struct Shared {
     running_since: Option<Instant>,
     last: Arc<Ended>,
     secured: Secured,
+    /// Whether a restore point is asked for that the next poll of the primaries is to take.
+    wants_point: bool,
+    /// The numbers of the last poll that has begun, that has ended, and that has taken a point.
+    poll_begun: u64,
+    poll_ended: u64,
+    poll_taken: u64,
+}
+
+/// How a poll of the primaries has ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Polled {
+    /// A restore point has that time. It may not be written yet.
+    Taken,
+    Missed,
 }
 
 /// How a round has ended.
@@ -50,6 +66,8 @@ pub(super) struct Ended {
     pub(super) error: Option<String>,
     /// Whether it has left operations for the next one.
     pub(super) is_behind: bool,
+    /// Whether its restore point is older than the round.
+    pub(super) was_queued: bool,
     pub(super) stores_bases: bool,
     /// The closed indices whose stores are being opened for the archive. They may have more than the catalogue says.
     pub(super) opening: BTreeSet<IndexUuid>,
@@ -64,6 +82,10 @@ tandem_action::requests! {
     FlushBriefly -> (), "Archive/FlushBriefly" => "Archive/Flushed" {
         services.memory::<Rounds>().require_healthy()?;
         within(BRIEF_LIMIT, services.memory::<Rounds>().catch_up(None)).await
+    }
+    /// Takes a restore point, and does not wait until it is written. Returns whether it has. Nodes of 0.11 do not know it.
+    TakePoint -> bool, "Archive/TakePoint" => "Archive/TookPoint" {
+        Ok(clock::timeout(POINT_TIMEOUT, services.memory::<Rounds>().take_point()).await.unwrap_or(false))
     }
     /// Archives these indices, which are about to be deleted, unless the writer is in trouble.
     Secure(indices: BTreeSet<IndexUuid>) -> (), "Archive/Secure" => "Archive/Secured" {
@@ -82,6 +104,18 @@ tandem_action::requests! {
 pub(crate) async fn now(services: &CcrServices) -> Option<String> {
     // The cluster manager's own bound comes first, so that its reason arrives.
     ask_manager(services, Flush, FLUSH_LIMIT + BRIEF_LIMIT).await.err().map(|error| error.to_string())
+}
+
+/// Has a restore point taken after this call, and returns whether that has worked. It never waits for the repository.
+#[tandem_common::boxed]
+pub async fn take_point(services: &CcrServices) -> bool {
+    ask_manager(services, TakePoint, POINT_TIMEOUT).await.unwrap_or(false)
+}
+
+/// Returns for how long the present round on this node has run.
+pub(crate) fn round_duration(services: &CcrServices) -> Duration {
+    let since = services.memory::<Rounds>().0.borrow().running_since;
+    since.map(|since| clock::now().saturating_duration_since(since)).unwrap_or_default()
 }
 
 /// Tries to archive all that was acknowledged so far, if this cluster archives.
@@ -184,6 +218,40 @@ impl Rounds {
         });
     }
 
+    /// Records that a poll begins, and returns whether it was asked for.
+    pub(super) fn begin_poll(&self) -> bool {
+        let mut is_requested = false;
+        self.0.send_modify(|shared| {
+            shared.poll_begun += 1;
+            is_requested = std::mem::take(&mut shared.wants_point);
+        });
+        is_requested
+    }
+
+    pub(super) fn end_poll(&self, polled: Polled) {
+        self.0.send_modify(|shared| {
+            shared.poll_ended = shared.poll_begun;
+            if polled == Polled::Taken {
+                shared.poll_taken = shared.poll_begun;
+            }
+        });
+    }
+
+    /// Returns when a restore point is asked for.
+    pub(super) async fn point_wanted(&self) {
+        self.wait_for(|shared| shared.wants_point).await;
+    }
+
+    async fn take_point(&self) -> bool {
+        let mut number = 0;
+        self.0.send_modify(|shared| {
+            shared.wants_point = true;
+            number = shared.poll_begun + 1;
+        });
+        self.wait_for(move |shared| shared.poll_ended >= number).await;
+        self.0.borrow().poll_taken >= number
+    }
+
     /// Forgets what a writer knew that no longer runs on this node.
     pub(super) fn forget(&self) {
         self.0.send_modify(|shared| (shared.running_since, shared.last, shared.secured) = (None, Arc::default(), Secured::new()));
@@ -191,7 +259,7 @@ impl Rounds {
 
     /// Returns when a round is asked for and may begin. The last one began at `began`.
     pub(super) async fn wanted(&self, began: Instant) {
-        self.wait_for(|shared| shared.wanted > shared.begun).await;
+        self.wait_for(|shared| shared.wanted > shared.begun || shared.wants_point).await;
         clock::sleep((began + SPACING).saturating_duration_since(clock::now())).await;
     }
 
@@ -228,7 +296,7 @@ impl Rounds {
             if let Some(reason) = ended.error.clone() {
                 return Err(Error::IllegalState { reason });
             }
-            if ended.opening.iter().any(|uuid| is_among(indices, uuid)) {
+            if ended.was_queued || ended.opening.iter().any(|uuid| is_among(indices, uuid)) {
                 continue;
             }
             let Some((reason, awaits_base)) = first_lack(&ended.catalogue, indices) else { return Ok(()) };

@@ -1,23 +1,31 @@
 //! The writer of the archive. The cluster manager runs one round in each interval, and the nodes of the primaries write the packs and
 //! the bases. A new cluster manager goes on from the newest mark in the repository.
 
+mod backlog;
 mod bases;
+mod by_query;
 mod chain;
 pub(crate) mod definitions;
 mod draft;
-mod events;
+pub(crate) mod events;
+pub(crate) mod files;
 pub mod flush;
+mod inheritance;
 mod leases;
 pub(crate) mod moment;
+mod pack_indices;
 mod primaries;
+pub(crate) mod removal;
 pub mod requests;
-mod retention;
+pub(crate) mod retention;
 mod round;
 #[cfg(test)]
 mod tests;
 mod timeline;
+mod watch;
 
 use crate::status::{Progress, Published};
+use backlog::Backlog;
 use flush::{Ended, Rounds};
 use round::{Outcome, Writer};
 use std::time::Duration;
@@ -43,6 +51,7 @@ const RAFT_LIMIT: Duration = Duration::from_secs(5);
 /// Runs the writer whenever this node is the cluster manager of a cluster that archives.
 pub(crate) fn start(services: &CcrServices) {
     let services = services.clone();
+    services.tasks.spawn("archive-by-query", by_query::serve(services.clone()));
     services.tasks.spawn("archive-leases", leases::watch(services.clone()));
     services.tasks.clone().spawn("archive", async move {
         let mut writers = Reconciler::restarting(&services.tasks, "archive-writer");
@@ -52,6 +61,7 @@ pub(crate) fn start(services: &CcrServices) {
             writers.reconcile(is_here.then_some(((), ())), |_, ()| run(services.clone()));
             if !is_here {
                 publish(&services, Progress::default());
+                Backlog::default().publish(&services);
                 services.memory::<Rounds>().forget();
             }
             if is_on { MANAGER_INTERVAL } else { OFF_INTERVAL }
@@ -62,12 +72,14 @@ pub(crate) fn start(services: &CcrServices) {
 
 async fn run(services: CcrServices) {
     let (mut writer, rounds) = (None, services.memory::<Rounds>());
+    let mut backlog = Backlog::default();
     loop {
         let (began, state) = (clock::now(), services.cluster.state());
         let Some(config) = state.written_archive().cloned() else { return };
         drop(state);
         rounds.begin();
-        let outcome = attempt(&services, &mut writer).await;
+        let outcome = attempt(&services, &mut writer, &mut backlog).await;
+        backlog.publish(&services);
         let error = outcome.as_ref().err().map(ToString::to_string);
         let has_failed_before = services.memory::<Published>().0.lock().error.is_some();
         if let Some(error) = error.as_ref().filter(|_| !has_failed_before) {
@@ -77,30 +89,40 @@ async fn run(services: CcrServices) {
         let (is_behind, stores_bases) = (matches!(outcome, Ok(Outcome::Behind)), progress.bases_running > 0);
         publish(&services, progress);
         let (catalogue, opening) = writer.as_ref().map(|writer| (writer.catalogue(), writer.opening.clone())).unwrap_or_default();
-        rounds.end(Ended { catalogue, error, is_behind, stores_bases, opening });
+        let was_queued = matches!(outcome, Ok(Outcome::Queued));
+        rounds.end(Ended { catalogue, error, is_behind, was_queued, stores_bases, opening });
         let pause = match outcome {
-            Ok(Outcome::Current) => config.interval.saturating_sub(clock::now().saturating_duration_since(began)),
-            Ok(Outcome::Behind) => continue,
+            Ok(Outcome::Current) if backlog.is_empty() => config.interval.saturating_sub(clock::now().saturating_duration_since(began)),
+            Ok(_) => continue,
             Err(_) => FAILURE_PAUSE,
         };
         let is_changed = |state: &ClusterState| state.written_archive() != Some(&config);
         let paused = context(pause);
-        tokio::select! {
-            biased;
-            _ = services.cluster.wait_for(&paused, |state| is_changed(state).then_some(())) => {}
-            () = rounds.wanted(began) => {}
+        let resting = Box::pin(async {
+            tokio::select! {
+                biased;
+                _ = services.cluster.wait_for(&paused, |state| is_changed(state).then_some(())) => {}
+                () = rounds.wanted(began) => {}
+            }
+        });
+        if outcome.is_ok() {
+            resting.await;
+        } else {
+            backlog.during(&services, resting).await;
         }
     }
 }
 
-async fn attempt(services: &CcrServices, slot: &mut Option<Writer>) -> Result<Outcome> {
+async fn attempt(services: &CcrServices, slot: &mut Option<Writer>, backlog: &mut Backlog) -> Result<Outcome> {
     if let Some(writer) = slot.as_mut().filter(|writer| writer.is_current(&services.cluster.state())) {
-        return writer.round().await;
+        return writer.round(backlog).await;
     }
     // A writer that must leave its timeline stays until it has a successor. Otherwise the next attempt would go back to it.
     *slot = slot.take().filter(Writer::must_leave);
-    let opened = if slot.is_some() { timeline::leave(services).await? } else { timeline::open(services).await? };
-    slot.insert(Writer::new(services.clone(), opened)).round().await
+    let (opened, record) =
+        if slot.is_some() { timeline::leave(services).await? } else { backlog.during(services, timeline::open(services)).await? };
+    backlog.retain_after(opened.term, opened.chain.newest.map_or(i64::MAX, |newest| newest.at_millis));
+    slot.insert(Writer::new(services.clone(), (opened, record))).round(backlog).await
 }
 
 fn publish(services: &CcrServices, progress: Progress) {

@@ -20,6 +20,7 @@ use tandem_state::{ClusterState, IndexMetadata};
 const ASK_LIMIT: Duration = Duration::from_secs(2);
 
 /// The cluster, as far as its primaries have answered.
+#[derive(Clone)]
 pub(super) struct View {
     pub(super) state: Arc<ClusterState>,
     pub(super) at_millis: i64,
@@ -28,11 +29,23 @@ pub(super) struct View {
 }
 
 /// A view whose state a quorum has confirmed after the checkpoints were read.
+#[derive(Clone)]
 pub(super) struct Confirmed {
     pub(super) view: View,
     /// The term of this node as the cluster manager.
     pub(super) term: u64,
     pub(super) is_moment: bool,
+}
+
+impl View {
+    /// Whether the state and every primary are as in `other`.
+    pub(super) fn is_same_as(&self, other: &View) -> bool {
+        let is_same = |key: &ShardKey, seen: &Seen| {
+            other.seen.get(key).is_some_and(|(_, other)| Seen { continues: seen.continues, ..other.clone() } == *seen)
+        };
+        let has_same_shards = self.seen.len() == other.seen.len() && self.seen.iter().all(|(key, (_, seen))| is_same(key, seen));
+        Arc::ptr_eq(&self.state, &other.state) && has_same_shards
+    }
 }
 
 /// Iterates over the indices that the archive takes.
@@ -79,6 +92,38 @@ pub(super) async fn take(services: &CcrServices, catalogue: &Catalogue, survey: 
     }
 }
 
+/// Fits a view that has waited to the primaries of the `present`, which was read against `catalogue`. They may have moved, failed over or
+/// trimmed their translogs since. A shard whose operations none of them has is left out.
+#[tandem_common::boxed]
+pub(super) async fn revalidate(services: &CcrServices, catalogue: &Catalogue, queued: &mut View, present: &View) {
+    let mut promoted = BTreeMap::<NodeId, Vec<_>>::new();
+    for (key, (_, seen)) in &queued.seen {
+        if let Some((node, _)) = present.seen.get(key).filter(|(_, now)| now.primary_term != seen.primary_term) {
+            promoted.entry(node.clone()).or_default().push((key.clone(), seen.checkpoint));
+        }
+    }
+    let promoted = ask_nodes(services, promoted, None).await;
+    queued.seen.retain(|key, (node, seen)| {
+        if has_archived(catalogue, key, seen) {
+            seen.continues = true;
+            return true;
+        }
+        let Some((present_node, now)) = present.seen.get(key) else { return false };
+        node.clone_from(present_node);
+        seen.continues = now.continues;
+        seen.has_whole_log &= now.has_whole_log;
+        let has_checkpoint = now.primary_term == seen.primary_term || promoted.get(key).is_some_and(|(_, answer)| answer.continues);
+        now.history == seen.history && has_checkpoint
+    });
+}
+
+/// Whether a shard ends in `catalogue` just where it was seen.
+fn has_archived(catalogue: &Catalogue, (uuid, shard): &ShardKey, seen: &Seen) -> bool {
+    let log = catalogue.logs.get(uuid).and_then(|logs| logs.get(*shard as usize));
+    let position = catalogue.positions.get(uuid).and_then(|position| position.shards.get(*shard as usize));
+    log.is_some_and(|log| log.history == seen.history) && position == Some(&seen.checkpoint)
+}
+
 fn nodes_in(seen: &BTreeMap<ShardKey, (NodeId, Seen)>) -> BTreeSet<NodeId> {
     seen.values().map(|(node, _)| node.clone()).collect()
 }
@@ -91,6 +136,14 @@ async fn look(
 ) -> BTreeMap<ShardKey, (NodeId, Seen)> {
     let mut by_node = primaries(&services.cluster.state(), catalogue);
     by_node.retain(|node, _| nodes.contains(node));
+    ask_nodes(services, by_node, hold).await
+}
+
+async fn ask_nodes(
+    services: &CcrServices,
+    by_node: BTreeMap<NodeId, Vec<(ShardKey, ShardPosition)>>,
+    hold: Option<u64>,
+) -> BTreeMap<ShardKey, (NodeId, Seen)> {
     let asked: Vec<_> =
         by_node.iter().map(|(node, shards)| call(services, node, Look { shards: shards.clone(), hold }, ASK_LIMIT)).collect();
     let (answers, mut seen) = (join_all(asked).await, BTreeMap::new());

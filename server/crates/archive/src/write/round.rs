@@ -1,27 +1,30 @@
 //! One round of the writer: it looks at the primaries, has their packs written, and then writes the mark.
 //!
-//! A round that fails leaves nothing behind but objects that no mark names. The next one starts over from the newest mark.
+//! A round that fails leaves nothing behind but objects that no mark names. The next one starts over from the newest mark, with the
+//! same point from the [`Backlog`].
 
+use super::backlog::{Backlog, Point};
 use super::bases::Bases;
 use super::chain::{Chain, News};
 use super::definitions::{Collected, Collector};
 use super::draft::{Draft, has_closed, number_after};
 use super::events::{self, Deletes};
-use super::flush::Rounds;
-use super::moment::{self, View, archived};
+use super::flush::{Polled, Rounds};
+use super::moment::{self, Confirmed, View, archived};
 use super::requests::{PackOrder, Place, Retain, Wanted, WritePack};
 use super::retention::{Due, Expiry};
 use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
-use super::{Job, call, commit};
+use super::watch::Watch;
+use super::{Job, call, commit, confirm};
 use crate::format::keys::{self, HOUR_MILLIS};
-use crate::format::{Catalogue, Key, MarkId, Pack, Shelf, Timeline};
+use crate::format::{Catalogue, Key, Pack, Shelf, Timeline};
 use crate::status::Progress;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::env::rng;
-use tandem_common::{Error, IndexUuid, NodeId, Result, SeqNo, join_all, log};
+use tandem_common::{Error, IndexUuid, NodeId, Result, SeqNo, feature_level, join_all, log};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::command::archive::ArchiveCommand;
@@ -35,14 +38,10 @@ const PACK_BYTES_MAX: usize = 32 << 20;
 const TRIAL_BYTES_MAX: usize = 256 << 10;
 /// How long a node may take for a pack.
 const PACK_LIMIT: Duration = Duration::from_secs(60);
-/// How often a round tries to take a moment. After a round without one it tries once, because each failure has held up writes.
-const MOMENT_ATTEMPTS: u32 = 3;
 /// How often the nodes are told to move their leases.
 const RETAIN_INTERVAL: Duration = Duration::from_secs(10);
 /// How long they may take for that.
 const RETAIN_LIMIT: Duration = Duration::from_secs(120);
-/// How often the writer looks whether its timeline is still there, and its own.
-const WATCH_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How a round has ended.
 pub(super) enum Outcome {
@@ -50,6 +49,8 @@ pub(super) enum Outcome {
     Current,
     /// The next one is due at once.
     Behind,
+    /// It has written a point that was taken before it began. The next one is due at once.
+    Queued,
 }
 
 /// The writer of one timeline, for one term of the cluster manager.
@@ -71,12 +72,11 @@ pub(super) struct Writer {
     watch: Watch,
     /// When it last wrote a mark.
     written_at: Option<Instant>,
-    moment_attempts: u32,
     /// Why no mark was written lately.
     obstacle: Option<String>,
     /// Why the last packs were not all written.
     pack_problem: Option<String>,
-    /// The nodes that have failed to write their last pack.
+    /// The nodes that have failed to write their pack for the newest mark.
     failed_nodes: BTreeSet<NodeId>,
     retaining: Option<(Instant, Job<()>)>,
     /// The closed indices whose stores the last round has waited for.
@@ -92,24 +92,13 @@ struct Written {
     failed_nodes: BTreeSet<NodeId>,
 }
 
-/// Notices by the full marks that a copy of this cluster writes the same timeline, or that the timeline was removed.
-struct Watch {
-    /// Full marks up to this number may be of earlier cluster managers.
-    above: u64,
-    /// The later ones that this writer has tried to write.
-    own: BTreeSet<MarkId>,
-    looked_at: Instant,
-    must_leave: bool,
-}
-
 impl Writer {
     pub(super) fn new(services: CcrServices, (opened, record): (Opened, Timeline)) -> Self {
-        let Opened { place, shelf, key, term, newest } = opened;
-        let definitions = newest.as_ref().and_then(|(_, catalogue)| Collected::of(catalogue, &key, &place.timeline));
-        let chain = newest.map(|(mark, catalogue)| Chain::after(&mark, catalogue)).unwrap_or_default();
+        let Opened { place, shelf, key, term, chain } = opened;
+        let definitions = Collected::of(&chain.catalogue, &key, &place.timeline);
         Self {
             collector: Collector::new(key.clone(), place.timeline.clone(), definitions.clone()),
-            watch: Watch { above: number_after(chain.newest), own: BTreeSet::new(), looked_at: clock::now(), must_leave: false },
+            watch: Watch::new(number_after(chain.newest)),
             services,
             place,
             record,
@@ -122,7 +111,6 @@ impl Writer {
             bases: Bases::default(),
             expiry: Expiry::default(),
             written_at: None,
-            moment_attempts: MOMENT_ATTEMPTS,
             obstacle: None,
             pack_problem: None,
             failed_nodes: BTreeSet::new(),
@@ -151,26 +139,37 @@ impl Writer {
     }
 
     pub(super) fn progress(&self) -> Progress {
+        let mut warning = self.pack_problem.clone().or_else(|| self.bases.problem()).or_else(|| self.expiry.problem.clone());
+        if warning.is_none() && self.services.cluster.state().feature_level >= feature_level::ARCHIVE_FORMAT_2 {
+            warning = super::files::problem(&self.chain.catalogue);
+        }
         Progress {
             timeline: Some(self.place.timeline.clone()),
             began_millis: Some(self.record.began_millis),
             missing_timeline: self.record.missing_timeline.clone(),
-            warning: self.pack_problem.clone().or_else(|| self.bases.problem()).or_else(|| self.expiry.problem.clone()),
+            warning,
             bases_running: self.bases.running(),
             ..self.chain.progress()
         }
     }
 
     #[tandem_common::boxed]
-    pub(super) async fn round(&mut self) -> Result<Outcome> {
-        let outcome = self.attempt().await;
+    pub(super) async fn round(&mut self, backlog: &mut Backlog) -> Result<Outcome> {
+        let interval = config_of(&self.services.cluster.state())?.interval;
+        let outcome = match backlog.next_due(self.chain.held_until_millis, clock::wall_millis(), interval) {
+            Some(point) => self.archive_queued(backlog, point).await,
+            None => self.archive_present(backlog).await,
+        };
         self.obstacle = outcome.as_ref().err().map(ToString::to_string);
         outcome
     }
 
-    async fn attempt(&mut self) -> Result<Outcome> {
-        // Before the state is read, so that its mappings cover these bases.
+    #[tandem_common::boxed]
+    async fn archive_present(&mut self, backlog: &mut Backlog) -> Result<Outcome> {
+        let began = clock::now();
+        // Before the state is read, and while no point is queued, so that the mappings of the next mark cover these bases.
         self.bases.collect();
+        backlog.begin_poll(&self.services);
         let survey = moment::survey(&self.services, &self.chain.catalogue).await;
         let is_idle = self.is_idle(&survey).await?;
         if is_idle && self.written_at.is_some() {
@@ -178,9 +177,41 @@ impl Writer {
         }
         // After a failure only a new mark shows that the repository is back, and replaces one that has landed all the same.
         let is_recent = self.obstacle.is_none() && self.written_at.is_some_and(|at| clock::now() <= at + IDLE_INTERVAL);
-        let rests = is_idle && is_recent && self.chain.may_rest(config_of(&survey.state)?.interval);
-        let (view, outcome) = if rests { (survey, Outcome::Current) } else { self.write_mark(&survey).await? };
-        self.tend(&view).await;
+        if is_idle && is_recent && self.chain.may_rest(config_of(&survey.state)?.interval) {
+            self.services.memory::<Rounds>().end_poll(Polled::Taken);
+            self.tend(&survey).await;
+            return Ok(Outcome::Current);
+        }
+        let point = backlog.take(&self.services, &self.chain.catalogue, &survey).await?;
+        let outcome = self.write_oldest(backlog, &point.confirmed, began).await?;
+        self.tend(&point.confirmed.view).await;
+        Ok(outcome)
+    }
+
+    #[tandem_common::boxed]
+    async fn archive_queued(&mut self, backlog: &mut Backlog, point: Point) -> Result<Outcome> {
+        let began = clock::now();
+        let mut confirmed = point.confirmed;
+        let present = moment::survey(&self.services, &self.chain.catalogue).await;
+        moment::revalidate(&self.services, &self.chain.catalogue, &mut confirmed.view, &present).await;
+        // A deposed cluster manager must not write its whole backlog.
+        confirmed.term = confirm(&self.services).await?;
+        self.write_oldest(backlog, &confirmed, began).await?;
+        self.tend(&present).await;
+        Ok(Outcome::Queued)
+    }
+
+    /// Writes the mark of the oldest point in `backlog`. The point stays for another mark if that can bring operations which this one lacks.
+    async fn write_oldest(&mut self, backlog: &mut Backlog, confirmed: &Confirmed, began: Instant) -> Result<Outcome> {
+        let services = self.services.clone();
+        let outcome = backlog.during(&services, self.write_mark(confirmed)).await?;
+        backlog.note_duration(clock::now().saturating_duration_since(began));
+        if matches!(outcome, Outcome::Current)
+            && let Some(point) = backlog.pop()
+            && point.held_until_millis > self.chain.held_until_millis
+        {
+            self.chain.note_held(point.held_until_millis, confirmed.view.state.position());
+        }
         Ok(outcome)
     }
 
@@ -196,12 +227,11 @@ impl Writer {
     }
 
     #[tandem_common::boxed]
-    async fn write_mark(&mut self, survey: &View) -> Result<(View, Outcome)> {
-        let confirmed = moment::take(&self.services, &self.chain.catalogue, survey, self.moment_attempts).await?;
-        self.moment_attempts = if confirmed.is_moment { MOMENT_ATTEMPTS } else { 1 };
+    async fn write_mark(&mut self, confirmed: &Confirmed) -> Result<Outcome> {
         self.term = self.term.filter(|term| *term == confirmed.term);
         let view = &confirmed.view;
-        if !self.is_current(&view.state) {
+        let present = self.services.cluster.state();
+        if !self.is_current(&present) {
             return Err(Error::IllegalState { reason: "the settings of the archive or the cluster manager have changed".into() });
         }
         let definitions = self.collector.collect(&view.state).await?;
@@ -209,21 +239,25 @@ impl Writer {
         let Written { packs, outcome, problem, failed_nodes } = self.write_packs(draft.wanted(), view.at_millis).await;
         let mut catalogue = draft.finish(&packs, &self.bases.stored);
         definitions.put_into(&mut catalogue);
-        (self.pack_problem, self.failed_nodes) = (problem, failed_nodes);
+        self.pack_problem = problem;
         let mut events = events::of_indices(&self.chain.catalogue, &catalogue, &self.services.memory::<Rounds>().secured());
         events.extend(self.definitions.iter().flat_map(|before| events::of_definitions(before, &definitions)));
         let mut events: Vec<_> = events.into_iter().map(|kind| (kind, None)).collect();
-        events.extend(self.deletes.events(&self.chain.catalogue, self.chain.newest, &packs));
+        events.extend(self.deletes.events(&self.chain.catalogue, self.chain.newest, &packs, &view.state));
         let silence = if self.written_at.is_some() { "the repository or a node was slow" } else { "the archive was not running" };
         let obstacle = self.obstacle.clone().unwrap_or_else(|| silence.to_owned());
         let news = News { catalogue, packs, events, obstacle, tag: rng::next_u64() as u32 };
-        let (mark, catalogue) = self.chain.next(&confirmed, config_of(&view.state)?, news);
+        let (mark, catalogue) = self.chain.next(confirmed, config_of(&present)?, news);
         self.watch.own.extend(mark.id.is_full.then_some(mark.id));
         self.shelf.write(&mark.id.key(&self.place.timeline), mark.clone()).await?;
-        self.deletes.note(&self.chain.catalogue, mark.previous, mark.id.at_millis, &mark.packs);
+        self.deletes.note(&self.chain.catalogue, &mark, &view.state);
         self.chain.extend(&mark, catalogue);
+        super::pack_indices::store(&self.services, &self.shelf, self.chain.take_pack_index());
         (self.definitions, self.written_at) = (Some(definitions), Some(clock::now()));
-        Ok((confirmed.view, outcome))
+        // The repository has taken the mark, so a pack that has failed may have met the end of an outage.
+        let has_new_failure = !failed_nodes.is_subset(&self.failed_nodes);
+        self.failed_nodes = failed_nodes;
+        Ok(if has_new_failure { Outcome::Behind } else { outcome })
     }
 
     /// Has each node write one pack.
@@ -274,7 +308,7 @@ impl Writer {
             log::debug!(%error, "the closed indices were not opened for the archive");
         }
         self.retain(view);
-        self.watch.look(&self.shelf, self.chain.floor, self.chain.catalogue.floors.first().copied()).await;
+        self.watch.reconcile(&self.services, &self.shelf, self.chain.floor, self.chain.catalogue.floors.first().copied());
     }
 
     /// Moves the leases of the shards that the archive has caught up with. A new lease further back might be one that a replica cannot keep.
@@ -313,26 +347,4 @@ fn is_opening(view: &View, index: &IndexMetadata) -> bool {
     };
     let has_primaries = (0..index.number_of_shards()).all(|shard| view.state.primary_node(&index.uuid, shard).is_some());
     has_primaries && !(0..index.number_of_shards()).all(has_told)
-}
-
-impl Watch {
-    /// `oldest` is the first mark that can be restored as a whole.
-    async fn look(&mut self, shelf: &Shelf, floor: Option<MarkId>, oldest: Option<MarkId>) {
-        if clock::now() < self.looked_at + WATCH_INTERVAL {
-            return;
-        }
-        self.looked_at = clock::now();
-        let above = self.above.max(floor.map_or(0, |floor| floor.number));
-        self.own.retain(|id| id.number > above);
-        let Ok(listed) = shelf.full_marks().await else { return };
-        self.must_leave = listed.iter().any(|id| id.number > above && !self.own.contains(id));
-        if self.must_leave {
-            log::warn!(timeline = shelf.timeline, "a copy of this cluster writes its timeline of the archive too, so it begins another");
-        } else if let Some(oldest) = oldest.filter(|oldest| !listed.contains(oldest))
-            && let Err(error @ Error::Corrupt { .. }) = shelf.mark(oldest).await
-        {
-            log::error!(%error, "objects of the archive were removed, so it begins another timeline");
-            self.must_leave = true;
-        }
-    }
 }
