@@ -10,8 +10,10 @@
 #![warn(missing_docs)]
 
 pub mod check;
+pub mod cleanup;
 pub mod control;
 pub mod format;
+mod pair;
 pub mod read;
 pub mod restore;
 pub mod standby;
@@ -33,4 +35,5 @@ pub fn start(services: &CcrServices) {
     set_archive_reporter(services, |services| Box::pin(status::report_for_pair(services)));
     write::start(services);
     check::start(services);
+    services.tasks.spawn("archive-pair", pair::watch(services.clone()));
 }

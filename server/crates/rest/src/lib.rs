@@ -11,6 +11,7 @@
 
 mod archive;
 mod archive_check;
+mod archive_cleanup;
 mod archive_restore;
 mod cat;
 mod certificates;
@@ -116,7 +117,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Index state management", lifecycle::routes()),
         ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
-        ("Archive", [archive::routes(), archive_check::routes()].concat()),
+        ("Archive", [archive::routes(), archive_check::routes(), archive_cleanup::routes()].concat()),
         ("Restore to a time", archive_restore::routes()),
         ("Security", [security::routes(), certificates::routes()].concat()),
         ("Replication", replication::routes()),

@@ -1,19 +1,21 @@
-//! Removes what has expired.
+//! Decides what has expired.
 //!
 //! The writer first raises the floor in a mark, so that readers stop offering what is below it. Some time later it removes what neither
-//! the floor nor a later mark needs. What is needed is read from the floor itself. A listing only names candidates.
+//! the floor nor a later mark needs. What is needed is read from the floor itself. A listing only names candidates. In an
+//! append-only repository it only announces, and [another cluster](crate::cleanup) deletes.
 //!
 //! A timeline has no floor until it is as old as the retention, which none gets if the lead changes more often than that. So until then the
 //! floor is looked for in the timelines before it, and those that ended earlier are removed.
 
 use super::Job;
 use super::bases::replayed;
+use super::removal::Removal;
 use super::timeline::config_of;
 use crate::format::{Catalogue, MarkId, Shelf, Timeline, keys};
-use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::{Error, Result, join_in_batches, log, planted, wait_until};
+use tandem_common::{Error, Result, log, planted, wait_until};
 use tandem_following::CcrServices;
 use tandem_state::archive::{ArchiveConfig, Succession};
 
@@ -25,8 +27,6 @@ const FULL_INTERVAL: Duration = Duration::from_secs(3_600);
 const GRACE_MAX: Duration = Duration::from_secs(3_600);
 /// How often a removal looks whether the restores have ended.
 const RESTORE_INTERVAL: Duration = Duration::from_secs(1);
-/// How many objects are removed at once.
-const REMOVALS_MAX: usize = 16;
 /// How many timelines before the present one are looked at. Earlier ones would never be found again.
 const ANCESTORS_MAX: usize = 10_000;
 /// The longest pause before a timeline without a floor looks at those before it, and so between two attempts.
@@ -73,7 +73,7 @@ impl Expiry {
         self.running = due.filter(|due| self.done.as_ref() != Some(due)).map(|due| {
             let (shelf, cluster, begun) = (shelf.clone(), services.cluster.clone(), due.clone());
             let removal = async move {
-                let grace = (retention / 2).min(GRACE_MAX);
+                let grace = grace_period(retention);
                 clock::sleep(if matches!(due, Due::Below(_)) { grace } else { grace.min(ANCESTORS_PAUSE_MAX) }).await;
                 // A restore in this cluster may have begun below the floor.
                 let is_quiet = || cluster.state().snapshots.restores.is_empty();
@@ -81,7 +81,7 @@ impl Expiry {
                     return Err(Error::Timeout { reason: "a restore is running".into() });
                 }
                 match due {
-                    Due::Below(floor) => expire(&shelf, floor).await,
+                    Due::Below(floor) => expire(&shelf, Some(floor), expired_ancestors(&shelf, floor).await?).await,
                     Due::Ancestors(candidates) => {
                         // No mark has announced this removal, so a retention that was lengthened during the wait still counts.
                         let longest = config_of(&cluster.state())?.retention.max(retention);
@@ -140,29 +140,33 @@ pub(super) fn needed_from(catalogue: &Catalogue, floor: MarkId) -> u64 {
     above_base.map(|(_, _, log, _)| log.since).fold(floor.number, u64::min)
 }
 
+/// Returns the time from the raising of a floor until what is below it may be removed.
+pub(crate) fn grace_period(retention: Duration) -> Duration {
+    (retention / 2).min(GRACE_MAX)
+}
+
+/// Removes what is below the floor of the writer's timeline, the timelines `expired`, and what earlier removals have left.
 #[tandem_common::boxed]
-async fn expire(shelf: &Shelf, floor: MarkId) -> Result<()> {
-    let (_, catalogue) = shelf.open(floor).await?;
-    // A later base shares files only with the one that it replaces, so it needs no older file that these lack.
-    let bases: Vec<_> = catalogue.shards().filter_map(|(_, _, log, _)| log.base.files().cloned()).collect();
-    let mut kept = BTreeSet::new();
-    for base in bases {
-        kept.extend(shelf.base(&base).await?.files.into_iter().map(|file| file.key));
-        kept.insert(base.record);
+async fn expire(shelf: &Shelf, floor: Option<MarkId>, expired: Vec<String>) -> Result<()> {
+    let mut removal = Removal::new(Arc::clone(&shelf.repository)).await?;
+    // The listing may lack them.
+    removal.timelines.extend(ancestors_of(shelf).await?.into_iter().map(|ancestor| ancestor.timeline));
+    removal.timelines.insert(shelf.timeline.clone());
+    if removal.tombstones.contains(&shelf.timeline) {
+        return Err(Error::IllegalState { reason: "the present timeline was removed".into() });
     }
-    // Readers find the hours by their full marks, so what stays begins with one.
-    let (needed, full_marks) = (needed_from(&catalogue, floor), shelf.full_marks().await?);
-    if let Some(first) = full_marks.iter().rfind(|full| full.number <= needed) {
-        remove_below(shelf, &full_marks, first.number, &kept).await?;
-    }
-    // Listings that lack the floor are too old to show that another timeline has ended.
-    if full_marks.contains(&floor) { remove_ancestors(shelf, floor).await } else { Ok(()) }
+    removal.expired = removal.tombstones.iter().cloned().chain(expired).collect();
+    removal.floors.extend(floor.map(|floor| (shelf.timeline.clone(), floor)));
+    if shelf.repository.is_append_only() { removal.write_tombstones().await } else { removal.run().await.map(drop) }
 }
 
 /// Finds the former timeline with the newest whole state that is as old as `age`. That one stays, and those before it are removed.
 #[tandem_common::boxed]
 async fn expire_ancestors(shelf: &Shelf, mut candidates: Vec<MarkId>, age: Duration) -> Result<()> {
     for ancestor in ancestors_of(shelf).await? {
+        if ancestor.is_removed().await? {
+            continue;
+        }
         let Some(full) = ancestor.full_marks().await?.pop() else { continue };
         let earlier = match ancestor.open(full).await {
             // A damaged timeline is no state to fall back on.
@@ -170,14 +174,14 @@ async fn expire_ancestors(shelf: &Shelf, mut candidates: Vec<MarkId>, age: Durat
             opened => opened?.1.floors,
         };
         if let Some(floor) = reach_back(&mut candidates, earlier, age) {
-            return remove_ancestors(&ancestor, floor).await;
+            return expire(shelf, None, expired_ancestors(&ancestor, floor).await?).await;
         }
     }
     Ok(())
 }
 
 /// Returns the timelines whose place this one has taken, newest first.
-async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
+pub(super) async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
     let (mut ancestors, mut parent) = (Vec::new(), shelf.describe().await?.parent);
     while let Some(link) = parent.take().filter(|link| link.cause != Succession::Copy && ancestors.len() < ANCESTORS_MAX) {
         let ancestor = Shelf { timeline: link.timeline, ..shelf.clone() };
@@ -191,24 +195,22 @@ async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
     Ok(ancestors)
 }
 
-/// Removes the timelines whose place this one has taken, if they ended before its floor. One that is still written has not.
-async fn remove_ancestors(shelf: &Shelf, floor: MarkId) -> Result<()> {
-    let ancestors = ancestors_of(shelf).await?;
-    // The oldest first, and its record last, so that what is left after a failure is found again.
-    for ancestor in ancestors.iter().rev() {
+/// Returns the timelines whose place this one has taken, if they ended before its floor. One that is still written has not.
+#[tandem_common::boxed]
+pub(crate) async fn expired_ancestors(shelf: &Shelf, floor: MarkId) -> Result<Vec<String>> {
+    let mut expired = Vec::new();
+    // Listings that lack the floor are too old to show that another timeline has ended.
+    if !shelf.full_marks().await?.contains(&floor) {
+        return Ok(expired);
+    }
+    for ancestor in ancestors_of(shelf).await?.into_iter().rev() {
         let Some(newest) = ancestor.newest().await? else { continue };
-        if newest.at_millis >= floor.at_millis || has_recent_mark(ancestor, floor).await? {
+        if newest.at_millis >= floor.at_millis || has_recent_mark(&ancestor, floor).await? {
             break;
         }
-        let full_marks = ancestor.full_marks().await?;
-        remove_below(ancestor, &full_marks, u64::MAX, &BTreeSet::new()).await?;
-        ancestor.repository.remove(&keys::timeline(&ancestor.timeline)).await?;
-        for folder in keys::folders(&ancestor.timeline) {
-            ancestor.repository.prune(&folder).await?;
-        }
-        log::info!(timeline = ancestor.timeline, "a former timeline of the archive has expired");
+        expired.push(ancestor.timeline);
     }
-    Ok(())
+    Ok(expired)
 }
 
 /// Whether the last two hours have a mark that is not older than `floor`. The listing of the full marks may have lacked the later ones.
@@ -216,30 +218,6 @@ async fn has_recent_mark(shelf: &Shelf, floor: MarkId) -> Result<bool> {
     let hour = clock::wall_millis().div_euclid(keys::HOUR_MILLIS);
     let marks = [shelf.marks_of_hour(hour - 1).await?, shelf.marks_of_hour(hour).await?].concat();
     Ok(marks.iter().any(|mark| mark.at_millis >= floor.at_millis))
-}
-
-/// Removes the objects with a number below `first`, except `kept`. The full marks go last, because their hours say where to look.
-#[tandem_common::boxed]
-async fn remove_below(shelf: &Shelf, full_marks: &[MarkId], first: u64, kept: &BTreeSet<String>) -> Result<()> {
-    let timeline = &shelf.timeline;
-    let (mut folders, mut in_use) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
-    for full in full_marks {
-        let of_hour = [keys::marks(timeline, full.hour()), keys::packs(timeline, full.hour())];
-        if full.number < first { folders.extend(of_hour) } else { in_use.extend(of_hour) }
-    }
-    for folder in folders.into_iter().chain([keys::bases(timeline), keys::full_marks(timeline)]) {
-        let mut expired = shelf.repository.list(&folder).await?;
-        expired.retain(|(key, _)| keys::number_in(&folder, key).is_some_and(|number| number < first) && !kept.contains(key));
-        let removals: Vec<_> = expired.iter().map(|(key, _)| shelf.repository.remove(key)).collect();
-        join_in_batches(REMOVALS_MAX, removals).await.into_iter().collect::<Result<()>>()?;
-        // The folder of an hour that is still written may be empty now, and have a new object when it is removed.
-        expired.retain(|_| !in_use.contains(&folder));
-        let emptied: BTreeSet<&str> = expired.iter().filter_map(|(key, _)| Some(key.rsplit_once('/')?.0)).collect();
-        for name in emptied {
-            shelf.repository.prune(name).await?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! `tandem archive`: writes a cluster to a repository continuously, and restores it to a time.
 
 mod check;
+mod cleanup;
 mod history;
 mod key;
 mod restore;
@@ -56,6 +57,10 @@ enum Verb {
     Deletions(history::Deletions),
     /// Restores the whole cluster on empty nodes, or some indices and cluster metadata in a running one
     Restore(Box<restore::Restore>),
+    /// Deletes what has expired, for an archive whose own cluster may not delete
+    Expire(cleanup::Expire),
+    /// Deletes a timeline that is no longer written, except the objects that other timelines need
+    RemoveTimeline(cleanup::RemoveTimeline),
     /// Turns on what stays off in a restored cluster
     TurnOn {
         /// Default: all
@@ -78,6 +83,8 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Timelines(source) => Box::pin(history::timelines(&api, source, output)).await,
         Verb::Deletions(deletions) => Box::pin(deletions.run(&api, output)).await,
         Verb::Restore(restore) => Box::pin(restore.run(&api, output)).await,
+        Verb::Expire(expire) => Box::pin(expire.run(&api, output)).await,
+        Verb::RemoveTimeline(remove) => Box::pin(remove.run(&api, output)).await,
         Verb::TurnOn { parts, consent } => Box::pin(turn_on(&api, parts, consent, output)).await,
     };
     outcome.map_err(|error| with_way_out(&api, error))

@@ -1,0 +1,156 @@
+//! Deletes from an archive on request: what has expired, or a dead timeline. Any cluster that may delete in the repository can do it, without
+//! the key, so the cluster that writes the archive needs no such permission.
+
+pub use crate::write::removal::Removed;
+
+use crate::control::check_retention;
+use crate::format::{MarkId, Shelf, keys};
+use crate::read::needs::Needs;
+use crate::read::timelines::{Survey, own_timeline};
+use crate::write::removal::Removal;
+use crate::write::retention::{expired_ancestors, grace_period};
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::security::caller::require_full_admin;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, Result};
+use tandem_following::CcrServices;
+use tandem_repository::Repository;
+
+/// For how long a timeline that has no readable mark may still get one.
+const FIRST_MARK_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// Where to delete.
+#[derive(Clone, Debug)]
+pub struct CleanupRequest {
+    /// The name of the repository.
+    pub repository: String,
+    /// Whether only to count.
+    pub dry_run: bool,
+}
+
+/// Deletes what the writers of the archive have declared expired, and what no time within `retention` needs. Ages go by the store's clock,
+/// so a writer cannot hasten it.
+///
+/// # Errors
+/// The caller is no full administrator; this cluster may not delete there; a retained timeline cannot be read.
+#[tandem_common::boxed]
+pub async fn expire(services: &CcrServices, context: &Context, request: &CleanupRequest, retention: Duration) -> Result<Removed> {
+    let repository = open(services, context, request).await?;
+    check_retention(retention)?;
+    let mut removal = Removal::new(repository).await?;
+    removal.dry_run = request.dry_run;
+    for shelf in removal.retained() {
+        if is_older(&shelf, &keys::removed(&shelf.timeline), retention).await? {
+            removal.expired.insert(shelf.timeline);
+        } else if !removal.tombstones.contains(&shelf.timeline)
+            && let Some(floor) = if_intact(floor_beyond(&shelf, retention).await)?.flatten()
+        {
+            removal.expired.extend(expired_ancestors(&shelf, floor).await?);
+            removal.floors.insert(shelf.timeline, floor);
+        }
+    }
+    for shelf in removal.retained() {
+        if !removal.floors.contains_key(&shelf.timeline) {
+            add_all_needs(&mut removal.needs, &shelf).await?;
+        }
+    }
+    removal.run().await
+}
+
+/// Removes a timeline that nobody writes. Its objects that other timelines need stay until those no longer do.
+///
+/// # Errors
+/// As [`expire`]; there is no such timeline; it may still be written.
+#[tandem_common::boxed]
+pub async fn remove_timeline(services: &CcrServices, context: &Context, request: &CleanupRequest, timeline: &str) -> Result<Removed> {
+    let repository = open(services, context, request).await?;
+    let mut removal = Removal::new(Arc::clone(&repository)).await?;
+    if !removal.timelines.contains(timeline) {
+        return Err(Error::ResourceNotFound { reason: format!("repository [{}] has no timeline [{timeline}]", request.repository) });
+    }
+    let refuse = |why: &str| Error::illegal_argument(format!("timeline [{timeline}] cannot be removed: {why}"));
+    let state = services.cluster.state();
+    if state.written_archive().is_some() && own_timeline(&state) == Some(timeline) {
+        return Err(refuse("this cluster writes it"));
+    }
+    if !removal.tombstones.contains(timeline) {
+        let survey = Survey::of(&repository).await?;
+        let is_recent = |millis: i64| clock::wall_since(millis) < FIRST_MARK_TIMEOUT;
+        let is_live = match survey.get(timeline) {
+            Some(line) => line.is_live,
+            None => removal.shelf(timeline).newest().await?.is_some_and(|newest| is_recent(newest.at_millis)),
+        };
+        if is_live {
+            return Err(refuse("it has a recent restore point, so its cluster seems to run"));
+        }
+        for line in survey.lines.iter().filter(|line| line.extent.is_none() && !removal.tombstones.contains(&line.record.id)) {
+            let is_child = line.record.parent.as_ref().is_some_and(|parent| parent.timeline == timeline);
+            if (is_child || line.record.id == timeline) && is_recent(line.record.began_millis) {
+                return Err(refuse(&format!("timeline [{}] has just begun, and has no restore point yet", line.record.id)));
+            }
+        }
+    }
+    removal.dry_run = request.dry_run;
+    removal.expired.insert(timeline.to_owned());
+    removal.run().await
+}
+
+async fn open(services: &CcrServices, context: &Context, request: &CleanupRequest) -> Result<Arc<Repository>> {
+    require_full_admin(services, context, "deleting from the archive")?;
+    let state = services.cluster.read_index(context).await?;
+    state.refuse_on_standby("the archive")?;
+    if !state.snapshots.restores.is_empty() {
+        return Err(Error::illegal_argument("nothing is deleted from an archive while this cluster restores"));
+    }
+    let repository = services.repositories.get(&state, &request.repository).await?;
+    if repository.is_readonly() || repository.is_append_only() {
+        return Err(Error::illegal_argument(format!(
+            "repository [{}] is [readonly] or [append_only]; send this request to a cluster that may delete there",
+            request.repository
+        )));
+    }
+    Ok(repository)
+}
+
+/// Returns the newest full mark that has every index, is older than `retention`, and is not above the floor that the writer has announced.
+#[tandem_common::boxed]
+async fn floor_beyond(shelf: &Shelf, retention: Duration) -> Result<Option<MarkId>> {
+    let announced_by = clock::wall_millis() - grace_period(retention).as_millis() as i64;
+    let Some(announcement) = shelf.last_until(announced_by).await? else { return Ok(None) };
+    let mut candidate = shelf.mark(announcement).await?.floor;
+    while let Some(id) = candidate {
+        let (mark, catalogue) = shelf.open(id).await?;
+        if catalogue.is_whole()
+            && clock::wall_since(id.at_millis) >= retention
+            && is_older(shelf, &id.key(&shelf.timeline), retention).await?
+        {
+            return Ok(Some(id));
+        }
+        candidate = mark.previous_full.filter(|previous| previous.number < id.number);
+    }
+    Ok(None)
+}
+
+/// Adds what a timeline needs from its first intact full mark on, whatever its writer has declared expired.
+async fn add_all_needs(needs: &mut Needs, shelf: &Shelf) -> Result<()> {
+    for full in shelf.full_marks().await? {
+        if if_intact(needs.add_from(shelf, full).await)?.is_some() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// Whether an object exists, and has been stored for `age`.
+async fn is_older(shelf: &Shelf, key: &str, age: Duration) -> Result<bool> {
+    Ok(shelf.repository.written_millis(key).await?.is_some_and(|millis| clock::wall_since(millis) >= age))
+}
+
+/// Turns a missing or damaged object into `None`. An earlier run with a shorter retention may have deleted it.
+fn if_intact<T>(read: Result<T>) -> Result<Option<T>> {
+    match read {
+        Err(Error::Corrupt { .. }) => Ok(None),
+        read => read.map(Some),
+    }
+}
