@@ -94,3 +94,16 @@ tests:
           - {labels: '{alertname="TandemArchivePastMissing"}', value: 1}
           - {labels: '{alertname="TandemArchiveCheckFailed"}', value: 1}
           - {labels: '{alertname="TandemArchiveUnchecked"}', value: 1}
+  - name: the repository of an archive needs no snapshots, and a shortened retention raises an alert
+    interval: 4m
+    input_series:
+      - {series: 'tandem_snapshot_last_success_timestamp_seconds{job="tandem-west",repository="vault"}', values: 0x430}
+      - {series: 'tandem_snapshot_last_success_timestamp_seconds{job="tandem-west",repository="daily"}', values: 0x430}
+      - {series: 'tandem_archive_repository{job="tandem-west",repository="vault"}', values: 1x430}
+      - {series: 'tandem_archive_problem{job="tandem-west",kind="archive_retention_shortened",severity="warning"}', values: 1x430}
+    promql_expr_test:
+      - expr: count by (alertname, repository) (ALERTS{alertstate="firing"})
+        eval_time: 28h
+        exp_samples:
+          - {labels: '{alertname="TandemSnapshotOld",repository="daily"}', value: 1}
+          - {labels: '{alertname="TandemArchiveRetentionShortened"}', value: 1}

@@ -93,8 +93,11 @@ groups:
           summary: "The last snapshot of {{ $labels.job }} in {{ $labels.repository }} is not complete."
           action: "`GET /_snapshot/{{ $labels.repository }}/_all` has the reason."
       - alert: TandemSnapshotOld
-        # Leave out the repositories that get no daily snapshot.
-        expr: time() - max by (job, repository) (tandem_snapshot_last_success_timestamp_seconds) > 26 * 3600
+        # Leave out the repositories that get no daily snapshot. One that holds only the archive is exempt.
+        expr: >-
+          time() - max by (job, repository) (tandem_snapshot_last_success_timestamp_seconds{repository!~"archive-source.*"}) > 26 * 3600
+          unless on (job, repository)
+          (tandem_archive_repository and on (job, repository) tandem_snapshot_last_success_timestamp_seconds == 0)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -128,6 +131,12 @@ groups:
         annotations:
           summary: "The repository of the archive of {{ $labels.job }} lacks an earlier timeline."
           action: "`tandem doctor` names the timeline, and what to do."
+      - alert: TandemArchiveRetentionShortened
+        expr: max by (job) (tandem_archive_problem{kind="archive_retention_shortened"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The retention of the archive of {{ $labels.job }} was shortened, and older times expire within a day."
+          action: "`tandem archive status` says when, and how to undo it."
       - alert: TandemArchiveCheckFailed
         expr: max by (job) (tandem_archive_problem{kind="archive_check_failed"}) == 1
         labels: {severity: critical}

@@ -2,13 +2,16 @@
 //! delete data must not also be able to end it.
 
 use crate::format::{Key, Shelf};
+use crate::status::{exact_time, shortening_notice};
 use crate::write;
+use crate::write::retention::grace_period;
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use tandem_action::security::caller::require_full_admin;
 use tandem_action::snapshots::repositories;
-use tandem_common::units::format_time;
+use tandem_common::env::clock;
+use tandem_common::units::{format_time, iso_time};
 use tandem_common::{Context, Error, Result, feature_level};
 use tandem_following::CcrServices;
 use tandem_state::ClusterState;
@@ -37,6 +40,8 @@ pub struct StartRequest {
     pub check_every: Option<Option<Duration>>,
     /// The key.
     pub key: Option<KeyText>,
+    /// Whether to encrypt operations and bases with the key.
+    pub encrypt: Option<bool>,
     /// Whether to begin a timeline, with bases of its own.
     pub new_timeline: bool,
     /// Whether only to check the request and the repository.
@@ -56,6 +61,8 @@ pub struct Started {
     pub timelines: usize,
     /// The ids of the other keys that they have.
     pub other_key_ids: BTreeSet<String>,
+    /// What the operator must know about the encryption and the retention.
+    pub notes: Vec<String>,
 }
 
 /// How a flush has ended.
@@ -79,6 +86,10 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let known = request.key.as_ref().or(state.archive.config.as_ref().map(|config| &config.key));
     let (key, is_made) = (known.map_or_else(|| Ok(Key::random()), |text| Key::parse(&text.0))?, known.is_none());
     let settings = settings_of(&state, &request, key.text())?;
+    let was_encrypted = state.archive.config.as_ref().is_some_and(|config| config.encrypt);
+    if settings.encrypt && !was_encrypted {
+        crate::standby::require_format_2(services, &state).await?;
+    }
     let repository = services.repositories.get(&state, &settings.repository).await?;
     // A key that only a response shows is lost with that response, and the archive would run with a key that nobody has.
     if is_made && !request.dry_run {
@@ -88,20 +99,59 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     }
     repository.require_writable("cannot archive to a readonly repository")?;
     repositories::verify(services, context, &settings.repository).await?;
-    let (shelves, mut other_key_ids) = (Shelf::all(&repository).await?, BTreeSet::new());
-    for shelf in &shelves {
+    let mut timelines = 0;
+    let mut other_key_ids = BTreeSet::new();
+    let mut has_plain = false;
+    for shelf in Shelf::all(&repository).await? {
+        timelines += 1;
         // A damaged timeline is no reason to go without an archive.
-        other_key_ids.extend(shelf.describe().await.ok().map(|timeline| timeline.key_id).filter(|id| *id != key.id()));
+        let Ok(record) = shelf.describe().await else { continue };
+        has_plain |= !record.is_encrypted;
+        other_key_ids.insert(record.key_id);
+    }
+    other_key_ids.remove(&key.id());
+    let now_millis = clock::wall_millis();
+    let (config, _) = settings.outcome(&state, now_millis);
+    let mut notes = notes(&config, now_millis);
+    if settings.encrypt && has_plain && !was_encrypted {
+        notes.push(plain_expiry_note(&config, now_millis));
+    }
+    if repository.is_append_only() {
+        notes.push("The repository is append-only: nothing is deleted until another cluster runs `tandem archive expire`.".to_owned());
     }
     if !request.dry_run {
-        let ends_timeline = |config: &ArchiveConfig| config.repository != settings.repository || config.key != settings.key;
-        if state.archive.config.as_ref().is_some_and(|config| request.new_timeline || ends_timeline(config)) {
+        if state.archive.config.as_ref().is_some_and(|config| settings.ends_timeline(config)) {
             // The start goes on whatever the outcome: it may be the way out of a damaged timeline.
             flush_if_on(services, context).await?;
         }
         submit(services, context, ArchiveCommand::Start(settings.clone())).await?;
     }
-    Ok(Started { settings, key_id: key.id(), made_key: is_made.then(|| key.text()), timelines: shelves.len(), other_key_ids })
+    Ok(Started { settings, key_id: key.id(), made_key: is_made.then(|| key.text()), timelines, other_key_ids, notes })
+}
+
+fn notes(config: &ArchiveConfig, now_millis: i64) -> Vec<String> {
+    let secrecy = if config.encrypt {
+        "Documents are encrypted with the key. A lost key is a lost archive: no index can be restored without it."
+    } else {
+        "Documents are not encrypted: they are readable to whoever can read the repository. To encrypt them, start with --encrypt."
+    };
+    let mut notes = vec![secrecy.to_owned()];
+    if now_millis < config.kept_until_millis {
+        notes.push(format!("Unless you set it back, {}.", shortening_notice(config.retention, config.kept_until_millis)));
+    } else if config.retention < Duration::from_secs(DAY) {
+        notes.push(format!("The retention is only {}.", exact_time(config.retention).1));
+    }
+    notes
+}
+
+/// They expire once the first whole encrypted restore point is as old as the retention.
+fn plain_expiry_note(config: &ArchiveConfig, now_millis: i64) -> String {
+    let announced_millis = config.kept_until_millis.max(now_millis + config.retention.as_millis() as i64);
+    let expiry = iso_time(announced_millis + grace_period(config.retention).as_millis() as i64);
+    format!(
+        "Every shard is uploaded again. The plain objects of this cluster stay readable until they expire at about {expiry}, plus the time \
+         of that upload. `tandem archive remove-timeline` deletes them sooner."
+    )
 }
 
 /// Archives all that was acknowledged so far, without waiting for the interval.
@@ -149,13 +199,18 @@ fn settings_of(state: &ClusterState, request: &StartRequest, key: KeyText) -> Re
         retention: request.retention.or(present.map(|config| config.retention)).unwrap_or(DEFAULT_RETENTION),
         check_every: request.check_every.or(present.map(|config| config.check_every)).unwrap_or(Some(DEFAULT_CHECK_EVERY)),
         key,
+        encrypt: request.encrypt.or(present.map(|config| config.encrypt)).unwrap_or(false),
         new_timeline: request.new_timeline,
         restored_from,
     };
     check_range("interval", settings.interval, &INTERVALS)?;
-    check_range("retention", settings.retention, &PERIODS)?;
+    check_retention(settings.retention)?;
     settings.check_every.map_or(Ok(()), |time| check_range("check_every", time, &PERIODS))?;
     Ok(settings)
+}
+
+pub(crate) fn check_retention(retention: Duration) -> Result<()> {
+    check_range("retention", retention, &PERIODS)
 }
 
 fn check_range(name: &str, time: Duration, range: &RangeInclusive<Duration>) -> Result<()> {

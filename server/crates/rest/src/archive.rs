@@ -36,7 +36,7 @@ fn read(body: &Value) -> Result<StartRequest> {
     let wrong = || {
         Error::illegal_argument(
             "the body may only have the texts [repository] and [key], the times [interval], [retention] and [check_every], and the flags \
-             [new_timeline] and [dry_run]",
+             [encrypt], [new_timeline] and [dry_run]",
         )
     };
     let finite = |time: &str, key: &str| parse_time(time, key)?.ok_or_else(|| Error::illegal_argument(format!("[{key}] cannot be [-1]")));
@@ -48,6 +48,7 @@ fn read(body: &Value) -> Result<StartRequest> {
             ("interval", Value::String(time)) => request.interval = Some(finite(time, key)?),
             ("retention", Value::String(time)) => request.retention = Some(finite(time, key)?),
             ("check_every", Value::String(time)) => request.check_every = Some(parse_time(time, key)?),
+            ("encrypt", Value::Bool(flag)) => request.encrypt = Some(*flag),
             ("new_timeline", Value::Bool(flag)) => request.new_timeline = *flag,
             ("dry_run", Value::Bool(flag)) => request.dry_run = *flag,
             _ => return Err(wrong()),
@@ -59,7 +60,11 @@ fn read(body: &Value) -> Result<StartRequest> {
 async fn start(app: App, call: Call) -> Result<Json<ArchiveStartedJson>> {
     let request = read(&call.required_json()?)?;
     let dry_run = request.dry_run;
-    let Started { settings, key_id, made_key, timelines, other_key_ids } = control::start(&app.services, &call.context, request).await?;
+    if dry_run {
+        call.context.audit.mark_dry_run();
+    }
+    let Started { settings, key_id, made_key, timelines, other_key_ids, notes } =
+        control::start(&app.services, &call.context, request).await?;
     Json::ok(&ArchiveStartedJson {
         acknowledged: !dry_run,
         dry_run,
@@ -72,6 +77,8 @@ async fn start(app: App, call: Call) -> Result<Json<ArchiveStartedJson>> {
         key: made_key.map(|key| key.0),
         timelines,
         other_key_ids: other_key_ids.into_iter().collect(),
+        encrypted: Some(settings.encrypt),
+        notes: Some(notes),
     })
 }
 
@@ -129,6 +136,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         check_every: config.map(|config| period(config.check_every)),
         check_every_millis: config.and_then(|config| config.check_every).map(|time| time.as_millis() as u64),
         key_id,
+        encrypted: config.map(|config| config.encrypt),
         timeline: progress.timeline.or_else(|| Some(config?.timeline.as_ref()?.id.clone())),
         timeline_began_millis: progress.began_millis,
         missing_timeline: progress.missing_timeline,
@@ -138,6 +146,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         restorable_to: progress.restorable_to_millis.map(iso_time),
         restorable_to_millis: progress.restorable_to_millis,
         behind_millis: progress.restorable_to_millis.map(|millis| clock::wall_since(millis).as_millis() as u64),
+        queued_restore_points: Some(progress.queued.map_or(0, |queued| queued.count)),
         lacking: progress.lacking.into_iter().map(|(index, reason)| ArchiveLackJson { index, reason }).collect(),
         gaps: progress.gaps.into_iter().map(gap).collect(),
         error: progress.error,

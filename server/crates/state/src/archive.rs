@@ -18,6 +18,18 @@ pub struct Archive {
     pub kept_open: BTreeSet<IndexUuid>,
     /// The outcome of the last check.
     pub last_check: Option<Check>,
+    /// The last shortening of the retention in this cluster. It is not in the settings, which a standby of 0.11 must be able to store.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shortening: Option<Shortening>,
+}
+
+/// A change to a shorter retention.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shortening {
+    /// The retention before it.
+    pub former: Duration,
+    /// When it takes effect, in epoch milliseconds.
+    pub effective_millis: i64,
 }
 
 /// Where and how a cluster archives.
@@ -37,6 +49,9 @@ pub struct ArchiveConfig {
     pub check_every: Option<Duration>,
     /// The key that seals secrets, in base64.
     pub key: KeyText,
+    /// Whether operations and bases are encrypted with the key too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub encrypt: bool,
     /// The timeline that was written last, by this cluster or by the one whose place it takes.
     pub timeline: Option<CurrentTimeline>,
 }
@@ -91,6 +106,12 @@ impl Archive {
     /// Whether there has never been one.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// Returns the retention before the shortening that [`ArchiveConfig::kept_until_millis`] stands for, if this cluster knows it.
+    pub fn former_retention(&self) -> Option<Duration> {
+        let shortening = self.shortening?;
+        (shortening.effective_millis == self.config.as_ref()?.kept_until_millis).then_some(shortening.former)
     }
 
     /// Refuses to unregister the repository of an archive that is started.

@@ -28,6 +28,24 @@ pub struct ArchiveStartedJson {
     pub timelines: usize,
     /// The other keys that they are sealed with.
     pub other_key_ids: Vec<String>,
+    /// Whether documents are encrypted. Absent in release 0.11.
+    pub encrypted: Option<bool>,
+    /// What the operator must know about the encryption and the retention. Absent in release 0.11.
+    pub notes: Option<Vec<String>>,
+}
+
+#[response]
+#[derive(Clone, Debug, Deserialize)]
+pub struct ArchiveRemovedJson {
+    pub acknowledged: bool,
+    pub dry_run: bool,
+    /// How many objects were deleted, or would be.
+    pub objects: u64,
+    pub size_in_bytes: u64,
+    /// The timelines that can no longer be restored.
+    pub timelines: Vec<String>,
+    /// Those of them of which objects stay, because other timelines need them.
+    pub partly_kept: Vec<String>,
 }
 
 #[response]
@@ -52,6 +70,8 @@ pub struct ArchiveStatusJson {
     pub check_every: Option<String>,
     pub check_every_millis: Option<u64>,
     pub key_id: Option<String>,
+    /// Whether documents are encrypted.
+    pub encrypted: Option<bool>,
     pub timeline: Option<String>,
     pub timeline_began_millis: Option<i64>,
     /// An earlier timeline of this cluster or its leader that the repository lacked. A start with `new_timeline` accepts that.
@@ -64,6 +84,8 @@ pub struct ArchiveStatusJson {
     pub restorable_to_millis: Option<i64>,
     /// The age of that time.
     pub behind_millis: Option<u64>,
+    /// How many restore points are taken and not yet written. Absent in release 0.11.
+    pub queued_restore_points: Option<usize>,
     pub lacking: Vec<ArchiveLackJson>,
     pub gaps: Vec<ArchiveGapJson>,
     pub error: Option<String>,

@@ -14,14 +14,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 use tandem_api::archive::{ArchiveStartedJson, ArchiveState, ArchiveStatusJson, NEW_TIMELINE_COST};
-use tandem_common::Result;
 use tandem_common::env::clock;
+use tandem_common::{Error, Result};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Start {
     #[command(flatten)]
     request: Request,
-    /// The key for users and other secrets; made if the file is missing. Default: the cluster's present key, or tandem-archive.key
+    /// The key for users, secrets and --encrypt; made if the file is missing. Default: the cluster's present key, or tandem-archive.key
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
     /// How long to wait until the whole cluster can be restored; the archive goes on after that
@@ -52,6 +52,14 @@ pub(crate) struct Request {
     #[arg(long, value_name = "TIME", value_parser = valid_time_or_never)]
     #[serde(skip_serializing_if = "Option::is_none")]
     check_every: Option<String>,
+    /// Encrypt the documents with the key too. A lost key is then a lost archive
+    #[arg(long)]
+    #[serde(skip)]
+    encrypt: bool,
+    /// Stop encrypting the documents
+    #[arg(long, conflicts_with = "encrypt")]
+    #[serde(skip)]
+    no_encrypt: bool,
     /// Store every shard anew, as after a check that has found damage
     #[arg(long)]
     new_timeline: bool,
@@ -62,8 +70,15 @@ impl Request {
         Self { repository: repository.to_owned(), ..Self::default() }
     }
 
+    pub(crate) fn encrypted(repository: &str) -> Self {
+        Self { encrypt: true, ..Self::of(repository) }
+    }
+
     fn body(&self, key: Option<&KeyFile>) -> Value {
         let mut body = to_json(self);
+        if self.encrypt || self.no_encrypt {
+            body["encrypt"] = self.encrypt.into();
+        }
         if let Some(key) = key {
             body["key"] = key.text.as_str().into();
         }
@@ -71,7 +86,7 @@ impl Request {
     }
 }
 
-fn valid_time(text: &str) -> Result<String, String> {
+pub(super) fn valid_time(text: &str) -> Result<String, String> {
     parse_time(text).map(|_| text.to_owned())
 }
 
@@ -101,6 +116,9 @@ impl Starting {
     /// Asks for a dry run. Changes nothing, and writes no file.
     pub(crate) async fn prepare(api: &Api, mut request: Request, key_file: Option<&Path>) -> Result<Self> {
         let before: ArchiveStatusJson = api.read(API).await?;
+        if request.encrypt && before.problems.is_none() {
+            return Err(Error::illegal_argument(format!("{} is not Tandem 0.12 or newer, which --encrypt needs", api.url())));
+        }
         let key_file = key_file.or_else(|| before.key_id.is_none().then(|| Path::new(DEFAULT_FILE)));
         let key = key_file.map(KeyFile::read_or_make).transpose()?;
         let mut body = request.body(key.as_ref());
@@ -108,7 +126,8 @@ impl Starting {
         let after: ArchiveStartedJson = progress::during("verifying the repository", api.request("PUT", API, Some(&body))).await?;
         // The timeline then ends with the start itself, so that its status cannot pass for that of the next one.
         request.new_timeline |= replaced(before.key_id.as_deref(), &after.key_id).is_some()
-            || replaced(before.repository.as_deref(), &after.repository).is_some();
+            || replaced(before.repository.as_deref(), &after.repository).is_some()
+            || before.encrypted.is_some_and(|was| Some(was) != after.encrypted);
         Ok(Self { api: api.clone(), request, key, before, after })
     }
 
@@ -145,6 +164,7 @@ impl Starting {
         if self.request.new_timeline && self.before.repository.is_some() {
             plan.warnings.push(NEW_TIMELINE_COST.to_owned());
         }
+        self.after.notes.iter().flatten().for_each(|note| plan.subject.line(note));
         if *timelines > 0 {
             let others = if other_key_ids.is_empty() { "" } else { " Some need another key." };
             plan.subject.line(&format!("{repository} has {} already.{others}", counted(*timelines as u64, "timeline")));
@@ -168,7 +188,9 @@ impl Starting {
         progress::during("starting the archive", self.api.call("PUT", API, Some(&self.request.body(self.key.as_ref())))).await?;
         // At once and on standard error, because the wait may be interrupted, and JSON has no place for advice.
         let place = self.key.as_ref().map_or_else(|| "the one that the archive had".to_owned(), |key| format!("in {}", key.path.display()));
-        crate::complain(&format!("the key is {place}. Keep it outside the cluster: without it, a restore brings back no users or secrets"));
+        let lost = if self.after.encrypted == Some(true) { "documents, users or secrets" } else { "users or secrets" };
+        crate::complain(&format!("the key is {place}. Keep it outside the cluster: without it, a restore brings back no {lost}"));
+        self.after.notes.iter().flatten().for_each(|note| crate::complain(note));
         Ok(())
     }
 
@@ -209,6 +231,9 @@ fn warnings(before: &ArchiveStatusJson, after: &ArchiveStartedJson) -> Vec<Strin
     }
     if let Some(name) = replaced(before.repository.as_deref(), &after.repository) {
         warnings.push(format!("The archive leaves {name}. What it has there stays, and no longer expires."));
+    }
+    if before.encrypted == Some(true) && after.encrypted == Some(false) {
+        warnings.push("The encryption ends, and all documents are stored again, readable.".to_owned());
     }
     if let Some(longer) = &before.retention
         && before.retention_millis > Some(after.retention_millis)

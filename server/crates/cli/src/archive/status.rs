@@ -29,6 +29,7 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
     if let ArchiveStatusJson { state, repository: Some(repository), interval: Some(interval), retention: Some(retention), .. } = &status {
         let key = status.key_id.as_deref().unwrap_or("unknown");
         page.toned(Tone::Heading, &format!("Archive in {repository}: {state}; interval {interval}, retention {retention}, key {key}"));
+        page.line(if status.encrypted == Some(true) { "Documents are encrypted." } else { "Documents are not encrypted." });
     }
     match status.state {
         ArchiveState::Off => {

@@ -40,6 +40,9 @@ pub struct Arguments {
     /// The key of the archive; made if the file is missing. Default: the cluster's present key, or tandem-archive.key
     #[arg(long, value_name = "FILE", requires = "archive")]
     key_file: Option<PathBuf>,
+    /// Encrypt the documents in the archive with that key. A lost key is then a lost archive
+    #[arg(long, requires = "archive")]
+    encrypt: bool,
     /// What happens to writes while the standby is away; asked for, unless the clusters are protected already
     #[arg(long, value_name = "CHOICE", value_parser = CHOICES, requires = "standby")]
     without_standby: Option<String>,
@@ -235,7 +238,8 @@ impl Arguments {
             ));
         }
         repository.register().await?;
-        let prepared = Starting::prepare(leader, StartRequest::of(name), self.key_file.as_deref()).await;
+        let request = if self.encrypt { StartRequest::encrypted(name) } else { StartRequest::of(name) };
+        let prepared = Starting::prepare(leader, request, self.key_file.as_deref()).await;
         let starting = prepared.map_err(|error| archive::with_way_out(leader, error))?;
         Ok((starting.plan(), Some(starting)))
     }

@@ -16,6 +16,8 @@ pub(crate) async fn render(services: &CcrServices, context: &Context) -> String 
     let problems = status::problems(&status, &services.cluster.state().cluster_name, clock::wall_millis());
     let problems = problems.iter().map(|problem| (labels(&[("kind", &problem.kind), ("severity", problem.severity.as_str())]), 1));
     write_series(&mut text, "tandem_archive_problem", "gauge", "1 for each problem that the archive has.", problems);
+    let started = status.config.iter().filter(|config| config.is_on).map(|config| (labels(&[("repository", &config.repository)]), 1));
+    write_series(&mut text, "tandem_archive_repository", "gauge", "1 for the repository of an archive that is started.", started);
     let config = status.config.filter(|_| !matches!(status.phase, Phase::Stopped | Phase::Standby));
     let (progress, check) = (status.progress, status.last_check);
     let (age, seconds) = (|millis: i64| clock::wall_since(millis).as_secs_f64(), |time: Duration| time.as_secs_f64());

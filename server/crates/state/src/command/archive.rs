@@ -2,12 +2,12 @@
 
 use super::Facts;
 use crate::ClusterState;
-use crate::archive::{Archive, ArchiveConfig, Check, CurrentTimeline, KeyText, Succession};
+use crate::archive::{Archive, ArchiveConfig, Check, CurrentTimeline, KeyText, Shortening, Succession};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Error, IndexUuid, Result};
+use tandem_common::{Error, IndexUuid, Result, feature_level};
 
 /// The longest time for which a shorter retention removes nothing.
 const SHORTENING_GRACE: Duration = Duration::from_secs(24 * 3_600);
@@ -45,6 +45,9 @@ pub struct StartArchive {
     pub check_every: Option<Duration>,
     /// The key.
     pub key: KeyText,
+    /// Whether operations and bases are encrypted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub encrypt: bool,
     /// Whether to begin a timeline even if the present one could be continued.
     pub new_timeline: bool,
     /// The timeline that this cluster was restored from. It counts only if the cluster has written none.
@@ -59,7 +62,12 @@ impl ArchiveCommand {
                 state.snapshots.repository(&start.repository)?;
                 // A check says nothing about another repository.
                 archive.last_check.take_if(|_| archive.config.as_ref().is_none_or(|config| config.repository != start.repository));
-                archive.config = Some(start.config(archive.config.as_ref(), facts));
+                if start.encrypt {
+                    state.require_feature_level(feature_level::ARCHIVE_FORMAT_2, "an encrypted archive")?;
+                }
+                let (config, shortening) = start.outcome(state, facts.at_millis);
+                archive.config = Some(config);
+                archive.shortening = shortening;
             }
             Self::Stop => {
                 started(&mut archive)?.is_on = false;
@@ -83,16 +91,39 @@ impl ArchiveCommand {
 }
 
 impl StartArchive {
-    fn config(&self, before: Option<&ArchiveConfig>, facts: &Facts) -> ArchiveConfig {
+    /// Returns the settings after this start at a time, and the shortening that is then pending.
+    pub fn outcome(&self, state: &ClusterState, at_millis: i64) -> (ArchiveConfig, Option<Shortening>) {
+        let mut config = self.config(state.archive.config.as_ref(), at_millis);
+        let former = match &state.archive.config {
+            _ if state.feature_level < feature_level::ARCHIVE_FORMAT_2 => None,
+            Some(before) if at_millis < before.kept_until_millis => state.archive.former_retention(),
+            before => before.as_ref().map(|before| before.retention),
+        };
+        let Some(former) = former else { return (config, None) };
+        if self.retention >= former {
+            config.kept_until_millis = 0;
+            return (config, None);
+        }
+        let shortening = Shortening { former, effective_millis: config.kept_until_millis };
+        (config, Some(shortening))
+    }
+
+    /// Whether it ends the timeline of an archive with the settings `before`.
+    pub fn ends_timeline(&self, before: &ArchiveConfig) -> bool {
+        self.new_timeline || before.repository != self.repository || before.key != self.key || before.encrypt != self.encrypt
+    }
+
+    fn config(&self, before: Option<&ArchiveConfig>, at_millis: i64) -> ArchiveConfig {
         let origin = |id: &String| CurrentTimeline { id: id.clone(), cluster_uuid: String::new(), ended: Some(Succession::Copy) };
         let mut timeline = before.and_then(|before| before.timeline.clone()).or_else(|| self.restored_from.as_ref().map(origin));
-        let is_elsewhere = before.is_some_and(|before| before.repository != self.repository || before.key != self.key);
-        if let Some(timeline) = timeline.as_mut().filter(|_| self.new_timeline || is_elsewhere) {
+        if let Some(timeline) = &mut timeline
+            && before.is_some_and(|before| self.ends_timeline(before))
+        {
             timeline.ended.get_or_insert(Succession::Renewal);
         }
         let kept_until = |before: &ArchiveConfig| {
             let grace = if self.retention < before.retention { before.retention.min(SHORTENING_GRACE) } else { Duration::ZERO };
-            before.kept_until_millis.max(facts.at_millis.saturating_add(grace.as_millis() as i64))
+            before.kept_until_millis.max(at_millis.saturating_add(grace.as_millis() as i64))
         };
         ArchiveConfig {
             repository: self.repository.clone(),
@@ -102,6 +133,7 @@ impl StartArchive {
             kept_until_millis: before.map_or(0, kept_until),
             check_every: self.check_every,
             key: self.key.clone(),
+            encrypt: self.encrypt,
             timeline,
         }
     }

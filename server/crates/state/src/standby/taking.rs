@@ -79,6 +79,7 @@ mod tests {
             kept_until_millis: 0,
             check_every: None,
             key: KeyText(String::new()),
+            encrypt: false,
             timeline: Some(CurrentTimeline { id: timeline.into(), cluster_uuid: String::new(), ended: None }),
         });
         state

@@ -142,7 +142,7 @@ fn a_whole_cluster_is_restored_only_on_empty_nodes_and_each_part_stays_off_until
     settings.set("cluster.remote.west.seeds", "west:9300").set("cluster.blocks.read_only", "true");
     let point = ArchivePoint { timeline: "t".into(), mark: 1, at_millis: 0, tag: 0, is_full: true };
     let cluster = Some(WholeCluster { settings, ..WholeCluster::default() });
-    whole.archive = Some(Box::new(FromArchive { point, definitions: Vec::new(), closed: ["b".to_owned()].into(), cluster }));
+    whole.archive = Some(Box::new(FromArchive { point, definitions: Vec::new(), closed: ["b".to_owned()].into(), cluster, key: None }));
     assert!(apply(&mut state, SnapshotCommand::StartRestore(whole.clone())).is_err());
     Command::DeleteIndex(DeleteIndex { uuids: vec![IndexUuid("u-a".into())] }).apply(&mut state, &mut facts()).unwrap();
     apply(&mut state, SnapshotCommand::StartRestore(whole)).unwrap();
@@ -203,6 +203,7 @@ fn a_move_of_a_repository_is_refused_if_the_archive_has_started_since_it_was_ask
         retention: Duration::from_secs(60),
         check_every: None,
         key: KeyText(String::new()),
+        encrypt: false,
         new_timeline: false,
         restored_from: None,
     };
