@@ -333,7 +333,7 @@ fn a_repository_that_is_away_holds_no_write_and_what_has_expired_goes() {
     std::fs::rename(folder.path("tandem"), &away).unwrap();
     write_until("the archive is behind", &|status| status["state"] == "failing" && status["behind_millis"].as_u64() > Some(3_000));
     std::fs::rename(&away, folder.path("tandem")).unwrap();
-    write_until("the gap has ended", &|status| status["state"] == "running" && status["gaps"][0].is_object());
+    write_until("it has caught up", &|status| status["state"] == "running" && status["behind_millis"].as_u64() < Some(1_000));
     let bases = keys::bases(&timeline);
     write_until("there is a base", &|status| status["bases"]["size_in_bytes"].as_u64() > Some(0));
     let first = folder.keys(&bases).into_iter().filter(|key| key.ends_with("/record")).min().unwrap();

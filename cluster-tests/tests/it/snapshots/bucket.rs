@@ -22,6 +22,9 @@ impl Request {
     }
 }
 
+/// The status with which a fault leaves a request unanswered, until the client gives up.
+pub(super) const STALL: u16 = 0;
+
 /// Sees each request first. It may change it, or answer it with a status and a body.
 type Fault = Box<dyn FnMut(&mut Request) -> Option<(u16, String)> + Send>;
 
@@ -112,6 +115,9 @@ fn exchange(mut stream: &TcpStream, state: &Mutex<State>) -> Option<()> {
     let (status, mut body) = faulty.map_or_else(|| state.answer(&request), |(status, text)| (status, text.into_bytes()));
     let class = state.archived.iter().find(|(key, _)| request.target.ends_with(*key)).map(|(_, header)| format!("{header}\r\n"));
     drop(state);
+    if status == STALL {
+        return reader.read_to_end(&mut Vec::new()).ok().map(drop);
+    }
     let mut first = format!("HTTP/1.1 {status} X\r\n{}", class.unwrap_or_default());
     if let Some((from, to)) =
         request.header("range").strip_prefix("bytes=").and_then(|range| range.split_once('-')).filter(|_| status == 200)
