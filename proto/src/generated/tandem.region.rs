@@ -274,6 +274,9 @@ pub struct ForwardRequest {
     /// The user who has signed in at a standby, as JSON. Empty from other followers, without security, and from release 0.11.
     #[prost(bytes = "bytes", tag = "5")]
     pub user: ::prost::bytes::Bytes,
+    /// With a write that has no items: the report of a delete or update by query, as JSON.
+    #[prost(string, tag = "8")]
+    pub by_query: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ForwardResponse {

@@ -111,6 +111,8 @@ pub struct ServiceParts {
     pub repositories: Arc<tandem_repository::Repositories>,
     /// What this node has last seen in them.
     pub listings: Arc<snapshots::listings::Listings>,
+    /// Asks the archive for restore points.
+    pub restore_points: reindex::RestorePointRequests,
 }
 
 impl Services {

@@ -152,6 +152,7 @@ impl Node {
             ingest: Arc::default(),
             repositories,
             listings: Arc::default(),
+            restore_points: Default::default(),
         };
         Ok(Node { services: CcrServices::new(services.into(), SOURCES, &wiring::Hooks), data, _lock: lock })
     }

@@ -8,15 +8,18 @@
 //! - *How it fails*: failures of documents and shards are reported in the response and end their slice. Earlier writes are not rolled back.
 //! - *How it is tested*: scenarios, and process tests for tasks, remote sources and roles.
 
+mod audit;
 mod documents;
 mod permissions;
 mod progress;
+pub(crate) mod recorder;
 pub mod remote;
 mod request;
 mod source;
 mod worker;
 
 pub use progress::{Counts, Status};
+pub use recorder::RestorePointRequests;
 pub use remote::Remote;
 pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
 
@@ -29,8 +32,9 @@ use super::task_manager::TaskGuard;
 use crate::requests::Rethrottle;
 use crate::write::failures::FailureLimit;
 use progress::SliceProgress;
+use recorder::Recorder;
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -80,7 +84,7 @@ pub async fn execute(services: &Services, context: &Context, request: ByScrollRe
     let job = Job::begin(services, context.clone(), request)?;
     let (sender, outcome) = tokio::sync::oneshot::channel();
     services.tasks.spawn("by-scroll", async move {
-        let outcome = job.run().await;
+        let outcome = job.run_audited().await;
         drop(job);
         drop(sender.send(outcome));
     });
@@ -95,7 +99,7 @@ pub fn detach(services: &Services, context: &Context, request: ByScrollRequest, 
     let task = services.task_manager.background_id();
     let job = Job::begin(services, Context { task, ..context.clone() }, request)?;
     services.tasks.spawn("by-scroll", async move {
-        let outcome = job.run().await;
+        let outcome = job.run_audited().await;
         job.guard.finish(outcome.map(|response| render(&response))).await;
     });
     Ok(task)
@@ -109,6 +113,7 @@ struct Job {
     progress: Arc<SliceProgress>,
     failures: FailureLimit,
     guard: TaskGuard,
+    recorder: Option<Recorder>,
 }
 
 impl Job {
@@ -126,7 +131,16 @@ impl Job {
             Arc::new(SliceProgress::new(request.requests_per_second, request.search.source.slice.as_ref().map(|slice| slice.id)));
         let guard = manager.begin_with_progress(&context, Arc::<SliceProgress>::clone(&progress));
         manager.describe(context.task, || request.to_string());
-        Ok(Self { services: services.clone(), context, request: Arc::new(request), progress, failures: FailureLimit::new(services), guard })
+        let recorder = Recorder::new(services, &context, &request);
+        Ok(Self {
+            services: services.clone(),
+            context,
+            request: Arc::new(request),
+            progress,
+            failures: FailureLimit::new(services),
+            guard,
+            recorder,
+        })
     }
 
     #[tandem_common::boxed]
@@ -136,11 +150,20 @@ impl Job {
         self.progress.divide(slices);
         let workers = (0..slices).map(|slice| Worker::new(self, slice, slices).run());
         let (mut timed_out, mut failures, mut written, mut error) = (false, Vec::new(), BTreeSet::new(), None);
-        for Ended { timed_out: late, failures: failed, written: indices, error: stopped } in tandem_common::join_all(workers).await {
+        let mut unapplied = BTreeMap::<String, u64>::new();
+        for Ended { timed_out: late, failures: failed, written: indices, unapplied: counts, error: stopped } in
+            tandem_common::join_all(workers).await
+        {
             timed_out |= late;
             failures.extend(failed);
             written.extend(indices);
             error = error.or(stopped);
+            for (index, count) in counts {
+                *unapplied.entry(index).or_default() += count;
+            }
+        }
+        if let Some(recorder) = &self.recorder {
+            recorder.finish(&self.services, &self.context, &unapplied).await;
         }
         if self.request.refresh && !written.is_empty() {
             // Like the `refresh` of a write, this needs no permission of its own.

@@ -6,7 +6,7 @@ use super::{Counts, Failure, Job, documents};
 use crate::RefreshPolicy;
 use crate::write::bulk::{self, BulkItemResponse, BulkRequest};
 use crate::write::{DocumentWrite, WriteResult};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
@@ -32,6 +32,8 @@ pub(super) struct Ended {
     pub failures: Vec<Failure>,
     /// The indices that it wrote to.
     pub written: BTreeSet<String>,
+    /// For a task that is recorded: how many writes to each index are known to have changed nothing.
+    pub unapplied: BTreeMap<String, u64>,
     pub error: Option<Error>,
 }
 
@@ -168,6 +170,12 @@ impl<'a> Worker<'a> {
 
     /// Writes documents, and retries those that are rejected with 429.
     async fn write(&mut self, mut items: Vec<DocumentWrite>) -> Result<()> {
+        let job = self.job;
+        if let Some(recorder) = &job.recorder
+            && !self.cancelled.is_cancelled()
+        {
+            recorder.before_writes(&job.services, &job.context, &items).await?;
+        }
         let mut retries = Retries::new(RETRIES_MAX, RETRY_FIRST);
         while !items.is_empty() && !self.cancelled.is_cancelled() {
             match self.bulk(items.clone()).await {
@@ -208,6 +216,11 @@ impl<'a> Worker<'a> {
     }
 
     fn record(&mut self, mut response: BulkItemResponse) {
+        let is_unapplied =
+            response.outcome.as_ref().map_or_else(|error| error.status() < 500, |written| written.result == WriteResult::Noop);
+        if is_unapplied && self.job.recorder.is_some() {
+            *self.ended.unapplied.entry(response.index.clone()).or_default() += 1;
+        }
         match response.outcome {
             Ok(written) => {
                 self.count(|counts| match written.result {

@@ -53,7 +53,7 @@ pub struct EventsJson {
 #[response]
 #[derive(Clone, Debug, Deserialize)]
 pub struct ArchiveEventJson {
-    /// `index`, `data_stream`, `documents`, `gap`, or a kind of definition.
+    /// `index`, `data_stream`, `documents`, `updated_documents`, `gap`, or a kind of definition.
     pub r#type: String,
     pub name: Option<String>,
     pub at: String,
@@ -62,9 +62,13 @@ pub struct ArchiveEventJson {
     pub before: String,
     pub before_millis: i64,
     pub documents: Option<u64>,
-    /// For an index: whether it may have acknowledged writes after `before`, which no restore brings back.
+    /// For an index or a by-query request: whether writes may have been acknowledged between `before` and the deletion.
     pub may_lack_writes: Option<bool>,
     pub reason: Option<String>,
+    /// For a delete or update by query: who sent it, the names in its URL, and when it began.
+    pub user: Option<String>,
+    pub target: Option<String>,
+    pub started_millis: Option<i64>,
 }
 
 /// A dry run has only the plan.

@@ -30,7 +30,8 @@ pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_mi
             break;
         }
         let mut found = between(&period.shelf, period.extent, from_millis, to_millis.min(period.until_millis)).await?;
-        if before.at_millis <= to_millis.min(period.until_millis) {
+        let is_seamless = period.is_continued && period.extent.covers(at_millis);
+        if !is_seamless && before.at_millis <= to_millis.min(period.until_millis) {
             let gap = Gap { from_millis: before.at_millis, reason: "another timeline has begun".to_owned() };
             found.events.push(Event { before, at_millis, kind: EventKind::Gap(gap) });
         }
@@ -64,8 +65,34 @@ pub async fn between(shelf: &Shelf, extent: Extent, from_millis: i64, to_millis:
         }
     }
     stretches.values().flatten().for_each(|event| event.add_to(&mut found.events));
+    found.events = join_reports(found.events);
     found.events.retain(|event| event.before >= extent.oldest && event.at_millis >= from_millis && event.before.at_millis <= to_millis);
     Ok(found)
+}
+
+/// Makes one event of the reports of each by-query task and index, and drops those that have changed no document.
+fn join_reports(events: Vec<Event>) -> Vec<Event> {
+    let mut joined = Vec::<Event>::new();
+    let mut places = BTreeMap::new();
+    for mut event in events {
+        if let EventKind::DocumentsDeleted { uuid, aliases, by_query: Some(later), .. } = &mut event.kind {
+            let place = *places.entry((uuid.clone(), later.task.id.clone())).or_insert(joined.len());
+            if let Some(Event { before, kind: EventKind::DocumentsDeleted { aliases: former, by_query: Some(first), .. }, .. }) =
+                joined.get(place)
+            {
+                aliases.clone_from(former);
+                later.has_start = first.has_start;
+                later.has_restore_point = first.has_restore_point;
+                event.before = *before;
+                joined[place] = event;
+                continue;
+            }
+        }
+        joined.push(event);
+    }
+    joined
+        .retain(|event| !matches!(&event.kind, EventKind::DocumentsDeleted { count: 0, by_query: Some(by_query), .. } if by_query.has_end));
+    joined
 }
 
 async fn before_full(shelf: &Shelf, id: MarkId) -> Result<Stretch> {

@@ -1,21 +1,22 @@
 //! Keeps a restore to before a deletion from undoing another deletion than the operator means.
 
-use super::{RestoreRequest, definitions, indices};
+use super::{RestoreRequest, definitions, undo};
 use crate::format::{Catalogue, Event, EventKind, Key, MarkId};
 use crate::read::coverage::Coverage;
 use crate::read::refusal;
 use crate::read::timelines::Period;
+use crate::write::events::{index_deleted, recorded};
 use tandem_common::Result;
 use tandem_common::units::iso_time;
 use tandem_state::definitions::{Definitions, Kind, Mismatch};
 use tandem_state::{ClusterState, IndexMetadata};
 
 /// How many other deletions of one name a plan lists.
-const LISTED_MAX: usize = 5;
+pub(super) const LISTED_MAX: usize = 5;
 
 /// Whether the events have a deletion of anything that the request names.
 pub(super) fn has_deletion(events: &[Event], request: &RestoreRequest) -> bool {
-    indices::any_deleted(events, &request.indices) || definitions::any_deleted(events, &request.definitions)
+    undo::any_deleted(events, &request.indices) || definitions::any_deleted(events, &request.definitions)
 }
 
 /// Refuses a request whose latest deletion may be in no mark yet. `period` is the newest timeline.
@@ -44,7 +45,10 @@ fn gone_since(state: &ClusterState, timeline: &str, catalogue: &Catalogue) -> Ve
     let is_writer = config.timeline.as_ref().is_some_and(|current| current.cluster_uuid == state.cluster_uuid);
     let is_here = |index: &IndexMetadata| state.indices.get(&index.name).is_some_and(|here| !is_writer || here.uuid == index.uuid);
     let indices = catalogue.indices.values().filter(|index| !is_here(index));
-    let mut gone: Vec<_> = indices.map(|index| EventKind::IndexDeleted { name: index.name.clone(), uuid: index.uuid.clone() }).collect();
+    let mut gone: Vec<_> = indices.map(|index| index_deleted(index)).collect();
+    if is_writer {
+        gone.extend(recorded(catalogue, state));
+    }
     let secrets = catalogue.secrets.as_ref().and_then(|sealed| Key::parse(&config.key.0).ok()?.open(timeline, sealed).ok());
     let archived = Definitions::clone(&catalogue.definitions).with_kinds_of(secrets.unwrap_or_default().definitions);
     for one in archived.differences(&Definitions::of_cluster(state)) {
@@ -56,20 +60,17 @@ fn gone_since(state: &ClusterState, timeline: &str, catalogue: &Catalogue) -> Ve
     gone
 }
 
-/// Returns a warning for each deletion of one thing, other than that after the mark `chosen`, newest first. `kind` is `None` for an index.
-pub(super) fn others(events: &[Event], kind: Option<Kind>, wanted: &str, chosen: MarkId) -> Vec<String> {
-    let subject = format!("{} [{wanted}]", kind.map_or("index", |kind| kind.name()));
+/// Returns a warning for each deletion of one definition, other than that after the mark `chosen`, newest first.
+pub(super) fn others(events: &[Event], kind: Kind, wanted: &str, chosen: MarkId) -> Vec<String> {
+    let subject = format!("{} [{wanted}]", kind.name());
     let describe = |event: &Event| {
-        let what = match (&event.kind, kind) {
-            (EventKind::IndexDeleted { name, .. }, None) if name == wanted => "was also deleted".to_owned(),
-            (EventKind::DocumentsDeleted { name, count, .. }, None) if name == wanted => format!("also lost {count} documents"),
-            (EventKind::DefinitionDeleted { kind: of, name }, Some(kind)) if of == kind.name() && name == wanted => {
-                "was also deleted".to_owned()
-            }
-            _ => return None,
-        };
+        if !matches!(&event.kind, EventKind::DefinitionDeleted { kind: deleted, name } if deleted == kind.name() && name == wanted) {
+            return None;
+        }
         let [at, before, chosen] = [event.at_millis, event.before.at_millis, chosen.at_millis].map(iso_time);
-        Some(format!("{subject} comes back as of [{chosen}], but {what} at [{at}]; to undo that instead, give [at] as [{before}]"))
+        Some(format!(
+            "{subject} comes back as of [{chosen}], but was also deleted at [{at}]; to undo that instead, give [at] as [{before}]"
+        ))
     };
     let mut warnings: Vec<String> = events.iter().rev().filter(|event| event.before != chosen).filter_map(describe).collect();
     if warnings.len() > LISTED_MAX {

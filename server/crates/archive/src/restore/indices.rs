@@ -1,28 +1,22 @@
 //! The indices of a restore: which, from which mark, and what they become in this cluster.
 
 use super::selection::Selection;
-use super::{At, deletions, point_of};
-use crate::format::{Event, EventKind, Lack, MarkId};
+use super::{At, point_of};
+use crate::format::{Event, Lack, MarkId};
 use crate::read::refusal;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_action::admin::create_index::check_version;
 use tandem_action::snapshots::restore::RestoreRequest as SnapshotRequest;
-use tandem_action::snapshots::restore_plan::{Selected, select, settings_of};
-use tandem_analysis::AnalyzerRegistry;
+use tandem_action::snapshots::restore_plan::settings_of;
 use tandem_common::settings::catalogue::{INDEX_UUID, SYNCHRONOUS_FOLLOWERS};
 use tandem_common::units::iso_time;
-use tandem_common::{Error, HistoryId, IndexUuid, Result};
+use tandem_common::{HistoryId, IndexUuid, Result};
 use tandem_script::renaming::Renaming;
 use tandem_state::archive_restores::Replay;
 use tandem_state::lifecycle::ManagedIndex;
-use tandem_state::resolve::{IndexNames, IndicesOptions};
 use tandem_state::snapshots::SnapshotSource;
-use tandem_state::streams::split_backing_name;
 use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMetadata, index_names, write_aliases};
-
-/// The kind of definition under which an event names a data stream.
-const STREAM: &str = "data_stream";
 
 /// An index in a plan.
 #[derive(Clone, Debug)]
@@ -62,9 +56,6 @@ pub(super) struct Indices {
     pub(super) left_out: Vec<(String, String)>,
 }
 
-/// The indices that can be asked for: the UUID of each name, and the mark to restore it to.
-type Offered = BTreeMap<String, (IndexUuid, MarkId)>;
-
 impl Selection<'_> {
     /// Plans the indices of the restore with this id.
     #[tandem_common::boxed]
@@ -73,15 +64,9 @@ impl Selection<'_> {
         if request.indices.is_empty() && !request.is_whole() {
             return Ok(found);
         }
-        let offered: Offered = if request.at == At::BeforeDeletion {
-            deleted(&self.events, &request.indices)
-        } else {
-            let catalogue = self.catalogue(self.mark).await?;
-            catalogue.indices.values().map(|index| (index.name.clone(), (index.uuid.clone(), self.mark))).collect()
-        };
         let mut names = BTreeSet::new();
-        for selected in self.select(&offered)? {
-            let (name, (uuid, mark)) = (selected.renamed(renaming)?, &offered[&selected.name]);
+        for (selected, uuid, mark) in self.resolve_names().await? {
+            let name = selected.renamed(renaming)?;
             if !names.insert(name.clone()) {
                 return Err(refusal(format!("more than one index is renamed to [{name}]")));
             }
@@ -89,9 +74,8 @@ impl Selection<'_> {
                 found.left_out.push((name, "this cluster has an index of that name already".to_owned()));
                 continue;
             }
-            check_name(state, &name, &selected.name, *mark)?;
-            self.warnings.extend(deletions::others(&self.events, None, &selected.name, *mark));
-            match self.index(id, name, uuid, *mark).await? {
+            check_name(state, &name, &selected.name, mark)?;
+            match self.index(id, name, &uuid, mark).await? {
                 Ok(restored) => found.restored.push(restored),
                 Err(reason) if request.partial => found.left_out.push((selected.name, reason)),
                 Err(reason) => {
@@ -122,14 +106,6 @@ impl Selection<'_> {
             for (alias, metadata) in index.aliases.iter_mut().filter(|(_, metadata)| metadata.is_write_index == Some(true)) {
                 metadata.is_write_index = Some(taken.insert(alias.clone()));
             }
-        }
-    }
-
-    fn select(&self, offered: &Offered) -> Result<Vec<Selected>> {
-        let options = IndicesOptions { allow_no_indices: self.request.is_whole(), ..IndicesOptions::default() };
-        match select(&Vec::from_iter(offered.keys()), &IndexNames { names: self.request.indices.clone(), options }) {
-            Err(Error::IndexNotFound { index }) => Err(self.not_found(&format!("index [{index}]"))),
-            selected => selected,
         }
     }
 
@@ -167,9 +143,6 @@ impl Selection<'_> {
         };
         let (mut settings, new_uuid) = (settings_of((*whole.settings).clone(), &changes, &|detail| refusal(detail))?, IndexUuid::random());
         settings.set(INDEX_UUID.key, new_uuid.as_str());
-        if !request.index_settings.is_empty() || !request.ignore_index_settings.is_empty() {
-            AnalyzerRegistry::new(&settings)?;
-        }
         let is_renamed = name != archived.name;
         if is_renamed || request.is_whole() {
             // Its writes would wait for a follower that it does not have.
@@ -181,7 +154,11 @@ impl Selection<'_> {
             index: archived.name.clone(),
             record: String::new(),
             restore: id.to_owned(),
-            replay: Some(Replay { point: point_of(&self.shelf.timeline, mark), index: uuid.clone() }),
+            replay: Some(Replay {
+                point: point_of(&self.shelf.timeline, mark),
+                index: uuid.clone(),
+                ignore_after_millis: request.ignore_after_millis,
+            }),
         };
         // The command gives each shard a new history, and a term above this one.
         let shards = whole.shards.iter().zip(&position.shards).map(|(shard, end)| ShardMetadata {
@@ -220,55 +197,4 @@ fn check_name(state: &ClusterState, name: &str, source: &str, mark: MarkId) -> R
         return Err(refusal(format!("index [{name}] exists. Restore it under another name, or {advice}")));
     }
     Ok(())
-}
-
-/// Whether the events have a deletion of any index that is `named`.
-pub(super) fn any_deleted(events: &[Event], named: &[String]) -> bool {
-    let options = IndicesOptions { allow_no_indices: true, ignore_unavailable: true, ..IndicesOptions::default() };
-    let (offered, wanted) = (deleted(events, named), IndexNames { names: named.to_vec(), options });
-    !named.is_empty() && select(&Vec::from_iter(offered.keys()), &wanted).is_ok_and(|selected| !selected.is_empty())
-}
-
-/// Returns the latest deletion of each index. A deletion of documents counts only for an index that is `named` without a pattern, and a
-/// deleted data stream brings back only the indices that went with it.
-fn deleted(events: &[Event], named: &[String]) -> Offered {
-    let (mut offered, mut streams) = (Offered::new(), BTreeMap::new());
-    for Event { before, kind, .. } in events {
-        match kind {
-            EventKind::IndexDeleted { name, uuid } => drop(offered.insert(name.clone(), (uuid.clone(), *before))),
-            EventKind::DocumentsDeleted { name, uuid, .. } if named.contains(name) => {
-                offered.insert(name.clone(), (uuid.clone(), *before));
-            }
-            EventKind::DefinitionDeleted { kind, name } if kind == STREAM => {
-                streams.insert(name.as_str(), *before);
-            }
-            _ => {}
-        }
-    }
-    offered.retain(|name, (_, before)| {
-        named.contains(name) || split_backing_name(name).and_then(|(stream, _)| streams.get(stream)).is_none_or(|went| *went <= *before)
-    });
-    offered
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn each_index_comes_back_from_before_its_latest_deletion() {
-        let index = |name: &str| EventKind::IndexDeleted { name: name.into(), uuid: IndexUuid(name.into()) };
-        let documents = |name: &str| EventKind::DocumentsDeleted { name: name.into(), uuid: IndexUuid(name.into()), count: 1 };
-        let stream = EventKind::DefinitionDeleted { kind: STREAM.into(), name: "s".into() };
-        let events =
-            [(1, index("a")), (2, index(".ds-s-000001")), (3, index("a")), (4, documents("b")), (5, index(".ds-s-000002")), (5, stream)]
-                .map(|(number, kind)| Event { before: MarkId { number, at_millis: 0, tag: 0, is_full: false }, at_millis: 0, kind });
-        for (named, expected) in
-            [("*", ".ds-s-000002:5 a:3"), ("b", ".ds-s-000002:5 a:3 b:4"), (".ds-s-000001", ".ds-s-000001:2 .ds-s-000002:5 a:3")]
-        {
-            let found: Vec<String> =
-                deleted(&events, &[named.into()]).iter().map(|(name, (_, id))| format!("{name}:{}", id.number)).collect();
-            assert_eq!(found.join(" "), expected);
-        }
-    }
 }

@@ -1,20 +1,29 @@
-//! Finds the deletions between two marks. Pure.
+//! Finds the deletions between two marks. Those by query are recorded, and those of bulk requests are inferred. Pure.
 
 use super::definitions::Collected;
 use super::flush::Secured;
-use crate::format::{Catalogue, EventKind, MarkId, Pack, SAME_EVENT_MILLIS};
-use std::collections::BTreeMap;
+use crate::format::{ByQueryEvent, Catalogue, EventKind, Mark, MarkId, Pack, SAME_EVENT_MILLIS};
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::IndexUuid;
+use tandem_state::by_query::ByQueryStage;
 use tandem_state::definitions::{Difference, Kind, Mismatch};
+use tandem_state::{ClusterState, IndexMetadata};
 
 /// An index has lost documents in large numbers if one mark has this many deletes, and they are most of its operations.
 const DELETES_MIN: u64 = 100;
 /// How much earlier such a deletion may have begun. Without a bound, a steady trickle of deletes would take it back by days.
 const LEAD_MILLIS_MAX: i64 = 60_000;
 
-/// The latest intervals of the indices that have had deletes, oldest first.
+/// What the writer remembers of the latest deletes.
 #[derive(Default)]
-pub(super) struct Deletes(BTreeMap<IndexUuid, Vec<Step>>);
+pub(super) struct Deletes {
+    /// The latest intervals of the indices that have had deletes, oldest first.
+    steps: BTreeMap<IndexUuid, Vec<Step>>,
+    /// The indices whose deletes in the newest mark were put down to a recorded request.
+    last_explained: BTreeSet<IndexUuid>,
+    /// Whether that mark is a consistent point.
+    was_consistent: bool,
+}
 
 /// The operations of an index between two marks.
 struct Step {
@@ -36,34 +45,87 @@ impl Counts {
 }
 
 impl Deletes {
-    /// Returns the indices that have lost many documents since the mark `previous`, whose catalogue is `before`. Each has the mark before
-    /// the deletes that have led to it, if there were any.
-    pub(super) fn events(&self, before: &Catalogue, previous: Option<MarkId>, packs: &[Pack]) -> Vec<(EventKind, Option<MarkId>)> {
-        let event = |(uuid, counts): (&IndexUuid, Counts)| {
-            // The first operations of an index that is new in the archive may be much older than the previous mark.
-            let name = before.indices.get(uuid)?.name.clone();
-            let (began, earlier) = lead(self.0.get(uuid).map(Vec::as_slice).unwrap_or_default(), previous?.at_millis);
-            Some((EventKind::DocumentsDeleted { name, uuid: uuid.clone(), count: counts.deletes + earlier }, began))
-        };
-        count(packs).into_iter().filter(|(_, counts)| counts.is_mass_deletion()).filter_map(event).collect()
-    }
-
-    /// Records a mark that is written. `before` is the catalogue of the mark `previous`.
-    pub(super) fn note(&mut self, before: &Catalogue, previous: Option<MarkId>, at_millis: i64, packs: &[Pack]) {
-        let Some(previous) = previous else { return };
+    /// Returns what has happened to documents since the mark `previous`, whose catalogue is `before`. An inferred deletion has the mark
+    /// before the deletes that have led to it, if there were any.
+    pub(super) fn events(
+        &self,
+        before: &Catalogue,
+        previous: Option<MarkId>,
+        packs: &[Pack],
+        state: &ClusterState,
+    ) -> Vec<(EventKind, Option<MarkId>)> {
+        let Some(previous) = previous else { return Vec::new() };
+        let explained = self.explained(before, previous, state);
+        let mut events: Vec<_> = recorded(before, state).into_iter().map(|kind| (kind, None)).collect();
         for (uuid, counts) in count(packs) {
-            // An event has told of these deletes, or the index cannot be restored to the time before them.
-            if counts.is_mass_deletion() || before.positions.get(uuid).is_none_or(|position| position.lacks.is_some()) {
-                self.0.remove(uuid);
-            } else if counts.deletes > 0 || self.0.contains_key(uuid) {
-                self.0.entry(uuid.clone()).or_default().push(Step { before: previous, at_millis, counts });
+            // The first operations of an index that is new in the archive may be much older than the previous mark.
+            let Some(index) = before.indices.get(uuid) else { continue };
+            if counts.is_mass_deletion() && !explained.contains(uuid) {
+                let (began, earlier) = lead(self.steps.get(uuid).map(Vec::as_slice).unwrap_or_default(), previous.at_millis);
+                events.push((documents_deleted(index, counts.deletes + earlier, None), began));
             }
         }
-        self.0.retain(|_, steps| {
+        events
+    }
+
+    /// Returns the indices whose deletes since the mark `previous` are put down to a recorded request.
+    fn explained(&self, before: &Catalogue, previous: MarkId, state: &ClusterState) -> BTreeSet<IndexUuid> {
+        let records = state.by_query.records.iter().filter(|record| record.report.deletes);
+        let active = records.filter(|record| record.sequence > before.by_query_sequence || record.is_active(previous.at_millis));
+        // The last deletes of a request can reach the archive after its end.
+        let is_late =
+            |uuid: &&IndexUuid| !self.was_consistent || before.positions.get(*uuid).is_some_and(|position| position.lacks.is_some());
+        active.map(|record| &record.index).chain(self.last_explained.iter().filter(is_late)).cloned().collect()
+    }
+
+    /// Records a mark that is written from `state`. `before` is the catalogue of the previous one.
+    pub(super) fn note(&mut self, before: &Catalogue, mark: &Mark, state: &ClusterState) {
+        let Some(previous) = mark.previous else { return };
+        let at_millis = mark.id.at_millis;
+        self.last_explained = self.explained(before, previous, state);
+        self.was_consistent = mark.is_moment;
+        for (uuid, counts) in count(&mark.packs) {
+            let has_event = counts.is_mass_deletion() || self.last_explained.contains(uuid);
+            // An event has told of these deletes, or the index cannot be restored to the time before them.
+            if has_event || before.positions.get(uuid).is_none_or(|position| position.lacks.is_some()) {
+                self.steps.remove(uuid);
+            } else if counts.deletes > 0 || self.steps.contains_key(uuid) {
+                self.steps.entry(uuid.clone()).or_default().push(Step { before: previous, at_millis, counts });
+            }
+        }
+        self.steps.retain(|_, steps| {
             steps.retain(|step| at_millis - step.at_millis <= LEAD_MILLIS_MAX);
             steps.iter().any(|step| step.counts.deletes > 0)
         });
     }
+}
+
+/// Returns the reports of deletes and updates by query that a state has, and the mark with the catalogue `before` does not.
+pub(crate) fn recorded(before: &Catalogue, state: &ClusterState) -> Vec<EventKind> {
+    let mut events = Vec::new();
+    for record in state.by_query.records.iter().filter(|record| record.sequence > before.by_query_sequence) {
+        let index = before.indices.get(&record.index).or_else(|| state.index_by_uuid(&record.index));
+        let Some(index) = index.filter(|index| !index.is_branch()) else { continue };
+        let documents = if let ByQueryStage::Ended(documents) = record.report.stage { Some(documents) } else { None };
+        let by_query = ByQueryEvent {
+            task: record.report.task.clone(),
+            deletes: record.report.deletes,
+            has_start: record.start_sequence > Some(before.by_query_sequence),
+            has_end: documents.is_some(),
+            has_restore_point: record.has_restore_point,
+        };
+        events.push(documents_deleted(index, documents.unwrap_or(0), Some(by_query)));
+    }
+    events
+}
+
+fn documents_deleted(index: &IndexMetadata, count: u64, by_query: Option<ByQueryEvent>) -> EventKind {
+    let aliases = index.aliases.keys().cloned().collect();
+    EventKind::DocumentsDeleted { name: index.name.clone(), uuid: index.uuid.clone(), count, aliases, by_query: by_query.map(Box::new) }
+}
+
+pub(crate) fn index_deleted(index: &IndexMetadata) -> EventKind {
+    EventKind::IndexDeleted { name: index.name.clone(), uuid: index.uuid.clone(), aliases: index.aliases.keys().cloned().collect() }
 }
 
 /// Follows the deletes back from a time, until they pause. Returns the mark since which they most outnumber the writes, and their number.
@@ -98,7 +160,7 @@ fn count(packs: &[Pack]) -> BTreeMap<&IndexUuid, Counts> {
 pub(super) fn of_indices(before: &Catalogue, now: &Catalogue, secured: &Secured) -> Vec<EventKind> {
     let mut events = Vec::new();
     for index in before.indices.values().filter(|index| !now.indices.contains_key(&index.uuid)) {
-        events.push(EventKind::IndexDeleted { name: index.name.clone(), uuid: index.uuid.clone() });
+        events.push(index_deleted(index));
         if before.positions.get(&index.uuid).is_none_or(|position| secured.get(&index.uuid) != Some(&position.shards)) {
             events.push(EventKind::MayLackWrites { uuid: index.uuid.clone() });
         }

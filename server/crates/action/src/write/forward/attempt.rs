@@ -74,7 +74,7 @@ pub(super) async fn make(
     }
 }
 
-fn request_of(
+pub(super) fn request_of(
     services: &Services,
     context: &Context,
     at_arrival: &ClusterState,
@@ -91,7 +91,14 @@ fn request_of(
     let mut write = wire::bulk_to_wire(context, bulk, wait_for)?;
     write.index_uuid = target.uuid.to_string();
     let user = user_for(services, context, at_arrival, &target.cluster)?;
-    Ok(message::ForwardRequest { index: target.index.clone(), write: Some(write), path, promotions: target.promotions, user })
+    Ok(message::ForwardRequest {
+        index: target.index.clone(),
+        write: Some(write),
+        path,
+        promotions: target.promotions,
+        by_query: String::new(),
+        user,
+    })
 }
 
 /// Returns the user of a write for the cluster with the UUID `leader`; nothing unless the two clusters share their users.
@@ -121,7 +128,12 @@ pub(super) fn not_sent(alias: &str, why: &str) -> Error {
     Error::UnavailableShards { reason: format!("the leader cluster [{alias}] cannot be reached, and nothing was written: {why}") }
 }
 
-async fn send(context: &Context, remote: &RemoteCluster, bulk: &ShardBulk, mut request: message::ForwardRequest) -> Result<Vec<Outcome>> {
+pub(super) async fn send(
+    context: &Context,
+    remote: &RemoteCluster,
+    bulk: &ShardBulk,
+    mut request: message::ForwardRequest,
+) -> Result<Vec<Outcome>> {
     let mut response = call(context, remote, request.clone()).await?;
     if response.write.is_none() {
         request.promotions = response.promotions;

@@ -4,7 +4,7 @@
 //! of its connection must allow each write. A standby's copy of the user must also be current.
 
 use super::destination::Destination;
-use super::{attempt, left_out, names};
+use super::{attempt, by_query, left_out, names};
 use crate::Services;
 use crate::write::permissions::Permissions;
 use crate::write::shard_bulk::{Outcome, ShardBulk};
@@ -47,6 +47,9 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
     let promotions = state.group_of(index).map_or(0, |group| group.promotions);
     if request.promotions < promotions {
         return Ok(message::ForwardResponse { write: None, promotions });
+    }
+    if !request.by_query.is_empty() {
+        by_query::accept(services, context, index, &request.by_query).await?;
     }
     let mut memory = services.enter(context.action);
     memory.grow(write.items.iter().map(|item| item.source.len() as u64).sum())?;

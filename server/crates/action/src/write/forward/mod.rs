@@ -5,6 +5,7 @@
 //! so a new leader recognizes a write that it already received from the old one.
 
 mod attempt;
+mod by_query;
 mod destination;
 mod earlier_attempts;
 mod leader;
@@ -12,6 +13,7 @@ pub mod leader_watch;
 mod left_out;
 mod names;
 
+pub(crate) use by_query::report_by_query;
 pub(super) use destination::refuse_blocked;
 pub use leader::answer;
 pub use left_out::is_left_out;

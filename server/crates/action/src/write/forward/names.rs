@@ -148,7 +148,8 @@ pub(super) async fn create_on_leader(services: &Services, context: &Context, gro
     let path = destination::extended(path, &services.cluster.state().cluster_uuid, &group.peer.uuid)?;
     let user = attempt::user_for(services, context, &services.cluster.state(), &group.peer.uuid)?;
     let remote = attempt::connect(services, context, &group.rule.leader_alias).await?;
-    let request = message::ForwardRequest { index: name.to_owned(), write: None, path, promotions: group.promotions, user };
+    let request =
+        message::ForwardRequest { index: name.to_owned(), write: None, path, promotions: group.promotions, by_query: String::new(), user };
     attempt::call(context, &remote, request).await?;
     let followed = services.cluster.wait_for(context, |state| index_names::write_index(state, name).ok().map(|_| ())).await;
     followed.ok_or_else(|| unavailable("yet"))
