@@ -41,7 +41,9 @@ pub use scoring::{Model, WordStatistics};
 pub use search_analyzers::DEFAULT_SEARCH;
 pub use similarity::{Similarities, Similarity, SimilarityScripts};
 pub use token::{Token, TokenKind};
-pub use word_files::{FileCopy, config_file, has_word_file, read_word_file, set_config_folder, set_file_copies, word_file_checksum};
+pub use word_files::{
+    FileCopy, config_file, has_word_file, read_copies, read_word_file, set_config_folder, set_file_copies, word_file_checksum,
+};
 
 #[cfg(test)]
 mod recorded_tests;

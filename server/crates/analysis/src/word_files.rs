@@ -1,14 +1,21 @@
 //! Reads the files that analysis settings such as `synonyms_path` refer to. They must be inside the configuration folder of the process.
 //!
-//! A standby has copies of its leader's files. They are looked up by the text of the setting, and never touch the file system.
+//! A standby has copies of its leader's files, and a restore brings those of the archive. They are looked up by the text of the setting,
+//! and never touch the file system.
 //! The folder may be on a mount that hangs, so every access goes through [`bounded_fs`].
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use tandem_common::env::fs;
 use tandem_common::outside::bounded_fs;
 use tandem_common::{Error, Result};
+
+/// Begins the copy of a file that is not UTF-8. Each character after it stands for one byte.
+const BINARY_MARKER: char = '\0';
+/// The endings of the files that make a Hunspell dictionary.
+const DICTIONARY_ENDINGS: [&str; 4] = [".aff", ".dic", "settings.yml", "settings.json"];
 
 /// An absolute path. No file is read until it is set.
 static CONFIG_FOLDER: OnceLock<PathBuf> = OnceLock::new();
@@ -85,7 +92,53 @@ pub fn read_word_file(path: &str, bytes_max: u64) -> Result<Arc<str>> {
 
 /// Returns a number that changes with the contents for the path in an analysis setting; `None` if there are none.
 pub fn word_file_checksum(path: &str) -> Option<u32> {
-    current_copy(path).map(|text| crc32fast::hash(text.as_bytes())).or_else(|| read_bytes(path).ok().map(|bytes| crc32fast::hash(&bytes)))
+    read_bytes(path).ok().map(|bytes| crc32fast::hash(&bytes))
+}
+
+/// Returns the copies that stand in for a file of any encoding or, if `path` ends with a slash, for a Hunspell dictionary. The copy of a
+/// folder lists its files.
+///
+/// # Errors
+/// A file is outside of the configuration folder, cannot be read, or hangs; the copies would have more than `bytes_max` bytes.
+pub fn read_copies(path: &str, bytes_max: u64) -> Result<BTreeMap<String, Arc<str>>> {
+    let unusable = |unusable: Unusable| unusable.into_error(Error::illegal_argument);
+    let too_large = || Error::illegal_argument(format!("[{path}] has more than [{bytes_max}] bytes"));
+    let mut copies = BTreeMap::<String, Arc<str>>::new();
+    let mut files = vec![path.to_owned()];
+    if let Some(folder) = path.strip_suffix('/') {
+        let mut names = list_folder(folder).map_err(unusable)?;
+        names.retain(|name| DICTIONARY_ENDINGS.iter().any(|ending| name.ends_with(ending)));
+        if names.is_empty() {
+            return Err(Error::illegal_argument(format!("[{path}] has no dictionary")));
+        }
+        names.sort();
+        copies.insert(path.to_owned(), names.join("\n").into());
+        files = names.iter().map(|name| format!("{path}{name}")).collect();
+    }
+    let mut room = bytes_max;
+    for file in files {
+        if config_file(&file).is_some_and(|file| bounded_fs::inspect(&file, fs::file_len).is_ok_and(|bytes| bytes > room)) {
+            return Err(too_large());
+        }
+        let text = encode_copy(&read_bytes(&file).map_err(unusable)?);
+        room = room.checked_sub(text.len() as u64).ok_or_else(too_large)?;
+        copies.insert(file, text);
+    }
+    Ok(copies)
+}
+
+fn encode_copy(bytes: &[u8]) -> Arc<str> {
+    match std::str::from_utf8(bytes) {
+        Ok(text) if !text.contains(BINARY_MARKER) => text.into(),
+        _ => std::iter::once(BINARY_MARKER).chain(bytes.iter().copied().map(char::from)).collect::<String>().into(),
+    }
+}
+
+fn decode_copy(text: &str) -> Vec<u8> {
+    match text.strip_prefix(BINARY_MARKER) {
+        Some(binary) => binary.chars().filter_map(|letter| u8::try_from(letter).ok()).collect(),
+        None => text.as_bytes().to_vec(),
+    }
 }
 
 /// Returns the trimmed, non-empty lines of the file that the setting `key` names.
@@ -98,13 +151,19 @@ pub(crate) fn read_lines(key: &str, path: &str) -> Result<Vec<String>> {
     Ok(lines.filter(|line| !line.is_empty()).map(str::to_owned).collect())
 }
 
-/// Returns the bytes of a file that declares its own encoding, or why there are none. Such files have no copies.
+/// Returns the bytes of a file that declares its own encoding, or why there are none.
 pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, Unusable> {
+    if let Some(text) = current_copy(path) {
+        return Ok(decode_copy(&text));
+    }
     Ok(bounded_fs::read(&required_file(path)?)?)
 }
 
 /// Returns the names in a folder below the configuration folder, or why there are none.
 pub(crate) fn list_folder(path: &str) -> Result<Vec<String>, Unusable> {
+    if let Some(names) = current_copy(&format!("{path}/")) {
+        return Ok(names.lines().map(str::to_owned).collect());
+    }
     Ok(bounded_fs::inspect(&required_file(path)?, fs::list)?)
 }
 
@@ -113,7 +172,7 @@ fn required_file(path: &str) -> Result<PathBuf, String> {
 }
 
 fn read(key: &str, path: &str, bytes_max: u64) -> Result<Arc<str>> {
-    if let Some(text) = current_copy(path) {
+    if let Some(text) = current_copy(path).filter(|text| !text.starts_with(BINARY_MARKER)) {
         return Ok(text);
     }
     let unreadable = |why: String| Error::IllegalArgument {

@@ -2,6 +2,7 @@
 //!
 //! Such a restore is that of a snapshot whose primaries also replay operations, so the routing table shows its progress.
 
+use crate::archive::KeyText;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tandem_common::{IndexUuid, Settings};
@@ -44,6 +45,9 @@ pub struct Replay {
     pub point: ArchivePoint,
     /// The UUID of the index in the archive.
     pub index: IndexUuid,
+    /// What was written to the repository after this time, in epoch milliseconds, is not read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ignore_after_millis: Option<i64>,
 }
 
 /// One restore from an archive.
@@ -63,6 +67,9 @@ pub struct ArchiveRestore {
     pub shards: u32,
     /// The indices that were closed at the mark. They are closed when the restore ends.
     pub closed: Vec<IndexUuid>,
+    /// The key, if the timeline is encrypted. It is dropped once all indices are whole, and no response shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<KeyText>,
 }
 
 /// Something by which a restored cluster would act on the world, or delete its own data.

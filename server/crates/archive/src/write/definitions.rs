@@ -1,13 +1,11 @@
 //! Collects the definitions of the cluster for a mark, and seals those that may hold secrets.
 
-use super::moment::archived;
+use super::files;
 use crate::format::{Catalogue, Key, Sealed, Secrets, is_plain, names_webhook};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Result, blocking};
-use tandem_failover::standby::read_files;
 use tandem_state::ClusterState;
 use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::standby::{OWN_ADMINISTRATOR, is_carried_setting};
@@ -55,7 +53,7 @@ impl Collector {
     pub(super) async fn collect(&mut self, state: &Arc<ClusterState>) -> Result<Collected> {
         if let (Some(newest), Some((source, at))) = (&self.newest, &mut self.source)
             && clock::now() < *at + FILES_INTERVAL
-            && (Arc::ptr_eq(source, state) || (!Definitions::may_differ(source, state) && files(source) == files(state)))
+            && (Arc::ptr_eq(source, state) || (!Definitions::may_differ(source, state) && files::paths(source) == files::paths(state)))
         {
             *source = Arc::clone(state);
             return Ok(newest.clone());
@@ -73,17 +71,13 @@ impl Collector {
     }
 }
 
-fn files(state: &ClusterState) -> BTreeSet<String> {
-    state.analysis_files_named(archived(state).map(|index| &*index.settings))
-}
-
 /// Returns the plain definitions, and the secrets. Blocking.
 pub(crate) fn split(state: &ClusterState) -> (Definitions, Secrets) {
     let mut plain = Definitions::of_cluster(state);
     let mut definitions = plain.clone();
     definitions.retain_kinds(&|kind| !is_plain(kind) && kind != Kind::Archive.name());
     plain.retain_kinds(&is_plain);
-    plain.set_files(read_files(files(state)));
+    plain.set_files(files::read(state));
     let administrator = state.security.as_ref().and_then(|document| document.users.get(OWN_ADMINISTRATOR));
     let own_settings = state.persistent.iter().filter(|(key, _)| !is_carried_setting(key));
     let managed = state.lifecycle.managed.iter().filter(|(_, one)| names_webhook(one));

@@ -72,6 +72,28 @@ pub fn files(settings: &Settings) -> impl Iterator<Item = AnalysisFile<'_>> {
     })
 }
 
+/// Returns the paths of all that index settings need from the configuration folder. That of a Hunspell dictionary ends with a slash.
+pub fn required_paths(settings: &Settings) -> Vec<String> {
+    let mut paths: Vec<String> = files(settings).map(|file| file.path.to_owned()).collect();
+    let filters = INDEX_ANALYSIS.key_for("filter.");
+    for key in keys(settings) {
+        let Some((name, _)) = key.strip_prefix(filters.as_str()).and_then(|rest| rest.split_once('.')) else { continue };
+        let text = |setting: &str| settings.text(&format!("{filters}{name}.{setting}"));
+        // Without a type, the name of a component is its type.
+        if text("type").unwrap_or(name) == "hunspell" {
+            paths.extend(["locale", "language", "lang"].into_iter().find_map(text).map(|locale| format!("hunspell/{locale}/")));
+        }
+    }
+    paths.sort();
+    paths.dedup();
+    paths
+}
+
+/// Whether `path` is one of the [`required_paths`] itself, or a file in that folder.
+pub fn is_part_of(path: &str, required: &str) -> bool {
+    path == required || (required.ends_with('/') && path.starts_with(required))
+}
+
 /// Whether index settings define a component of this kind and name, which then hides the built-in one.
 pub(super) fn defines(settings: &Settings, kind: &str, name: &str) -> bool {
     settings.keys_under(&INDEX_ANALYSIS.key_for(&format!("{kind}.{name}."))).next().is_some()

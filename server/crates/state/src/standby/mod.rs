@@ -98,15 +98,24 @@ impl ClusterState {
 
     /// Whether a template or an index names an analysis file. Its copy then stays: a retired index could not be opened without it.
     pub(crate) fn names_analysis_file(&self, path: &str) -> bool {
-        self.analysis_files_named(self.indices.values().map(|index| &*index.settings)).contains(path)
+        let indices = self.indices.values().map(|index| &*index.settings);
+        if self.feature_level < tandem_common::feature_level::ARCHIVED_FILES {
+            return self.analysis_files_named(indices).contains(path);
+        }
+        indices.chain(self.template_settings()).flat_map(analysis::required_paths).any(|required| analysis::is_part_of(path, &required))
     }
 
     /// Returns the paths of the analysis files that the templates and these index settings name.
     pub fn analysis_files_named<'a>(&'a self, indices: impl Iterator<Item = &'a Settings>) -> BTreeSet<String> {
+        indices.chain(self.template_settings()).flat_map(analysis_files_of).map(str::to_owned).collect()
+    }
+
+    /// Iterates over the index settings of all templates.
+    pub fn template_settings(&self) -> impl Iterator<Item = &Settings> {
         let templates = &self.templates;
         let of_components = templates.components.values().filter_map(|component| component.template.settings.as_ref());
         let of_composable = templates.composable.values().filter_map(|composable| composable.template.as_ref()?.settings.as_ref());
         let of_legacy = templates.legacy.values().map(|legacy| &legacy.settings);
-        indices.chain(of_components).chain(of_composable).chain(of_legacy).flat_map(analysis_files_of).map(str::to_owned).collect()
+        of_components.chain(of_composable).chain(of_legacy)
     }
 }

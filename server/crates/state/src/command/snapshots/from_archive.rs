@@ -2,10 +2,11 @@
 
 use super::StartRestore;
 use super::global_state::is_of_peers;
+use crate::archive::KeyText;
 use crate::archive_restores::{ArchivePoint, ArchiveRestore, Switch};
 use crate::command::SetIndexState;
 use crate::command::standby::{RestoreDefinition, free_own_administrator};
-use crate::definitions::Change;
+use crate::definitions::{Change, Kind};
 use crate::facts::Facts;
 use crate::lifecycle::ManagedIndex;
 use crate::snapshots::Snapshots;
@@ -31,6 +32,9 @@ pub struct FromArchive {
     pub closed: BTreeSet<String>,
     /// What only a restore of the whole cluster has.
     pub cluster: Option<WholeCluster>,
+    /// The key, if the timeline is encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<KeyText>,
 }
 
 /// What a restore of the whole cluster brings besides indices and definitions.
@@ -47,7 +51,9 @@ impl FromArchive {
     pub(super) fn prepare(&self, state: &mut ClusterState) -> Result<()> {
         let Some(cluster) = &self.cluster else {
             let restore = |change: &Change| RestoreDefinition { definition: change.clone(), overwrite: true, if_digest: None };
-            return self.definitions.iter().try_for_each(|change| restore(change).apply(state));
+            return self.definitions.iter().try_for_each(|change| {
+                if change.kind == Kind::AnalysisFile.name() { change.apply(state) } else { restore(change).apply(state) }
+            });
         };
         if let Some(content) = state.first_content() {
             return Err(Error::illegal_argument(format!("a whole cluster is restored only on empty nodes, and this one has {content}")));
@@ -97,6 +103,7 @@ impl FromArchive {
             shards: indices.values().sum(),
             indices,
             closed,
+            key: self.key.clone(),
         });
     }
 }
@@ -107,6 +114,7 @@ pub(super) fn finish(state: &mut ClusterState, facts: &mut Facts, id: &str, fail
     let restore = &mut Arc::make_mut(&mut state.snapshots).archive_restores.latest[place];
     if failed_shards == 0 {
         restore.indices.clear();
+        restore.key = None;
     }
     let closed: Vec<IndexUuid> = std::mem::take(&mut restore.closed);
     for uuid in closed {
