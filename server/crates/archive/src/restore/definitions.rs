@@ -65,7 +65,7 @@ impl DefinitionAction {
 }
 
 impl Changes {
-    fn push(&mut self, change: Change, action: DefinitionAction) {
+    pub(super) fn push(&mut self, change: Change, action: DefinitionAction) {
         self.planned.push(PlannedDefinition { kind: change.kind.clone(), name: change.name.clone(), action });
         self.changes.push(change);
     }
@@ -120,7 +120,7 @@ impl Selection<'_> {
             for (name_pattern, mark) in self.places(kind, names) {
                 let catalogue = self.catalogue(mark).await?;
                 for (name, text) in self.matching(&catalogue, kind, &name_pattern)? {
-                    self.warnings.extend(deletions::others(&self.events, Some(kind), &name, mark));
+                    self.warnings.extend(deletions::others(&self.events, kind, &name, mark));
                     let new_name = renaming.apply(&name)?;
                     let text = if new_name == name { text } else { renamed(kind, &new_name, text)? };
                     if texts.insert((kind, new_name.clone()), Arc::clone(&text)).is_some_and(|other| other != text) {
@@ -176,13 +176,17 @@ impl Selection<'_> {
         Ok(matches.filter_map(|(_, name)| Some((name.clone(), Arc::clone(all.get(kind, name)?)))).collect())
     }
 
-    fn secrets(&self, catalogue: &Catalogue) -> Result<Secrets> {
+    pub(super) fn secrets(&self, catalogue: &Catalogue) -> Result<Secrets> {
+        self.secrets_in(&self.shelf.timeline, catalogue)
+    }
+
+    pub(super) fn secrets_in(&self, timeline: &str, catalogue: &Catalogue) -> Result<Secrets> {
         let Some(sealed) = &catalogue.secrets else { return Ok(Secrets::default()) };
         let own = self.state.archive.config.as_ref().and_then(|config| Key::parse(&config.key.0).ok());
         let hint = if self.request.is_whole() { "; set [without_key] to restore all else" } else { "" };
         let key =
             self.request.key.clone().or(own).ok_or_else(|| refusal(format!("users and other secrets need the archive's [key]{hint}")))?;
-        key.open(&self.shelf.timeline, sealed)
+        key.open(timeline, sealed)
     }
 }
 

@@ -6,11 +6,17 @@
 
 mod definitions;
 mod deletions;
+mod files;
 mod indices;
+mod last_whole;
+mod names;
 mod plan;
 mod progress;
+mod restrictions;
+mod revoked;
 mod selection;
 mod shards;
+mod undo;
 
 pub use definitions::{DefinitionAction, PlannedDefinition};
 pub use indices::PlannedIndex;
@@ -23,12 +29,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_action::admin::publish::publish;
 use tandem_action::security::caller::require_full_admin;
-use tandem_common::{Context, Error, Result, Settings, log};
+use tandem_common::units::iso_time;
+use tandem_common::{Context, Result, Settings, log};
 use tandem_following::CcrServices;
 use tandem_security::{access, audit};
 use tandem_state::archive_restores::{ArchivePoint, Switch};
 use tandem_state::command::Command;
 use tandem_state::command::snapshots::SnapshotCommand;
+use tandem_state::definitions::Kind;
 
 /// How long a request waits for the end of a restore. The restore goes on afterwards.
 const COMPLETION_LIMIT: Duration = Duration::from_secs(7 * 24 * 3_600);
@@ -58,6 +66,8 @@ pub struct RestoreRequest {
     pub timeline: Option<String>,
     /// The number of the mark that a plan has shown. It takes the place of the time, and hides later deletions.
     pub mark: Option<u64>,
+    /// What was written to the repository after this time, in epoch milliseconds, is not read.
+    pub ignore_after_millis: Option<i64>,
     /// The key of the archive. The default is that of this cluster's own archive.
     pub key: Option<Key>,
     /// Whether a whole cluster is restored without the definitions that need the key.
@@ -78,6 +88,8 @@ pub struct RestoreRequest {
     pub index_settings: Settings,
     /// Keys and patterns of settings that are not restored.
     pub ignore_index_settings: Vec<String>,
+    /// What the plan says of how the request was read.
+    pub warnings: Vec<String>,
 }
 
 impl RestoreRequest {
@@ -93,7 +105,9 @@ impl RestoreRequest {
 #[tandem_common::boxed]
 pub async fn dry_run(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<Plan> {
     authorize(services, context, request)?;
-    Ok(plan::make(services, context, request).await?.0)
+    let (plan, _) = plan::make(services, context, request).await?;
+    authorize_plan(services, context, &plan)?;
+    Ok(plan)
 }
 
 /// Starts a restore, and returns its id with its plan.
@@ -105,12 +119,14 @@ pub async fn dry_run(services: &CcrServices, context: &Context, request: &Restor
 pub async fn start(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<(String, Plan)> {
     authorize(services, context, request)?;
     let (plan, restore) = plan::make(services, context, request).await?;
+    authorize_plan(services, context, &plan)?;
     let (id, before) = (restore.id.clone(), services.cluster.state());
     let outcome = commit(services, context, SnapshotCommand::StartRestore(restore)).await;
     // A change that a standby has not confirmed is in effect all the same.
     let after = services.cluster.state();
     if Progress::of(&after, &id).is_ok() {
         log::info!(id, timeline = plan.point.timeline, mark = plan.point.mark, "a restore from the archive has begun");
+        tandem_action::snapshots::audit_restore(services, context, &id);
         if let Some((old, new)) = before.security.as_ref().zip(after.security.as_ref()) {
             audit::security_changed(&before, context, old, &old.changes_to(new));
         }
@@ -144,11 +160,23 @@ fn authorize(services: &CcrServices, context: &Context, request: &RestoreRequest
     if request.is_whole() || !request.definitions.is_empty() {
         return require_full_admin(services, context, "restoring cluster metadata from an archive");
     }
-    if access::is_unlimited(&services.access, context) {
-        return Ok(());
+    access::require_restorer(&services.access, context)
+}
+
+/// Names what a plan restores in the audit log, and checks that the caller may restore each index under its new name.
+fn authorize_plan(services: &CcrServices, context: &Context, plan: &Plan) -> Result<()> {
+    context.audit.add_subject("at", &iso_time(plan.point.at_millis));
+    for definition in &plan.definitions {
+        if let Some(kind) = Kind::named(&definition.kind) {
+            context.audit.add_subject(kind.name(), &definition.name);
+        }
     }
-    let reason = format!("no permissions for [{}]: only an administrator may restore from an archive", context.action.0);
-    Err(Error::named("security_exception", 403, reason))
+    for index in &plan.indices {
+        context.audit.add_indices([&index.name]);
+        context.audit.add_subject("source_index", &index.source);
+        access::require_restore_as(&services.access, context, &index.source, &index.name)?;
+    }
+    Ok(())
 }
 
 /// Commits a command with a fresh timeout, because reading the repository may have used up the request's.
@@ -156,6 +184,11 @@ async fn commit(services: &CcrServices, context: &Context, command: SnapshotComm
     let fresh =
         Context { warnings: context.warnings.clone(), ..Context::with_timeout(context.subject.clone(), context.action, context.timeout) };
     Box::pin(publish(services, &fresh, Command::Snapshot(Box::new(command)))).await.map(drop)
+}
+
+/// Formats names for a warning. None is left out, because the operator has to act on each.
+fn listed(names: &[String]) -> String {
+    format!("[{}]", names.join(", "))
 }
 
 fn point_of(timeline: &str, id: MarkId) -> ArchivePoint {

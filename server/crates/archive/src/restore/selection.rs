@@ -14,6 +14,7 @@ use tandem_common::env::clock;
 use tandem_common::units::iso_time;
 use tandem_repository::Repository;
 use tandem_state::ClusterState;
+use tandem_state::archive::Succession;
 
 /// Where a restore reads.
 pub(super) struct Selection<'a> {
@@ -28,6 +29,8 @@ pub(super) struct Selection<'a> {
     /// The end of a message, which names the other timelines.
     pub(super) others: String,
     pub(super) warnings: Vec<String>,
+    /// The last marks of the timeline and of those that have taken its place, newest first.
+    pub(super) timeline_ends: Vec<(String, MarkId)>,
     catalogues: BTreeMap<MarkId, Arc<Catalogue>>,
 }
 
@@ -47,7 +50,8 @@ impl<'a> Selection<'a> {
         };
         let (mut period, earlier) =
             survey.open(repository, request.timeline.as_deref(), time, own_timeline(state).filter(|_| !request.is_whole())).await?;
-        let (mut warnings, mut events) = (Vec::new(), Vec::new());
+        let mut warnings = request.warnings.clone();
+        let mut events = Vec::new();
         let mut mark = match (request.mark, time) {
             (Some(number), _) => period.extent.mark_numbered(&period.shelf, number).await?,
             (None, Some(millis)) => {
@@ -55,7 +59,7 @@ impl<'a> Selection<'a> {
                 found.map_err(|error| survey.point_elsewhere(error, &period.shelf.timeline, millis))?
             }
             (None, None) => {
-                if request.at == At::BeforeDeletion {
+                if request.at == At::BeforeDeletion && request.ignore_after_millis.is_none() {
                     require_archived(state, request, &period, coverage).await?;
                 }
                 warnings.extend(coverage.warning(state, &period));
@@ -80,13 +84,19 @@ impl<'a> Selection<'a> {
             }
         }
         let Period { shelf, extent, .. } = period;
+        warnings.extend(
+            request
+                .ignore_after_millis
+                .map(|millis| format!("all that was written to the repository after [{}] is ignored", iso_time(millis))),
+        );
         let mut others = String::new();
         for other in survey.written().filter(|line| line.record.id != shelf.timeline) {
             let overlaps = other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
             warnings.extend(overlaps.then(|| format!("the archive also has timeline {}", other.summary())));
             others.extend(["; there is also timeline ", other.summary().as_str()]);
         }
-        Ok(Selection { state, request, shelf, extent, mark, events, others, warnings, catalogues: BTreeMap::new() })
+        let timeline_ends = timeline_ends(&survey, &shelf.timeline, extent.newest);
+        Ok(Selection { state, request, shelf, extent, mark, events, others, warnings, timeline_ends, catalogues: BTreeMap::new() })
     }
 
     /// Reads the catalogue of a mark.
@@ -114,6 +124,21 @@ impl<'a> Selection<'a> {
             }
         })
     }
+}
+
+/// A restored copy counts only if its original wrote nothing after it began: otherwise it is a test beside production.
+fn timeline_ends(survey: &Survey, timeline: &str, newest: MarkId) -> Vec<(String, MarkId)> {
+    let mut family = vec![timeline];
+    let mut ends = vec![(timeline.to_owned(), newest)];
+    for line in &survey.lines {
+        let Some(parent) = line.record.parent.as_ref().filter(|parent| family.contains(&parent.timeline.as_str())) else { continue };
+        if parent.cause != Succession::Copy || ends.iter().all(|(_, end)| end.at_millis < line.record.began_millis) {
+            family.push(&line.record.id);
+            ends.extend(line.extent.map(|extent| (line.record.id.clone(), extent.newest)));
+        }
+    }
+    ends.reverse();
+    ends
 }
 
 /// Returns the time to look up for `millis`: that of the newest mark, if its writer has seen it hold until then.
