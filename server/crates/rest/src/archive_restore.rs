@@ -1,6 +1,7 @@
 //! Reading an archive and restoring from it: `/_plugins/_archive/_repository`, `_restores` and `_turn_on`.
 
 mod render;
+mod time;
 
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::routes::Route;
@@ -17,13 +18,12 @@ use tandem_archive::read::events;
 use tandem_archive::read::timelines::{Survey, own_timeline};
 use tandem_archive::restore::{self, At, Progress, RestoreRequest};
 use tandem_common::civil::DAY_MILLIS;
-use tandem_common::env::clock;
 use tandem_common::json::{self, ObjectField};
 use tandem_common::settings::split_list;
 use tandem_common::{Action, Error, Result, Settings};
-use tandem_mapping::field_types::{DateFormat, Rounding, parse_date_math};
 use tandem_repository::Repository;
 use tandem_state::archive_restores::Switch;
+use time::{parse_time, zone_warning};
 
 const READ: Action = Action("cluster:admin/plugins/archive/get");
 const RESTORE: Action = Action("cluster:admin/plugins/archive/restore");
@@ -31,12 +31,12 @@ const RESTORE: Action = Action("cluster:admin/plugins/archive/restore");
 /// Returns the routes of this module.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        Route::typed(&[Method::GET], "/_plugins/_archive/_repository/{repository}", READ, &[], timelines),
+        Route::typed(&[Method::GET], "/_plugins/_archive/_repository/{repository}", READ, &[&["ignore_after"]], timelines),
         Route::typed(
             &[Method::GET],
             "/_plugins/_archive/_repository/{repository}/_events",
             READ,
-            &[&["timeline", "from", "to"]],
+            &[&["timeline", "from", "to", "ignore_after"]],
             list_events,
         ),
         Route::typed(
@@ -53,7 +53,11 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 async fn repository(app: &App, call: &Call) -> Result<Arc<Repository>> {
-    app.services.repositories.get(&app.services.cluster.state(), call.value("repository")).await
+    let repository = app.services.repositories.get(&app.services.cluster.state(), call.value("repository")).await?;
+    match call.params.text("ignore_after") {
+        Some(text) => repository.as_of(parse_time(text)?),
+        None => Ok(repository),
+    }
 }
 
 async fn timelines(app: App, call: Call) -> Result<Json<TimelinesJson>> {
@@ -62,9 +66,13 @@ async fn timelines(app: App, call: Call) -> Result<Json<TimelinesJson>> {
 }
 
 async fn list_events(app: App, call: Call) -> Result<Json<EventsJson>> {
-    let (from, to) = (call.params.text("from").map(time).transpose()?, call.params.text("to").map(time).transpose()?);
+    let (from, to) = (call.params.text("from").map(parse_time).transpose()?, call.params.text("to").map(parse_time).transpose()?);
     let timeline = call.params.text("timeline");
-    let coverage = Coverage::await_time(&app.services, &call.context, call.value("repository"), timeline, to, Patience::Brief).await?;
+    let coverage = if call.params.text("ignore_after").is_some() {
+        Coverage::Unknown
+    } else {
+        Coverage::await_time(&app.services, &call.context, call.value("repository"), timeline, to, Patience::Brief).await?
+    };
     let (repository, state) = (repository(&app, &call).await?, app.services.cluster.state());
     let survey = Survey::of(&repository).await?;
     let (newest, earlier) = survey.open(repository, timeline, to, own_timeline(&state)).await?;
@@ -81,6 +89,7 @@ async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
     if call.params.bool("dry_run", false)? {
         return Json::ok(&restore_json(restore::dry_run(&app.services, &call.context, &request).await?, None));
     }
+    call.context.audit.mark_background();
     let (id, plan) = restore::start(&app.services, &call.context, &request).await?;
     let progress = if waits {
         restore::completion(&app.services, &call.context, &id).await?
@@ -104,11 +113,6 @@ async fn turn_on(app: App, call: Call) -> Result<Json<OffJson>> {
     Json::ok(&off_json(&app.services.cluster.state()))
 }
 
-/// Parses a date, epoch milliseconds, or date math such as `now-5m`. A date without a zone is in UTC.
-fn time(text: &str) -> Result<i64> {
-    parse_date_math(text, &DateFormat::default(), clock::wall_millis(), Rounding::Down, None)
-}
-
 fn request_of(call: &Call) -> Result<RestoreRequest> {
     let body = call.required_body()?;
     let tree = json::parse_tree(&body)?;
@@ -116,6 +120,11 @@ fn request_of(call: &Call) -> Result<RestoreRequest> {
     let (mut at, mut pattern, mut replacement) = (None, None, None);
     for field in ObjectField::all("restore", &tree)? {
         let whole_number = || field.node.to_value()?.as_i64().filter(|number| *number >= 0).ok_or_else(|| field.wrong_kind());
+        let time = |warnings: &mut Vec<String>| {
+            let Some(text) = field.node.as_str() else { return whole_number() };
+            warnings.extend(zone_warning(text));
+            parse_time(text)
+        };
         // An empty list must not turn into a restore of everything.
         let names = |names: Vec<String>| if names.is_empty() { Err(field.invalid("it must not be empty")) } else { Ok(names) };
         match field.key {
@@ -124,10 +133,10 @@ fn request_of(call: &Call) -> Result<RestoreRequest> {
                     Some("latest") => At::Latest,
                     Some("now") => At::Now,
                     Some("before_deletion") => At::BeforeDeletion,
-                    Some(text) => At::Time(time(text)?),
-                    None => At::Time(whole_number()?),
+                    _ => At::Time(time(&mut request.warnings)?),
                 });
             }
+            "ignore_after" => request.ignore_after_millis = Some(time(&mut request.warnings)?),
             "timeline" => request.timeline = Some(field.text()?.to_owned()),
             "mark" => request.mark = Some(whole_number()?.unsigned_abs()),
             "key" => request.key = Some(Key::parse(field.text()?)?),

@@ -5,7 +5,7 @@ use super::{path_of, time};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::progress;
-use crate::words::{grouped, parse_name};
+use crate::words::{grouped, parse_name, quoted};
 use serde::de::DeserializeOwned;
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
@@ -26,36 +26,59 @@ pub(super) struct Deletions {
     /// The timeline, where several are alive
     #[arg(long, value_name = "ID", value_parser = parse_name)]
     timeline: Option<String>,
+    /// Ignore all that was written to the repository after this time
+    #[arg(long, value_name = "TIME")]
+    ignore_after: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Timelines {
+    #[command(flatten)]
+    source: Source,
+    /// Ignore all that was written to the repository after this time
+    #[arg(long, value_name = "TIME")]
+    ignore_after: Option<String>,
 }
 
 impl Deletions {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let given = [("from", &self.from), ("to", &self.to), ("timeline", &self.timeline)];
+        let given = [("from", &self.from), ("to", &self.to), ("timeline", &self.timeline), ("ignore_after", &self.ignore_after)];
         let query: Vec<String> = given.iter().filter_map(|(name, value)| Some(format!("{name}={}", segment(value.as_deref()?)))).collect();
         let found: EventsJson = Box::pin(read(api, &self.source, format!("/_events?{}", query.join("&")).trim_end_matches('?'))).await?;
+        let has_requests = found.events.iter().any(|one| one.target.is_some());
         let row = |one: &ArchiveEventJson| {
             let documents = one.documents.map(grouped).unwrap_or_default();
             // A gap has its reason in place of a name.
             let name = one.reason.as_ref().or(one.name.as_ref()).cloned().unwrap_or_default();
-            (Tone::Plain, vec![iso_time(one.at_millis), one.r#type.clone(), name, documents, iso_time(one.before_millis)])
+            let time = iso_time(one.started_millis.unwrap_or(one.at_millis));
+            let mut cells = vec![time, one.r#type.clone(), name, documents, iso_time(one.before_millis)];
+            if has_requests {
+                cells.extend([&one.target, &one.user].map(|text| text.clone().unwrap_or_default()));
+            }
+            (Tone::Plain, cells)
         };
         let (rows, mut page): (Vec<_>, _) = (found.events.iter().map(row).collect(), Page::default());
         page.line(&format!("From {} to {}:", iso_time(found.from_millis), iso_time(found.to_millis)));
-        page.table(&["TIME", "TYPE", "NAME", ">DOCUMENTS", "RESTORE AT"], &rows);
+        let mut columns = vec!["TIME", "TYPE", "NAME", ">DOCUMENTS", "RESTORE AT"];
+        if has_requests {
+            columns.extend(["BY QUERY ON", "USER"]);
+        }
+        page.table(&columns, &rows);
         if rows.is_empty() {
             page.line("The archive lists no deletion.");
             for other in &found.other_timelines {
                 page.line(&format!("There is also timeline {other}; --timeline lists its deletions."));
             }
         } else {
-            let words = format!("archive restore {} --at TIME --indices NAME --prefix restored-", self.source.words());
+            let view = self.ignore_after.as_deref().map(|time| format!(" --ignore-after {}", quoted(time))).unwrap_or_default();
+            let words = format!("archive restore {}{view} --at TIME --indices NAME --prefix restored-", self.source.words());
             page.gap();
             page.line(&format!("To bring an index back beside the present one: {}", api.command(&words)));
         }
         for one in found.events.iter().filter(|one| one.may_lack_writes == Some(true)) {
             let name = one.name.as_deref().unwrap_or("an index");
             let before = &one.before;
-            page.line(&format!("Writes to {name} after {before} may be missing: it was deleted before the archive had confirmed them."));
+            page.line(&format!("Writes to {name} after {before} may be missing: the deletion came before the archive had confirmed them."));
         }
         if let Some(warning) = found.warning.as_deref() {
             page.toned(Tone::Warning, warning);
@@ -67,6 +90,10 @@ impl Deletions {
     }
 }
 
+fn view_query(ignore_after: Option<&str>) -> String {
+    ignore_after.map(|time| format!("?ignore_after={}", segment(time))).unwrap_or_default()
+}
+
 /// Gets a path below that of the repository.
 async fn read<T: DeserializeOwned>(api: &Api, source: &Source, below: &str) -> Result<T> {
     let repository = Box::pin(source.register(api)).await?;
@@ -75,8 +102,8 @@ async fn read<T: DeserializeOwned>(api: &Api, source: &Source, below: &str) -> R
     found
 }
 
-pub(super) async fn timelines(api: &Api, source: &Source, output: Output) -> Result<ExitCode> {
-    let found: TimelinesJson = Box::pin(read(api, source, "")).await?;
+pub(super) async fn timelines(api: &Api, arguments: &Timelines, output: Output) -> Result<ExitCode> {
+    let found: TimelinesJson = Box::pin(read(api, &arguments.source, &view_query(arguments.ignore_after.as_deref()))).await?;
     let all = &found.timelines;
     let mut page = table(&found);
     page.gap();
@@ -93,8 +120,8 @@ pub(super) async fn timelines(api: &Api, source: &Source, output: Output) -> Res
 ///
 /// # Errors
 /// [`ErrorKind::NotConfirmed`]: the answer names none, or there is no terminal to ask on. The reason then begins with `why`.
-pub(super) async fn ask_for_timeline(api: &Api, repository: &str, why: &str) -> Result<String> {
-    let found: TimelinesJson = api.read(&path_of(repository)).await?;
+pub(super) async fn ask_for_timeline(api: &Api, repository: &str, ignore_after: Option<&str>, why: &str) -> Result<String> {
+    let found: TimelinesJson = api.read(&format!("{}{}", path_of(repository), view_query(ignore_after))).await?;
     let listed = table(&found).plain();
     if !std::io::stdin().is_terminal() {
         return Err(ErrorKind::NotConfirmed.because(format!("{why}\n{listed}nothing was changed: --timeline chooses one")));

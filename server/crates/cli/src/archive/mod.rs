@@ -5,6 +5,7 @@ mod cleanup;
 mod history;
 mod key;
 mod restore;
+mod restoring;
 mod source;
 mod start;
 mod status;
@@ -52,8 +53,8 @@ enum Verb {
     /// Restores a sample beside the live shards, and compares them
     Check(check::Check),
     /// Lists the timelines in a repository, with the times that each reaches
-    Timelines(source::Source),
-    /// Lists deletions of indices, of cluster metadata and of many documents, with the time to restore to
+    Timelines(history::Timelines),
+    /// Lists deletions of indices, of cluster metadata and of documents, with the time to restore to
     Deletions(history::Deletions),
     /// Restores the whole cluster on empty nodes, or some indices and cluster metadata in a running one
     Restore(Box<restore::Restore>),
@@ -80,7 +81,7 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
         Verb::Stop(consent) => Box::pin(stop(&api, consent, output)).await,
         Verb::Status => Box::pin(status::run(&api, output)).await,
         Verb::Check(check) => Box::pin(check.run(&api, output)).await,
-        Verb::Timelines(source) => Box::pin(history::timelines(&api, source, output)).await,
+        Verb::Timelines(arguments) => Box::pin(history::timelines(&api, arguments, output)).await,
         Verb::Deletions(deletions) => Box::pin(deletions.run(&api, output)).await,
         Verb::Restore(restore) => Box::pin(restore.run(&api, output)).await,
         Verb::Expire(expire) => Box::pin(expire.run(&api, output)).await,

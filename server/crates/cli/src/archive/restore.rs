@@ -2,25 +2,22 @@
 
 use super::key::{DEFAULT_FILE, KeyFile};
 use super::source::Source;
-use super::{API, WORK_WAIT_MAX, history, path_of};
+use super::{WORK_WAIT_MAX, history, path_of, restoring};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
-use crate::progress::{self, POLL_INTERVAL, Progress, Unit};
+use crate::progress;
 use crate::snapshot::rename_rule;
 use crate::words::{counted, grouped, listed, millis, parse_name, parse_setting};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use tandem_api::archive::{
-    PlannedIndexJson, ProgressJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, RestoresJson,
-};
+use tandem_api::archive::{PlannedIndexJson, ProgressJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson};
 use tandem_api::client::unreadable;
 use tandem_common::Result;
-use tandem_common::env::{clock, fs};
+use tandem_common::env::fs;
 use tandem_common::units::{format_bytes, iso_time};
 
 /// The type of the error by which the cluster asks for a timeline.
@@ -31,22 +28,25 @@ const SEVERAL_TIMELINES: &str = "archive_timeline_exception";
 pub(super) struct Restore {
     #[command(flatten)]
     source: Source,
-    /// A time such as 2026-05-04T14:04:59Z, or latest
+    /// A time such as 2026-05-04T14:04:59Z or "2026-05-04 16:04:59+02", or latest; the default zone is UTC
     #[arg(long, value_name = "TIME", required_unless_present = "before_deletion")]
     at: Option<String>,
-    /// Restore to just before these indices or items of cluster metadata were deleted
+    /// Restore to just before the latest deletion of these indices, of their documents, or of this cluster metadata
     #[arg(long, conflicts_with = "at", requires = "part")]
     before_deletion: bool,
     /// The timeline; asked for where several are alive
     #[arg(long, value_name = "ID", value_parser = parse_name)]
     timeline: Option<String>,
+    /// Ignore all that was written to the repository after this time, such as that of a break-in
+    #[arg(long, value_name = "TIME")]
+    ignore_after: Option<String>,
     /// The key of the archive; default for a whole cluster: tandem-archive.key, if it is there
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
     /// Restore a whole cluster without its users and other secrets
     #[arg(long, conflicts_with_all = ["key_file", "part"])]
     without_key: bool,
-    /// Only these indices, data streams, patterns and -exclusions, with commas between them
+    /// Only these indices, aliases, data streams, patterns and -exclusions, with commas between them
     #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_name)]
     indices: Vec<String>,
     /// Only this cluster metadata, such as ingest_pipeline/stamp or 'user/*', with commas between them
@@ -85,6 +85,7 @@ pub(super) struct Restore {
 struct Request<'a> {
     at: &'a str,
     timeline: Option<&'a str>,
+    ignore_after: Option<&'a str>,
     key: Option<&'a str>,
     without_key: bool,
     indices: &'a [String],
@@ -100,7 +101,7 @@ struct Request<'a> {
 
 impl Restore {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
-        let (patient, mut body) = (api.within(WORK_WAIT_MAX), self.body()?);
+        let mut body = self.body()?;
         let repository = Box::pin(self.source.register(api)).await?;
         let confirmed = Box::pin(self.confirm(api, &repository.name, body.clone(), output)).await;
         let Ok(Some(planned)) = &confirmed else {
@@ -109,12 +110,17 @@ impl Restore {
         };
         body["timeline"] = planned.timeline.as_str().into();
         body["mark"] = planned.mark.into();
-        // One request waits for the end, because the restored users may not include the one who has signed in.
-        let restore = format!("{}/_restore?wait_for_completion={}", path_of(&repository.name), !self.no_wait);
-        let response: RestoreJson = tokio::select! {
-            response = patient.request("POST", &restore, Some(&body)) => response?,
-            never = show_progress(api, planned) => match never {},
+        let path = format!("{}/_restore", path_of(&repository.name));
+        let mut response = if planned.whole_cluster && !self.no_wait {
+            Box::pin(restoring::restore_cluster(api, &path, &body, planned)).await?
+        } else {
+            Box::pin(restoring::start(api, &path, &body)).await?
         };
+        if !self.no_wait
+            && let Some(begun) = response.progress.take()
+        {
+            response.progress = Some(Box::pin(restoring::follow(api, begun)).await?);
+        }
         let progress = response.progress.as_ref().ok_or_else(|| unreadable("the response to the restore lacks `progress`"))?;
         output.print(&response, &outcome(api, &response.plan, progress));
         Ok(failure_if(progress.state != RestoreState::Done && !(self.no_wait && progress.state == RestoreState::Running)))
@@ -126,7 +132,8 @@ impl Restore {
         let first = progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await;
         let answer: RestoreJson = match first {
             Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
-                body["timeline"] = history::ask_for_timeline(api, repository, &error.to_string()).await?.into();
+                body["timeline"] =
+                    history::ask_for_timeline(api, repository, self.ignore_after.as_deref(), &error.to_string()).await?.into();
                 progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await?
             }
             answer => answer?,
@@ -142,6 +149,7 @@ impl Restore {
         let mut body = to_json(&Request {
             at: self.at.as_deref().unwrap_or("before_deletion"),
             timeline: self.timeline.as_deref(),
+            ignore_after: self.ignore_after.as_deref(),
             key: key.as_ref().map(|key| key.text.as_str()),
             without_key: self.without_key,
             indices: &self.indices,
@@ -217,18 +225,4 @@ fn outcome(api: &Api, planned: &RestorePlanJson, progress: &ProgressJson) -> Pag
         page.line(&format!("Once the original is gone for good, turn on what has stayed off: {}", api.command("archive turn-on")));
     }
     page
-}
-
-/// Shows the shards that are done, until the future is dropped. A refusal ends the asking, so that failed sign-ins lock nobody out.
-async fn show_progress(api: &Api, planned: &RestorePlanJson) -> Infallible {
-    let (mut progress, path, mut may_ask) = (Progress::new("restoring"), format!("{API}/_restores"), true);
-    loop {
-        clock::sleep(POLL_INTERVAL).await;
-        let answer = if may_ask { api.read::<RestoresJson>(&path).await.map(|answer| answer.restores) } else { Ok(Vec::new()) };
-        may_ask = may_ask && !answer.as_ref().is_err_and(|error| matches!(error.status(), 401 | 403));
-        match answer.iter().flatten().rfind(|one| one.state == RestoreState::Running && one.mark == planned.mark) {
-            Some(own) => progress.update(Unit::Things("shards"), own.shards_done.into(), own.shards.into()),
-            None => progress.tick(),
-        }
-    }
 }

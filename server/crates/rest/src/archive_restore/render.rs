@@ -45,19 +45,39 @@ pub(super) fn events_json(
 ) -> EventsJson {
     let event = |Event { before, at_millis, kind }: Event| {
         let mut may_lack_writes = None;
+        let mut before_millis = before.at_millis;
+        let mut task = None;
         let (r#type, name, documents, reason) = match kind {
-            EventKind::IndexDeleted { name, uuid } => {
+            EventKind::IndexDeleted { name, uuid, .. } => {
                 may_lack_writes = Some(Event::may_lack_writes(&found.events, &uuid, before));
                 ("index".to_owned(), Some(name), None, None)
             }
             EventKind::MayLackWrites { .. } => return None,
             EventKind::DefinitionDeleted { kind, name } => (kind, Some(name), None, None),
+            EventKind::DocumentsDeleted { name, count, by_query: Some(by_query), .. } => {
+                may_lack_writes = Some(!by_query.has_restore_point);
+                before_millis = by_query.before_millis(before);
+                task = Some(by_query.task);
+                let r#type = if by_query.deletes { "documents" } else { "updated_documents" };
+                (r#type.to_owned(), Some(name), by_query.has_end.then_some(count), None)
+            }
             EventKind::DocumentsDeleted { name, count, .. } => ("documents".to_owned(), Some(name), Some(count), None),
             EventKind::Gap(gap) => ("gap".to_owned(), None, None, Some(gap.reason)),
         };
-        let (at, before_millis) = (iso_time(at_millis), before.at_millis);
-        let before = iso_time(before_millis);
-        Some(ArchiveEventJson { r#type, name, at, at_millis, before, before_millis, documents, may_lack_writes, reason })
+        Some(ArchiveEventJson {
+            r#type,
+            name,
+            at: iso_time(at_millis),
+            at_millis,
+            before: iso_time(before_millis),
+            before_millis,
+            documents,
+            may_lack_writes,
+            reason,
+            user: task.as_ref().and_then(|task| task.user.clone()),
+            started_millis: task.as_ref().map(|task| task.started_millis),
+            target: task.map(|task| task.target),
+        })
     };
     let events = found.events.iter().cloned().filter_map(event).collect();
     EventsJson { timeline, from_millis, to_millis, events, problems: found.problems, warning, other_timelines }

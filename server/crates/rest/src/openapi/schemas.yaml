@@ -372,6 +372,7 @@ ArchiveRestore:
   at: string|integer
   timeline: string
   mark: integer
+  ignore_after: string|integer
   key: string
   without_key: boolean
   indices: Indices
