@@ -3,17 +3,21 @@
 use super::definitions::{Changes, PlannedDefinition};
 use super::indices::{Indices, PlannedIndex, Restored};
 use super::selection::Selection;
-use super::{At, RestoreRequest, point_of};
-use crate::format::MarkId;
+use super::shards::decryption_key;
+use super::{At, RestoreRequest, last_whole, point_of, restrictions};
+use crate::format::{Catalogue, Key, MarkId};
 use crate::read::coverage::{Coverage, Patience};
-use crate::read::logs::Logs;
+use crate::read::logs::whole_shards;
 use crate::read::refusal;
+use crate::read::verify::{Depth, verify};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::ids::random_text_id;
 use tandem_common::{Context, Error, IndexUuid, Result, blocking, feature_level};
 use tandem_following::CcrServices;
+use tandem_repository::Repository;
 use tandem_script::renaming::Renaming;
 use tandem_security::access;
 use tandem_state::archive_restores::ArchivePoint;
@@ -56,13 +60,39 @@ pub struct Plan {
 #[tandem_common::boxed]
 pub(super) async fn make(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<(Plan, StartRestore)> {
     check(&*services.cluster.read_index(context).await?, request)?;
-    let (id, renaming) = (random_text_id(), Renaming::new(request.rename.as_ref())?);
+    let renaming = Renaming::new(request.rename.as_ref())?;
     let coverage = await_coverage(services, context, request).await?;
     // The wait may have been long.
     let state = services.cluster.state();
-    let repository = services.repositories.get(&state, &request.repository).await?;
+    let mut repository = services.repositories.get(&state, &request.repository).await?;
+    if let Some(millis) = request.ignore_after_millis {
+        state.require_feature_level(feature_level::RESTORE_IGNORE_AFTER, "[ignore_after]")?;
+        repository = repository.as_of(millis)?;
+    }
+    match make_from(services, context, request, renaming, Arc::clone(&repository), coverage).await {
+        Err(Error::Corrupt { reason }) if request.at != At::BeforeDeletion => {
+            let advice = last_whole::advice(&state, repository, request).await;
+            Err(Error::Corrupt { reason: format!("{reason}{advice}") })
+        }
+        planned => planned,
+    }
+}
+
+#[tandem_common::boxed]
+async fn make_from(
+    services: &CcrServices,
+    context: &Context,
+    request: &RestoreRequest,
+    renaming: Renaming,
+    repository: Arc<Repository>,
+    coverage: Coverage,
+) -> Result<(Plan, StartRestore)> {
+    let id = random_text_id();
+    let state = services.cluster.state();
     let mut selection = Box::pin(Selection::of(&state, repository, request, &coverage)).await?;
-    let changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
+    let has_documents = request.is_whole() || !request.indices.is_empty();
+    let key = if has_documents { decryption_key(&selection.shelf, &state, request.key.clone()).await? } else { None };
+    let mut changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
     let Indices { restored, left_out } = selection.indices(&id, &renaming).await?;
     if restored.is_empty() && !request.indices.is_empty() && request.definitions.is_empty() {
         let reasons: String = left_out.iter().map(|(name, reason)| format!("; [{name}]: {reason}")).collect();
@@ -72,12 +102,20 @@ pub(super) async fn make(services: &CcrServices, context: &Context, request: &Re
         // Under another name, the saved objects of a tenant would be open to whoever has that name.
         access::refuse_private(&services.access, context, "indices:data/read/search", &archived.name)?;
         access::refuse_private(&services.access, context, "indices:data/write/index", &index.name)?;
+        for alias in index.aliases.keys() {
+            access::require_restore_as(&services.access, context, &archived.name, alias)?;
+        }
+    }
+    selection.add_analysis_files(&restored, &mut changes).await?;
+    selection.warn_of_revoked_access(&changes).await;
+    if !request.is_whole() {
+        selection.warnings.extend(restrictions::lifted(services, &restored).await?);
     }
     let (indices, estimate) = measure(&mut selection, &restored).await?;
     let newest = restored.iter().map(|one| one.asked).max().max(changes.mark);
     let point = point_of(&selection.shelf.timeline, newest.unwrap_or(selection.mark));
     let definitions = changes.planned.clone();
-    let restore = command(id, request, point.clone(), restored, changes);
+    let restore = command(id, request, point.clone(), restored, changes, key.as_ref());
     let Selection { extent, mut warnings, .. } = selection;
     let (copy, tried) = (ClusterState::clone(&state), restore.clone());
     warnings.extend(blocking::run(move || try_out(copy, &tried)).await?);
@@ -88,7 +126,7 @@ pub(super) async fn make(services: &CcrServices, context: &Context, request: &Re
 /// Waits for the marks that a request is about. One that confirms a plan names its mark.
 async fn await_coverage(services: &CcrServices, context: &Context, request: &RestoreRequest) -> Result<Coverage> {
     let (at_millis, patience) = match request.at {
-        _ if request.mark.is_some() => return Ok(Coverage::Unknown),
+        _ if request.mark.is_some() || request.ignore_after_millis.is_some() => return Ok(Coverage::Unknown),
         At::Latest => (None, Patience::Brief),
         At::Time(millis) => (Some(millis), Patience::Full),
         At::Now | At::BeforeDeletion => (None, Patience::Full),
@@ -126,12 +164,12 @@ async fn measure(selection: &mut Selection<'_>, restored: &[Restored]) -> Result
     let (mut planned, mut shards, mut requests) = (Vec::new(), Vec::new(), Duration::ZERO);
     for (mark, uuids) in by_mark {
         let (catalogue, began) = (selection.catalogue(mark).await?, clock::now());
-        let logs = Logs::read(&selection.shelf, mark, &catalogue, &uuids).await?;
-        // Each node reads these marks again, and about as many packs.
+        let wanted = whole_shards(&selection.shelf, mark, &catalogue, &uuids)?;
+        verify(&selection.shelf, mark, &catalogue, &wanted, Depth::Quick).await?;
+        // Each node traces its shards again, and reads their packs.
         requests += clock::now().saturating_duration_since(began) * 2;
-        logs.check_objects().await?;
         for Restored { index, archived, .. } in restored.iter().filter(|one| one.mark == mark) {
-            let work: Vec<(u64, u64)> = logs.work_of(&archived.uuid).collect();
+            let work = shard_sizes(&catalogue, &archived.uuid);
             planned.push(PlannedIndex {
                 name: index.name.clone(),
                 source: archived.name.clone(),
@@ -147,6 +185,16 @@ async fn measure(selection: &mut Selection<'_>, restored: &[Restored]) -> Result
     Ok((planned, FIXED_TIME + requests + time_of(&shards, nodes as u64)))
 }
 
+/// Returns the shards of an index, each as the size of its base and the number of operations after it.
+fn shard_sizes(catalogue: &Catalogue, index: &IndexUuid) -> Vec<(u64, u64)> {
+    let Some((logs, position)) = catalogue.logs.get(index).zip(catalogue.positions.get(index)) else { return Vec::new() };
+    let sizes = logs.iter().zip(&position.shards).map(|(log, end)| {
+        let operations = log.base.checkpoint().map_or(0, |checkpoint| end.seq_no.0.abs_diff(checkpoint.0));
+        (log.base.files().map_or(0, |base| base.bytes), operations)
+    });
+    sizes.collect()
+}
+
 /// Estimates how long shards take, each given as the size of its base and its operations. No shard is shared between nodes. Pure.
 fn time_of(shards: &[(u64, u64)], nodes: u64) -> Duration {
     let millis = |amount: u64, per_second: u64| amount.saturating_mul(1_000) / per_second;
@@ -159,7 +207,14 @@ fn time_of(shards: &[(u64, u64)], nodes: u64) -> Duration {
     Duration::from_millis((all / nodes.max(1)).max(longest))
 }
 
-fn command(id: String, request: &RestoreRequest, point: ArchivePoint, restored: Vec<Restored>, changes: Changes) -> StartRestore {
+fn command(
+    id: String,
+    request: &RestoreRequest,
+    point: ArchivePoint,
+    restored: Vec<Restored>,
+    changes: Changes,
+    key: Option<&Key>,
+) -> StartRestore {
     let is_whole = request.is_whole();
     let closed =
         restored.iter().filter(|one| is_whole && one.archived.state == IndexState::Close).map(|one| one.index.name.clone()).collect();
@@ -175,7 +230,7 @@ fn command(id: String, request: &RestoreRequest, point: ArchivePoint, restored: 
         indices: restored.into_iter().map(|one| one.index).collect(),
         keep_aliases: false,
         global_state: None,
-        archive: Some(Box::new(FromArchive { point, definitions: changes.changes, closed, cluster })),
+        archive: Some(Box::new(FromArchive { point, definitions: changes.changes, closed, cluster, key: key.map(Key::text) })),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::indices::Restored;
 use super::listed;
+use super::names::matched_name;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::security::{INTERNAL_ATTRIBUTES, User, UserKind};
@@ -44,6 +45,8 @@ fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMeta
         let mut names = [&index.name].into_iter().chain(index.aliases.keys());
         names.any(|name| READS.iter().any(|action| grants.allows(state, action, name)))
     };
+    let reads_original =
+        |grants: &Grants, original: &IndexMetadata| reads(grants, state.indices.get(&original.name).map_or(original, |live| &**live));
     // By effect: the indices, and whom it affects.
     let mut effects = BTreeMap::<&str, (BTreeSet<String>, BTreeSet<String>)>::new();
     let mut note = |effect: &'static str, index: &IndexMetadata, name: &str| {
@@ -58,9 +61,10 @@ fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMeta
         for (original, copy) in renamed {
             if lifts_rules(&grants, original, copy) {
                 note("will not be under the document rules, field rules or masks of these roles", copy, name);
-            } else if has_personal_rule(role) {
+            } else if has_personal_rule(role, original) {
                 note("may escape the rules of these roles, whose index patterns depend on the user", copy, name);
-            } else if reads(&grants, copy) && !reads(&grants, original) {
+            }
+            if reads(&grants, copy) && !reads_original(&grants, original) {
                 note("can be read with these roles, unlike the original", copy, name);
             }
         }
@@ -72,7 +76,7 @@ fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMeta
     for reader in &readers {
         let grants = authorizer.grants(state, settings, reader);
         for (original, copy) in renamed {
-            if reads(&grants, copy) && (lifts_rules(&grants, original, copy) || !reads(&grants, original)) {
+            if reads(&grants, copy) && (lifts_rules(&grants, original, copy) || !reads_original(&grants, original)) {
                 note("will show these users what is hidden from them in the original", copy, &reader.name);
             }
         }
@@ -84,11 +88,18 @@ fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMeta
     warnings
 }
 
-fn has_personal_rule(role: &Role) -> bool {
+/// Whether a rule may apply to the index for some user, judged by what its pattern has before the first placeholder.
+fn has_personal_rule(role: &Role, index: &IndexMetadata) -> bool {
+    let aliases: Vec<String> = index.aliases.keys().cloned().collect();
+    let may_match = |pattern: &String| {
+        let Some((start, _)) = pattern.split_once("${") else { return false };
+        // Regular expressions and date math are not wildcards.
+        start.starts_with(['/', '<']) || matched_name(&format!("{}*", start.replace('?', "*")), &index.name, &aliases).is_some()
+    };
     role.index_permissions.iter().any(|entry| {
         let restricts =
             entry.dls.as_ref().is_some_and(|query| !query.is_empty()) || !entry.fls.is_empty() || !entry.masked_fields.is_empty();
-        restricts && entry.index_patterns.iter().any(|pattern| pattern.contains("${"))
+        restricts && entry.index_patterns.iter().any(may_match)
     })
 }
 

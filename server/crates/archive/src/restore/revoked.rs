@@ -50,6 +50,7 @@ impl Selection<'_> {
 
 /// Returns a warning for each way in which the `restored` definitions may allow what the `latest` do not. It quotes no secret.
 fn regained(restored: &[Change], latest: &Definitions) -> Vec<String> {
+    let mut warnings = Vec::new();
     let mut affected = BTreeMap::<&str, Vec<String>>::new();
     for change in restored {
         let later = latest.change(&change.kind, &change.name);
@@ -67,16 +68,19 @@ fn regained(restored: &[Change], latest: &Definitions) -> Vec<String> {
             Some(Kind::RoleMapping) => {
                 let kept = members(&parsed(&later).unwrap_or_default());
                 for member in members(&parsed(change).unwrap_or_default()).iter().filter(|member| !kept.contains(member)) {
-                    note("these get back a role", &format!("{member} as {}", change.name));
+                    note("these role mappings apply again", &format!("{member} as {}", change.name));
                 }
             }
             Some(Kind::Role) => note("the holders of these roles get back their earlier permissions", &change.name),
             Some(Kind::ActionGroup) => note("the roles with these action groups get back their earlier permissions", &change.name),
-            Some(Kind::SignIn) => note("the earlier sign-in configuration applies again, with its keys and directories", &change.name),
+            Some(Kind::SignIn) => {
+                warnings.push("the earlier sign-in configuration applies again, with its keys and directories".to_owned())
+            }
             _ => {}
         }
     }
-    affected.into_iter().map(|(effect, names)| format!("{effect}: {}", listed(&names))).collect()
+    warnings.extend(affected.into_iter().map(|(effect, names)| format!("{effect}: {}", listed(&names))));
+    warnings
 }
 
 fn user_effects(restored: &Change, later: &Change) -> Vec<&'static str> {
