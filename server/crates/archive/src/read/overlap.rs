@@ -1,4 +1,4 @@
-//! Whether a timeline has taken anything since another began beside it.
+//! Whether a timeline and the next one fit together: the first may have taken writes since, or have lacked its last ones.
 
 use crate::format::{Catalogue, MarkId, Shelf};
 use tandem_common::{Error, IndexUuid, Result};
@@ -16,6 +16,19 @@ pub(super) async fn has_news_since(shelf: &Shelf, newest: MarkId, millis: i64) -
         }
     }
     Ok(has_news(&catalogues[0], &catalogues[1]))
+}
+
+/// Whether the parent of a timeline had archived every operation up to the failover. `first` is the first mark of that timeline.
+#[tandem_common::boxed]
+pub(super) async fn parent_was_current(shelf: &Shelf, first: MarkId) -> Result<bool> {
+    let catalogue = match shelf.open(first).await {
+        Err(Error::Corrupt { .. }) => return Ok(false),
+        opened => opened?.1,
+    };
+    Ok(catalogue.shards().all(|(_, _, log, _)| {
+        let inherited = log.inherited.last().map(|part| part.last).or(log.base.checkpoint());
+        !log.is_provisional && log.forks.last().is_some_and(|fork| Some(fork.fork) <= inherited)
+    }))
 }
 
 /// Bases, terms and the settings of indices do not count: they change in a cluster that only restarts, or is fenced.

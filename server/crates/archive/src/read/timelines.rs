@@ -3,10 +3,10 @@
 //! A timeline that has taken the place of another is followed. Where two clusters have written side by side, only a person knows which is
 //! the real one.
 
-use super::overlap::has_news_since;
+use super::overlap::{has_news_since, parent_was_current};
 use super::reach::{Extent, SKEW_MILLIS};
 use super::{READS_MAX, refusal};
-use crate::format::{Shelf, Timeline};
+use crate::format::{Shelf, Timeline, TimelineEnd, keys};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::env::clock;
@@ -14,6 +14,9 @@ use tandem_common::{Error, Result, join_in_batches};
 use tandem_repository::Repository;
 use tandem_state::ClusterState;
 use tandem_state::archive::Succession;
+
+/// How long a failover usually takes at most, besides an interval.
+const FAILOVER_MILLIS: i64 = 15_000;
 
 /// A timeline as it is now.
 #[derive(Clone, Debug)]
@@ -24,6 +27,8 @@ pub struct Line {
     pub extent: Option<Extent>,
     /// Whether its newest mark is so young that its cluster seems to run.
     pub is_live: bool,
+    /// Whether its cluster has since become the standby of a later timeline.
+    pub has_rejoined: bool,
 }
 
 /// All timelines of a repository.
@@ -51,6 +56,8 @@ pub struct Period {
     pub extent: Extent,
     /// Its last time before the next timeline began or was restored from it, in epoch milliseconds.
     pub until_millis: i64,
+    /// Whether the next timeline continues it without a gap.
+    pub is_continued: bool,
 }
 
 impl Period {
@@ -61,10 +68,25 @@ impl Period {
 }
 
 impl Line {
-    async fn read(shelf: &Shelf) -> Result<Line> {
-        let (record, extent) = (shelf.describe().await?, Extent::of(shelf).await?);
-        let is_live = extent.is_some_and(|extent| extent.is_live_at(clock::wall_millis()));
-        Ok(Line { record, extent, is_live })
+    /// Returns `None` if neither a record nor a mark is left.
+    #[tandem_common::boxed]
+    async fn read(shelf: &Shelf) -> Result<Option<Line>> {
+        let record = shelf.record().await?;
+        let extent = Extent::of(shelf).await?;
+        let Some(record) = record.or_else(|| Some(unknown_record(&shelf.timeline, extent?))) else { return Ok(None) };
+        let end = shelf.read_optional::<TimelineEnd>(keys::ended(&shelf.timeline)).await?;
+        let has_rejoined =
+            end.zip(extent).is_some_and(|(end, extent)| extent.newest.at_millis <= end.at_millis.saturating_add(SKEW_MILLIS));
+        let is_live = !has_rejoined && extent.is_some_and(|extent| extent.is_live_at(clock::wall_millis()));
+        Ok(Some(Line { record, extent, is_live, has_rejoined }))
+    }
+
+    /// Returns the first time that is looked up in it, and not in its parent.
+    fn leads_from_millis(&self) -> i64 {
+        match self.extent {
+            Some(extent) if self.record.continues_parent() && extent.oldest.number == 1 => extent.oldest.at_millis,
+            _ => self.record.began_millis,
+        }
     }
 
     /// Describes it for a message.
@@ -77,6 +99,21 @@ impl Line {
     }
 }
 
+/// Stands in for the lost record of a timeline of 0.11, whose marks have no copy of it.
+fn unknown_record(id: &str, extent: Extent) -> Timeline {
+    Timeline {
+        id: id.to_owned(),
+        cluster_name: "unknown".to_owned(),
+        // No other timeline is taken to be of the same cluster.
+        cluster_uuid: format!("unknown-{id}"),
+        began_millis: extent.oldest.at_millis,
+        key_id: String::new(),
+        parent: None,
+        missing_timeline: None,
+        is_encrypted: false,
+    }
+}
+
 impl Survey {
     /// Reads them.
     #[tandem_common::boxed]
@@ -85,19 +122,22 @@ impl Survey {
         let reads: Vec<_> = shelves.iter().map(Line::read).collect();
         for read in join_in_batches(READS_MAX, reads).await {
             match read {
-                Ok(line) => survey.lines.push(line),
+                Ok(line) => survey.lines.extend(line),
                 Err(error @ Error::Corrupt { .. }) => survey.problems.push(error.to_string()),
                 Err(error) => return Err(error),
             }
         }
         survey.lines.sort_by_key(|line| line.record.began_millis);
         survey.end_replaced();
+        let interrupted = survey.interrupted(repository).await?;
+        survey.extend_continued(&interrupted);
         let mut contested = BTreeSet::new();
         for line in &survey.lines {
             let Some((parent, extent, Succession::Failover | Succession::Copy)) = survey.parent(line) else { continue };
             let shelf = Shelf { repository: Arc::clone(repository), timeline: parent.record.id.clone() };
             let began_millis = line.record.began_millis;
-            if extent.newest.at_millis > began_millis && has_news_since(&shelf, extent.newest, began_millis).await? {
+            if !parent.has_rejoined && extent.newest.at_millis > began_millis && has_news_since(&shelf, extent.newest, began_millis).await?
+            {
                 contested.insert(line.record.id.clone());
             }
         }
@@ -110,6 +150,35 @@ impl Survey {
         for line in &mut self.lines {
             let newest_millis = line.extent.map_or(i64::MAX, |extent| extent.newest.at_millis);
             line.is_live &= !beginnings.iter().any(|(uuid, began)| *uuid == line.record.cluster_uuid && *began > newest_millis);
+        }
+    }
+
+    /// Returns the timelines whose parent was silent for longer than a failover takes, although its cluster took writes.
+    #[tandem_common::boxed]
+    async fn interrupted(&self, repository: &Arc<Repository>) -> Result<BTreeSet<String>> {
+        let mut interrupted = BTreeSet::new();
+        for line in &self.lines {
+            let Some(((_, parent, _), extent)) = self.parent(line).zip(line.extent) else { continue };
+            let silence = line.leads_from_millis().saturating_sub(parent.newest.at_millis);
+            let is_long = line.record.continues_parent() && silence > FAILOVER_MILLIS + i64::from(parent.interval_millis);
+            let shelf = Shelf { repository: Arc::clone(repository), timeline: line.record.id.clone() };
+            if is_long && !parent_was_current(&shelf, extent.oldest).await? {
+                interrupted.insert(shelf.timeline);
+            }
+        }
+        Ok(interrupted)
+    }
+
+    /// Lets each timeline cover the failover that has ended it, unless it had fallen silent before.
+    fn extend_continued(&mut self, interrupted: &BTreeSet<String>) {
+        let continuations = self.written().filter(|line| line.record.continues_parent() && !interrupted.contains(&line.record.id));
+        let ends: Vec<(String, i64)> =
+            continuations.filter_map(|line| Some((self.parent(line)?.0.record.id.clone(), line.leads_from_millis()))).collect();
+        for (parent, millis) in ends {
+            let extent = self.lines.iter_mut().find(|line| line.record.id == parent).and_then(|line| line.extent.as_mut());
+            if let Some(extent) = extent.filter(|extent| extent.is_live_at(millis)) {
+                extent.continued_millis = Some(millis);
+            }
         }
     }
 
@@ -206,7 +275,7 @@ impl Survey {
         let mut line = head;
         for earlier in self.family(head).skip(1) {
             let has_parted = self.restored_to(line, earlier).is_some_and(|restored| millis > restored) && self.predecessor(line).is_none();
-            if line.record.began_millis <= millis || has_parted {
+            if line.leads_from_millis() <= millis || has_parted {
                 break;
             }
             line = earlier;
@@ -260,11 +329,10 @@ impl Survey {
             None => self.choose(at_millis, own)?.record.id.as_str(),
         };
         let shelf = Shelf { repository, timeline: timeline.to_owned() };
-        let is_id = !timeline.is_empty() && timeline.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
         let extent = match self.get(timeline) {
             Some(line) => line.extent,
             // Its marks do not need its record.
-            None if is_id => Extent::of(&shelf).await?,
+            None if keys::is_timeline_id(timeline) => Extent::of(&shelf).await?,
             None => None,
         };
         let extent = extent.ok_or_else(|| refusal(format!("the repository has no restore point of timeline [{timeline}]")))?;
@@ -275,9 +343,14 @@ impl Survey {
             // An event counts by the mark before it, and those right after the restored mark have not happened here.
             let restored = self.restored_to(next, line).filter(|millis| *millis < extent.newest.at_millis);
             let until_millis = extent.newest.at_millis.min(restored.unwrap_or(next.record.began_millis).saturating_sub(1));
-            earlier.push(Period { shelf: Shelf { timeline: line.record.id.clone(), ..shelf.clone() }, extent, until_millis });
+            earlier.push(Period {
+                shelf: shelf.sibling(&line.record.id),
+                extent,
+                until_millis,
+                is_continued: extent.continued_millis.is_some(),
+            });
         }
-        Ok((Period { shelf, extent, until_millis: extent.newest.at_millis }, earlier))
+        Ok((Period { shelf, extent, until_millis: extent.newest.at_millis, is_continued: extent.continued_millis.is_some() }, earlier))
     }
 }
 
@@ -299,10 +372,21 @@ mod tests {
             cluster_uuid: String::new(),
             began_millis: from * MINUTE,
             key_id: String::new(),
-            parent: parent.map(|(timeline, cause)| Parent { timeline: timeline.into(), cause, restored_to_millis: None }),
+            parent: parent.map(|(timeline, cause)| Parent {
+                timeline: timeline.into(),
+                cause,
+                restored_to_millis: None,
+                is_continued: false,
+            }),
             missing_timeline: None,
+            is_encrypted: false,
         };
-        Line { record, extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to), interval_millis: 0 }), is_live: to == NOW }
+        Line {
+            record,
+            extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to), interval_millis: 0, continued_millis: None }),
+            is_live: to == NOW,
+            has_rejoined: false,
+        }
     }
 
     fn chosen(lines: Vec<Line>, minute: Option<i64>, own: Option<&str>) -> String {
@@ -313,6 +397,19 @@ mod tests {
         survey
             .choose(minute.map(|minute| minute * MINUTE), own)
             .map_or_else(|error| error.status().to_string(), |line| line.record.id.clone())
+    }
+
+    #[test]
+    fn a_continued_timeline_has_the_time_of_its_failover_unless_it_was_silent_before() {
+        for (end_of_a, interrupted, is_covered) in [(49, "", true), (49, "b", false), (40, "", false)] {
+            let mut next = line("b", Some(("a", Failover)), 51, NOW);
+            next.record.began_millis = 50 * MINUTE;
+            next.record.parent.as_mut().unwrap().is_continued = true;
+            let mut survey = Survey { lines: vec![line("a", None, 1, end_of_a), next], ..Survey::default() };
+            survey.extend_continued(&[interrupted.to_owned()].into());
+            assert_eq!([50, 51].map(|minute| chosen_in(&survey, Some(minute), None)), ["a", "b"]);
+            assert_eq!(survey.lines[0].extent.unwrap().covers(51 * MINUTE - 1), is_covered);
+        }
     }
 
     #[test]
