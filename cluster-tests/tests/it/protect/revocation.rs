@@ -76,8 +76,12 @@ fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
     await_refusal(&clusters.east);
     old.kill();
 
+    // As release 0.11 has left it.
+    let trust = json!({"name": "west", "nodes_dn": ["CN=*"], "roles": ["cross_cluster_replication_forwarder"]});
+    clusters.east.must(201, "PUT", &format!("{API}/remote_clusters/{old_uuid}"), Some(&trust));
     replace(&mut clusters.witness);
     clusters.protect("--yes").ends_with(0).says(&["east revokes its former witness", "west revokes its former witness"]);
+    clusters.east.must(404, "GET", &format!("{API}/remote_clusters/{old_uuid}"), None);
 }
 
 #[test]

@@ -243,13 +243,16 @@ async fn rotate(target: &Target, request: &RotationRequest, out: Option<&Path>, 
     let text = match response.step {
         RotationStep::Start => {
             "All nodes trust the old and the new CA, and have both in tls/ca.pem.\n\
-             Give both to every client, also to this command. Then run `tandem certs rotate switch`."
+             Give both to every client, also to this command. Then repeat this command with `switch`."
         }
         RotationStep::Switch => {
             "All nodes have certificates from the new CA.\n\
-             Replace any client certificates with `tandem certs client`. Then run `tandem certs rotate finish`."
+             Replace any client certificates with `tandem certs client`. Then repeat this command with `finish`."
         }
-        RotationStep::Finish => "All nodes refuse new connections with certificates from the old CA. Remove it from your clients.",
+        RotationStep::Finish => {
+            "All nodes have dropped the old CA. Remove it from your clients.\n\
+             Remove it from any http.pemtrustedcas_filepath too, in both regions: until then its client certificates work there."
+        }
     };
     output.print_line(&response, text);
     Ok(())

@@ -20,5 +20,5 @@ pub(crate) fn rotation_advice(state: &ClusterState, former: &str) -> String {
     if state.security.is_some() {
         secrets.extend(["passwords", "the keys of the sign-in configuration", "any CA or certificate that it shared"]);
     }
-    format!("If others may get at the disks of {former}, rotate the keys that it had: {}.", secrets.join(", "))
+    format!("Unless the disks of {former} are wiped, rotate the keys that it had: {}.", secrets.join(", "))
 }

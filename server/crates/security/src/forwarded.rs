@@ -38,7 +38,7 @@ pub fn with_digest(access: &AccessControl, state: &ClusterState, user: &User) ->
 /// Returns a user that the caller has forwarded, as this cluster knows it. Release 0.11 sends no digest, and is taken at its word.
 ///
 /// # Errors
-/// The caller is the standby of this cluster, and has admitted the user by entries that were changed or deleted here.
+/// The caller is not the leader of this cluster, and has admitted the user by entries that were changed or deleted here.
 pub fn admit(access: &AccessControl, context: &Context, user: &User) -> Result<User> {
     let state = access.cluster.state();
     let mut user = user.clone();
@@ -50,7 +50,9 @@ pub fn admit(access: &AccessControl, context: &Context, user: &User) -> Result<U
     }
     let Some(theirs) = user.access_digest.take() else { return Ok(user) };
     let Subject::RemoteCluster { uuid, name: standby } = &context.subject else { return Ok(user) };
-    if !state.standby_group().is_some_and(|group| !group.is_followed() && group.peer.uuid == *uuid) {
+    let is_from_leader = state.followed_standby_group().is_some_and(|group| group.peer.uuid == *uuid)
+        || state.pair_removal.as_ref().is_some_and(|removal| removal.is_standby && removal.peer.uuid == *uuid);
+    if is_from_leader {
         return Ok(user);
     }
     let here = &state.cluster_name;
@@ -105,6 +107,14 @@ fn digest(access: &AccessControl, state: &ClusterState, user: &User) -> Option<S
             actions.extend(&group.allowed_actions);
         }
     }
-    let parts = (entries.sign_in, entries.accounts, entries.token, entries.roles, entries.action_groups);
+    // Descriptions and flags grant nothing.
+    let accounts: Vec<_> =
+        entries.accounts.into_iter().map(|account| account.map(|one| (&one.hash, &one.backend_roles, &one.attributes))).collect();
+    let roles: Vec<_> = entries
+        .roles
+        .into_iter()
+        .map(|(name, role)| (name, role.map(|one| (&one.cluster_permissions, &one.index_permissions, &one.tenant_permissions))))
+        .collect();
+    let parts = (entries.sign_in, accounts, entries.token, roles, entries.action_groups);
     Some(token_hash(&serde_json::to_string(&parts).expect("the security document is stored as JSON")))
 }

@@ -81,7 +81,7 @@ pub(super) async fn answer_replaced(services: &CcrServices, caller: &Peer, id: &
         || state.groups.values().any(|group| group.peer.uuid == *replaced)
         || state.leads.votes.values().any(|vote| vote.record.terms.mode != Mode::Off && vote.record.is_contender(replaced))
     {
-        return Err(Error::illegal_argument(format!("cluster [{replaced}] has another use for this cluster")));
+        return Err(Error::illegal_argument(format!("cluster [{replaced}] still has a role, a group or a vote on this witness")));
     }
     revocation::revoke(services, &context, replaced).await
 }

@@ -86,7 +86,7 @@ pub(super) fn describe(services: &CcrServices, context: &Context, state: &Cluste
     if let Some(own) = own.filter(|own| own.peer.uuid != caller.uuid) {
         follower.require(VALIDATE, &own.local_pattern())?;
     }
-    let is_bound = |own: &&Arc<Group>| !own.is_followed() && own.options.binds_leader();
+    let is_bound = |own: &&Arc<Group>| !own.is_followed() && state.is_bound_to_follower(own);
     Ok(GroupView {
         leader: own.filter(|own| own.is_followed()).map(|own| own.peer.clone()),
         bound_to: own.filter(is_bound).map(|own| own.peer.clone()),

@@ -85,6 +85,13 @@ async fn connect_failure(address: &str) -> Option<String> {
     }
 }
 
+/// Whether a cluster is in the request, answers on a connection, or is a partner of this one.
+fn is_present(state: &ClusterState, request: &Request, connections: &[Connection], uuid: &str) -> bool {
+    request.clusters().any(|(_, cluster)| cluster.cluster_uuid == uuid)
+        || connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == uuid))
+        || is_partner(state, uuid)
+}
+
 /// The changes to make.
 #[derive(Default)]
 pub(super) struct Links {
@@ -126,6 +133,7 @@ impl Links {
             links.consent(state, consent, &[request.id_of(other)], share);
         }
         links.replicate_deletions(state, share);
+        links.revoke_former_standbys(state, request, connections, share);
         if let Some(old) = request.replaced().map(|group| &group.peer).filter(|_| share.role == Role::Leader) {
             let (here, name) = (&state.cluster_name, &old.name);
             if connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == old.uuid)) {
@@ -141,13 +149,26 @@ impl Links {
         links
     }
 
+    /// Release 0.11 has left a replaced cluster the trust, the roles and the allowlist entries of a standby.
+    fn revoke_former_standbys(&mut self, state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) {
+        if state.feature_level < feature_level::REVOKED_CLUSTERS {
+            return;
+        }
+        for (uuid, cluster) in trusted_clusters(state) {
+            let name = &cluster.name;
+            let is_allowed = state.check_standby_consent(&Peer { uuid: uuid.clone(), name: name.clone() }).is_ok();
+            if is_allowed && cluster.roles.contains(FORWARDER_ROLE) && !is_present(state, request, connections, uuid) {
+                share.steps.push(format!("{} revokes the former {name}, whose UUID is {uuid}.", state.cluster_name));
+                share.warnings.push(revocation::rotation_advice(state, &format!("the former {name}")));
+                self.revocations.push(Revocation::Revoke(uuid.clone()));
+            }
+        }
+    }
+
     /// A witness gets no trust here, but it may share this cluster's certificates. One that answers, or is trusted, may have other uses.
     fn revoke_lost_witness(&mut self, state: &ClusterState, request: &Request, connections: &[Connection], share: &mut Share) {
         let Some(Peer { uuid, name }) = state.leads.record(GROUP).map(|record| &record.terms.witness) else { return };
-        let is_in_use = request.clusters().any(|(_, cluster)| cluster.cluster_uuid == *uuid)
-            || connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == *uuid))
-            || trusted_clusters(state).contains_key(uuid)
-            || is_partner(state, uuid);
+        let is_in_use = is_present(state, request, connections, uuid) || trusted_clusters(state).contains_key(uuid);
         let can_revoke = state.security.is_some() && state.feature_level >= feature_level::REVOKED_CLUSTERS;
         if can_revoke && !is_in_use && !state.revoked_clusters.contains(uuid) {
             share.steps.push(format!("{} revokes its former witness {name}, whose UUID is {uuid}.", state.cluster_name));

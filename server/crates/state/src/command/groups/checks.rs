@@ -3,6 +3,7 @@
 use crate::groups::{GROUPS_MAX, Group, Side};
 use crate::{ClusterState, FollowRule};
 use std::sync::Arc;
+use tandem_common::feature_level::REVOKED_CLUSTERS;
 use tandem_common::{Error, Result, pattern};
 
 /// The maximum length of a pattern, the same as for an index name. Comparing two patterns costs the product of their lengths.
@@ -57,6 +58,11 @@ impl ClusterState {
         self.leads.refuse_while_on(&group.name, "be deleted")
     }
 
+    /// Whether only a replacement, which revokes the follower of a group, may give its place to another cluster.
+    pub fn is_bound_to_follower(&self, group: &Group) -> bool {
+        group.options.binds_leader() || (group.options.forward_requests && self.feature_level >= REVOKED_CLUSTERS)
+    }
+
     /// Returns the group to store on the leader when a follower announces one. It keeps the epoch of the group that it replaces.
     ///
     /// # Errors
@@ -67,8 +73,7 @@ impl ClusterState {
         group.options.failover = None;
         group.options.alone_after = self.merged_alone_after(announced);
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
-        let is_bound = before.options.synchronous || before.options.failover.is_some();
-        if before.side == Side::Follower || (is_bound && before.peer.uuid != group.peer.uuid) {
+        if before.side == Side::Follower || (self.is_bound_to_follower(before) && before.peer.uuid != group.peer.uuid) {
             let (name, peer) = (&group.name, &before.peer);
             let role = if before.is_followed() { "follows it" } else { "leads it for another follower" };
             let first = if before.is_followed() { "promote the group in the leader cluster, and " } else { "" };
