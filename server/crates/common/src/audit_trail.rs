@@ -25,6 +25,8 @@ pub struct AuditDetails {
     pub is_dry_run: bool,
     /// Whether its work goes on after the response.
     pub is_background: bool,
+    /// Whether a part of its work has failed, whatever the status of the response.
+    pub has_failed: bool,
     /// Set if it has passed between the clusters of a pair.
     pub forwarding: Option<Forwarding>,
     /// The indices whose reading has been recorded.
@@ -64,6 +66,11 @@ impl AuditTrail {
     /// Says that it changes nothing.
     pub fn mark_dry_run(&self) {
         self.with(|details| details.is_dry_run = true);
+    }
+
+    /// Says that a part of its work has failed.
+    pub fn mark_failed(&self) {
+        self.with(|details| details.has_failed = true);
     }
 
     /// Says that its work goes on after the response.

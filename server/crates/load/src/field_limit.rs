@@ -23,8 +23,8 @@ pub(crate) fn warning(plan: &Plan, destination: Destination<'_>) -> Option<Quest
         return None;
     }
     let text = format!(
-        "the index gets about {after} fields with their subfields, and takes {limit} by default; unless that is done, set {key} to {} in \
-         the index or a template, or make one field of an object with many keys by --type FIELD=flat_object",
+        "the index gets about {after} fields with their subfields, and the default limit is {limit}; if you have not raised it, set {key} \
+         to {} in the index or a template, or store an object with many keys as one field with --type FIELD=flat_object",
         plan.sufficient_field_limit(destination.mapping)
     );
     Some(Question { text, choices: Vec::new() })

@@ -6,7 +6,7 @@ use super::metadata::{ID, INDEX, action_id};
 use super::patterns::{Origin, Sorter};
 use super::reader::{Content, Reader, Row};
 use super::row_ids::Fingerprint;
-use super::shared_ids::SharedIds;
+use super::shared_ids::{QUALIFIED_ID, SharedIds};
 use super::tally::{Count, Tally};
 use super::{Options, own_format, shown};
 use indexmap::IndexMap;
@@ -128,7 +128,10 @@ impl Survey {
         let names = self.indices.iter().map(|name| shown(name)).collect::<Vec<_>>();
         let reason = match (read, &options.records) {
             (Err(error), _) => error.to_string(),
-            _ if names.len() > 1 => format!("its actions name several indices, {}; send it to _bulk instead", names.join(" and ")),
+            _ if names.len() > 1 && options.id.as_deref() != Some(QUALIFIED_ID) => format!(
+                "its actions name several indices, {}; send it to _bulk instead, or merge them with --id {QUALIFIED_ID}",
+                names.join(" and ")
+            ),
             (_, Some(path)) if is_last && self.rows.0 == 0 => format!("it has no records in {}", shown(path)),
             _ => return Ok(()),
         };

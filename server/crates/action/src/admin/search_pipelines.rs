@@ -33,6 +33,7 @@ pub async fn put(services: &Services, context: &Context, id: String, definition:
 /// No such pipeline, or a read-only cluster.
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, pattern: String) -> Result<Acknowledged> {
+    get(&services.cluster.state(), std::slice::from_ref(&pattern)).keys().for_each(|id| context.audit.add_subject("id", id));
     let deleted = publish(services, context, Command::DeleteSearchPipelines(DeleteSearchPipelines { pattern })).await?;
     services.ingest.forget_deleted(&services.cluster.state());
     Ok(deleted)

@@ -104,6 +104,7 @@ pub async fn delete(services: &Services, context: &Context, names: &[String]) ->
         }
         return Ok(Acknowledged { acknowledged: true });
     }
+    found.iter().for_each(|name| context.audit.add_subject("repository", name));
     publish(services, context, Command::Snapshot(Box::new(SnapshotCommand::DeleteRepositories(found)))).await
 }
 

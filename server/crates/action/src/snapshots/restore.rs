@@ -129,6 +129,9 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         return Ok(None);
     }
     let failed_shards = completion(services, context, &plan.id).await?.failed_shards;
+    if failed_shards > 0 {
+        context.audit.mark_failed();
+    }
     Ok(Some(RestoreInfo { indices: targets.into_keys().collect(), shards, failed_shards }))
 }
 

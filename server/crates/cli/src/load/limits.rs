@@ -17,7 +17,7 @@ pub(super) fn parse_memory(text: &str) -> Result<u64, String> {
 /// Bounds the memory of the command while it first reads `file`.
 pub(super) fn bound_survey(bytes: u64, file: &str) {
     let message = format!(
-        "tandem: {}: reading it takes more than {} of memory, so nothing was loaded. In a workbook, delete the cells that are far from the \
+        "tandem: {}: reading it takes more than {} of memory, so nothing was loaded. If it is a workbook, delete the cells far from the \
          table, or save it as CSV. --max-memory raises the limit.",
         file.replace(char::is_control, " "),
         format_bytes(bytes)
@@ -49,7 +49,5 @@ pub(super) async fn field_limit_advice(api: &Api, index: &str, plan: &Plan) -> S
     let path = if existing.is_some() { format!("/{index}/_settings") } else { format!("/{index}") };
     let body = Value::from_iter([("settings", settings)]).to_string();
     let command = api.command(&format!("req PUT {} --body {}", quoted(&path), quoted(&body)));
-    format!(
-        "Make one field of an object with many keys by --type FIELD=flat_object, or raise the limit and load again with --once: {command}"
-    )
+    format!("Store a wide object as one field with --type FIELD=flat_object, or raise the limit and load again with --once: {command}")
 }

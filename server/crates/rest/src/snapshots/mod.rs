@@ -124,7 +124,12 @@ async fn cleanup(app: App, call: Call) -> Result<Response> {
 
 async fn create_snapshot(app: App, call: Call) -> Result<Response> {
     match create::execute(&app.services, &call.context, body::create(&call)?).await? {
-        Some(info) => Response::ok(&json!({"snapshot": render::snapshot(&info)})),
+        Some(info) => {
+            if info.state != get::SnapshotState::Success {
+                call.context.audit.mark_failed();
+            }
+            Response::ok(&json!({"snapshot": render::snapshot(&info)}))
+        }
         None => Response::ok(&json!({"accepted": true})),
     }
 }

@@ -3,7 +3,7 @@
 use super::actions;
 use super::event::{Category, Event, LIST_ITEMS_MAX};
 use std::sync::Arc;
-use tandem_common::audit_trail::{AuditDetails, AuditTrail};
+use tandem_common::audit_trail::{AuditDetails, AuditTrail, Forwarding};
 use tandem_common::{Action, Context, Error, Result};
 use tandem_state::ClusterState;
 use tandem_state::security::SecurityDocument;
@@ -67,6 +67,12 @@ impl AuditedChange {
         Self::begin(state, &Context { action, audit, ..context.clone() })
     }
 
+    /// Begins the record of what the other cluster of a pair asks for outside REST, for the user of `context`.
+    pub fn from_peer(state: &ClusterState, context: &Context, action: Action) -> Self {
+        let details = AuditDetails { request_id: context.task, forwarding: Some(Forwarding::Received), ..AuditDetails::default() };
+        Self::begin(state, &Context { action, audit: AuditTrail::new(details), ..context.clone() })
+    }
+
     /// The trail that takes the subjects of the change.
     pub fn trail(&self) -> &AuditTrail {
         &self.context.audit
@@ -84,6 +90,10 @@ impl AuditedChange {
 
     /// Records the change.
     pub fn end(mut self, outcome: ChangeOutcome) {
+        if outcome == ChangeOutcome::Failure {
+            // The line of the response must not contradict this one.
+            self.trail().mark_failed();
+        }
         self.outcome = outcome;
     }
 
@@ -100,12 +110,13 @@ impl Drop for AuditedChange {
         let Some(security) = &self.security else { return };
         let Context { subject, action, audit, .. } = &self.context;
         let details = audit.with(|details| details.clone()).unwrap_or_default();
-        let category = if self.outcome == ChangeOutcome::Refused { Category::ChangeRefused } else { actions::category(action.0) };
+        let outcome = if details.has_failed { ChangeOutcome::Failure } else { self.outcome };
+        let category = if outcome == ChangeOutcome::Refused { Category::ChangeRefused } else { actions::category(action.0) };
         let mut event = Event::new(category)
             .origin(&details)
             .subject(subject)
             .text("audit_request_privilege", action.0)
-            .text("audit_outcome", self.outcome.name())
+            .text("audit_outcome", outcome.name())
             .value("audit_dry_run", details.is_dry_run)
             .list("audit_trace_indices", &details.expression);
         if let Some(error_type) = &self.error_type {
