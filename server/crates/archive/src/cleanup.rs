@@ -8,7 +8,7 @@ use crate::format::{MarkId, Shelf, keys};
 use crate::read::needs::Needs;
 use crate::read::timelines::{Survey, own_timeline};
 use crate::write::removal::Removal;
-use crate::write::retention::{expired_ancestors, grace_period};
+use crate::write::retention::{ancestors_of, expired_ancestors, grace_period};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::security::caller::require_full_admin;
@@ -44,7 +44,7 @@ pub async fn expire(services: &CcrServices, context: &Context, request: &Cleanup
         if is_older(&shelf, &keys::removed(&shelf.timeline), retention).await? {
             removal.expired.insert(shelf.timeline);
         } else if !removal.tombstones.contains(&shelf.timeline)
-            && let Some(floor) = if_intact(floor_beyond(&shelf, retention).await)?.flatten()
+            && let Some(floor) = floor_beyond(&shelf, retention).await?
         {
             removal.expired.extend(expired_ancestors(&shelf, floor).await?);
             removal.floors.insert(shelf.timeline, floor);
@@ -84,16 +84,36 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
         if is_live {
             return Err(refuse("it has a recent restore point, so its cluster seems to run"));
         }
-        for line in survey.lines.iter().filter(|line| line.extent.is_none() && !removal.tombstones.contains(&line.record.id)) {
-            let is_child = line.record.parent.as_ref().is_some_and(|parent| parent.timeline == timeline);
-            if (is_child || line.record.id == timeline) && is_recent(line.record.began_millis) {
-                return Err(refuse(&format!("timeline [{}] has just begun, and has no restore point yet", line.record.id)));
-            }
+        if survey.get(timeline).is_some_and(|line| line.extent.is_none() && is_recent(line.record.began_millis)) {
+            return Err(refuse("it has just begun"));
+        }
+        if let Some(successor) = incomplete_successor(&removal, timeline).await? {
+            return Err(refuse(&format!("its successor [{successor}] has no restore point with every index yet")));
         }
     }
     removal.dry_run = request.dry_run;
     removal.expired.insert(timeline.to_owned());
     removal.run().await
+}
+
+/// Returns a timeline that has taken the place of `timeline`, if none of those can restore the whole cluster.
+#[tandem_common::boxed]
+async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Option<String>> {
+    let mut incomplete = None;
+    for shelf in removal.retained() {
+        let ancestors = if_intact(ancestors_of(&shelf).await)?.unwrap_or_default();
+        if removal.tombstones.contains(&shelf.timeline) || ancestors.iter().all(|ancestor| ancestor.timeline != timeline) {
+            continue;
+        }
+        // The first mark with every index is a full one, and the first candidate for the floor.
+        if let Some(full) = shelf.full_marks().await?.pop()
+            && if_intact(shelf.open(full).await)?.is_some_and(|(_, catalogue)| !catalogue.floors.is_empty())
+        {
+            return Ok(None);
+        }
+        incomplete = Some(shelf.timeline);
+    }
+    Ok(incomplete)
 }
 
 async fn open(services: &CcrServices, context: &Context, request: &CleanupRequest) -> Result<Arc<Repository>> {
@@ -118,8 +138,14 @@ async fn open(services: &CcrServices, context: &Context, request: &CleanupReques
 async fn floor_beyond(shelf: &Shelf, retention: Duration) -> Result<Option<MarkId>> {
     let announced_by = clock::wall_millis() - grace_period(retention).as_millis() as i64;
     let Some(announcement) = shelf.last_until(announced_by).await? else { return Ok(None) };
-    let mut candidate = shelf.mark(announcement).await?.floor;
-    while let Some(id) = candidate {
+    let Some(floor) = shelf.mark(announcement).await?.floor else { return Ok(None) };
+    let listed = shelf.full_marks().await?;
+    // A listed mark may be a failed attempt that nothing builds on, but the one that it names is not.
+    let mut candidate = match listed.iter().find(|id| **id <= floor && clock::wall_since(id.at_millis) < retention) {
+        Some(first_retained) => shelf.mark(*first_retained).await?.previous_full,
+        None => Some(floor),
+    };
+    while let Some(id) = candidate.filter(|id| listed.first().is_some_and(|first| first <= id)) {
         let (mark, catalogue) = shelf.open(id).await?;
         if catalogue.is_whole()
             && clock::wall_since(id.at_millis) >= retention

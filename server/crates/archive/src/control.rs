@@ -113,8 +113,14 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let now_millis = clock::wall_millis();
     let (config, _) = settings.outcome(&state, now_millis);
     let mut notes = notes(&config, now_millis);
-    if settings.encrypt && has_plain && !was_encrypted {
-        notes.push(plain_expiry_note(&config, now_millis));
+    if settings.encrypt && !was_encrypted {
+        let lasting = |name: &str| format!("The plain timelines in {name} do not expire. `tandem archive remove-timeline` deletes them.");
+        match &state.archive.config {
+            Some(before) if before.repository != settings.repository => notes.push(lasting(&before.repository)),
+            Some(_) if has_plain => notes.push(plain_expiry_note(&config, now_millis)),
+            None if has_plain => notes.push(lasting(&settings.repository)),
+            Some(_) | None => {}
+        }
     }
     if repository.is_append_only() {
         notes.push("The repository is append-only: nothing is deleted until another cluster runs `tandem archive expire`.".to_owned());
@@ -150,7 +156,7 @@ fn plain_expiry_note(config: &ArchiveConfig, now_millis: i64) -> String {
     let expiry = iso_time(announced_millis + grace_period(config.retention).as_millis() as i64);
     format!(
         "Every shard is uploaded again. The plain objects of this cluster stay readable until they expire at about {expiry}, plus the time \
-         of that upload. `tandem archive remove-timeline` deletes them sooner."
+         of that upload. `tandem archive remove-timeline` deletes them sooner, once that upload has ended."
     )
 }
 
@@ -199,7 +205,7 @@ fn settings_of(state: &ClusterState, request: &StartRequest, key: KeyText) -> Re
         retention: request.retention.or(present.map(|config| config.retention)).unwrap_or(DEFAULT_RETENTION),
         check_every: request.check_every.or(present.map(|config| config.check_every)).unwrap_or(Some(DEFAULT_CHECK_EVERY)),
         key,
-        encrypt: request.encrypt.or(present.map(|config| config.encrypt)).unwrap_or(false),
+        encrypt: request.encrypt.or(present.map(|config| config.encrypt)).unwrap_or(state.snapshots.archive_restores.was_encrypted),
         new_timeline: request.new_timeline,
         restored_from,
     };

@@ -15,6 +15,9 @@ pub struct ArchiveRestores {
     pub latest: VecDeque<ArchiveRestore>,
     /// The mark to which the whole cluster was restored.
     pub restored_from: Option<ArchivePoint>,
+    /// Whether that was encrypted. Then the archive of this cluster is too, by default.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_encrypted: bool,
     /// What stays off until the operator turns it on, because the original may be alive.
     pub off: BTreeSet<Switch>,
     /// The repositories that a restore has made read-only.

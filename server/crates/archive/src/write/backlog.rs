@@ -23,7 +23,9 @@ const CHECKPOINTS_MAX: usize = 200_000;
 const MOMENT_ATTEMPTS: u32 = 3;
 /// A round should advance the archive by this many times its own duration, so that the backlog shrinks.
 const CATCH_UP_FACTOR: u32 = 3;
-/// If rounds are too slow to catch up, a backlog of this age is dropped: the latest writes matter more than the times before them.
+/// A backlog that would take longer to write is dropped: the latest writes matter more than the times before them.
+const CATCH_UP_MAX: Duration = Duration::from_secs(300);
+/// A younger backlog is never dropped. An older one is thinned, so that writing it takes about this long.
 const LAG_MAX: Duration = Duration::from_secs(60);
 
 /// A restore point that waits for its mark.
@@ -126,10 +128,13 @@ impl Backlog {
     /// write them all, but only as many as leave no gap.
     pub(super) fn next_due(&mut self, archived_millis: i64, now_millis: i64, interval: Duration) -> Option<Point> {
         let pace = self.durations.iter().min().copied().unwrap_or_default();
-        let stride = (CATCH_UP_FACTOR * pace).min(silence_max(interval));
+        let lag = Duration::from_millis(u64::try_from(now_millis - self.points.front()?.confirmed.view.at_millis).unwrap_or(0));
+        let factor = CATCH_UP_FACTOR.max(lag.div_duration_f64(LAG_MAX) as u32);
+        let stride = pace.saturating_mul(factor).min(silence_max(interval));
         let reach_millis = archived_millis.saturating_add(stride.as_millis() as i64);
-        let lag_millis = now_millis.saturating_sub(self.points.front()?.confirmed.view.at_millis);
-        let cannot_catch_up = 2 * pace > stride && lag_millis > LAG_MAX.as_millis() as i64;
+        // Each round takes `pace`, and shortens the lag by the rest of its stride.
+        let is_too_slow = lag.as_millis() * pace.as_millis() > CATCH_UP_MAX.as_millis() * stride.saturating_sub(pace).as_millis();
+        let cannot_catch_up = lag > LAG_MAX && is_too_slow;
         // A new point takes a while, and must be within reach too.
         let reaches_present = now_millis + interval.as_millis() as i64 / 2 <= reach_millis;
         if reaches_present || cannot_catch_up {
@@ -191,7 +196,9 @@ mod tests {
         for (durations, seconds, expected) in [
             ([50, 50, 50], 600, Some(1)),
             ([50, 50_000, 50_000], 100, Some(1)),
-            ([1_000, 1_000, 1_000], 600, Some(3)),
+            ([1_000, 1_000, 1_000], 100, Some(3)),
+            ([300, 300, 300], 3_600, Some(4)),
+            ([1_500, 1_500, 1_500], 3_600, None),
             ([1_000, 1_000, 1_000], 2, None),
             ([6_000, 6_000, 6_000], 30, Some(4)),
             ([6_000, 6_000, 6_000], 90, None),

@@ -34,6 +34,16 @@ pub(super) async fn retain(services: &CcrServices, shards: &[(ShardKey, SeqNo)])
     }
 }
 
+/// The same, but only moves leases forward.
+pub(super) async fn advance(services: &CcrServices, shards: &[(ShardKey, SeqNo)]) {
+    let mut leased = shards.to_vec();
+    leased.retain(|(key, from)| {
+        let lease = services.indices.active_primary(key).ok().and_then(|(shard, _)| lease_of(&shard));
+        lease.is_some_and(|lease| lease.retaining_seq_no < *from)
+    });
+    retain(services, &leased).await;
+}
+
 async fn retain_from(shard: &IndexShard, from: SeqNo) -> Result<()> {
     match lease_of(shard) {
         Some(lease) if lease.retaining_seq_no <= from => {

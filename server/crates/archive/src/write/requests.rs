@@ -26,6 +26,11 @@ tandem_action::requests! {
     StoreBase(order: BaseOrder) -> StoredBase, "Archive/Base" => "Archive/Based" {
         Job::spawn(services, "archive-base", primaries::store_base(services.clone(), order)).outcome().await
     }
+    /// Moves the leases that these primaries have forward, and adds none. Nodes of 0.11 do not know it.
+    Advance(shards: Vec<(ShardKey, SeqNo)>) -> (), "Archive/Advance" => "Archive/Retained" {
+        leases::advance(services, &shards).await;
+        Ok(())
+    }
     /// Retains the operations of these primaries from these sequence numbers on.
     Retain(shards: Vec<(ShardKey, SeqNo)>) -> (), "Archive/Retain" => "Archive/Retained" {
         leases::retain(services, &shards).await;
@@ -42,6 +47,9 @@ pub struct Place {
     pub metadata: RepositoryMetadata,
     /// The id of the timeline.
     pub timeline: String,
+    /// The id of the key, if the timeline is encrypted. A node that has another writes nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encrypted_with: Option<String>,
 }
 
 /// How a primary stands.
@@ -59,6 +67,20 @@ pub struct Seen {
     pub has_whole_log: bool,
     /// Whether its index is closed, and no operation is above the checkpoint.
     pub is_settled: bool,
+    /// The latest forks that have led to its history, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub forks: Vec<SeenFork>,
+}
+
+/// Where the history of a primary has forked from an earlier one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SeenFork {
+    /// The earlier history.
+    pub parent: HistoryId,
+    /// The last operation that both share.
+    pub last_shared: ShardPosition,
+    /// Whether the primary retains all later operations.
+    pub is_retained: bool,
 }
 
 /// The operations of one shard that a pack is to hold.

@@ -181,7 +181,7 @@ async fn expire_ancestors(shelf: &Shelf, mut candidates: Vec<MarkId>, age: Durat
 }
 
 /// Returns the timelines whose place this one has taken, newest first.
-pub(super) async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
+pub(crate) async fn ancestors_of(shelf: &Shelf) -> Result<Vec<Shelf>> {
     let (mut ancestors, mut parent) = (Vec::new(), shelf.describe().await?.parent);
     while let Some(link) = parent.take().filter(|link| link.cause != Succession::Copy && ancestors.len() < ANCESTORS_MAX) {
         let ancestor = Shelf { timeline: link.timeline, ..shelf.clone() };

@@ -11,7 +11,7 @@ use super::draft::{Draft, has_closed, number_after};
 use super::events::{self, Deletes};
 use super::flush::{Polled, Rounds};
 use super::moment::{self, Confirmed, View, archived};
-use super::requests::{PackOrder, Place, Retain, Wanted, WritePack};
+use super::requests::{Advance, PackOrder, Place, Retain, Wanted, WritePack};
 use super::retention::{Due, Expiry};
 use super::timeline::{AHEAD_MILLIS_MAX, Opened, config_of};
 use super::watch::Watch;
@@ -311,7 +311,7 @@ impl Writer {
         self.watch.reconcile(&self.services, &self.shelf, self.chain.floor, self.chain.catalogue.floors.first().copied());
     }
 
-    /// Moves the leases of the shards that the archive has caught up with. A new lease further back might be one that a replica cannot keep.
+    /// Moves the leases up to the archive. Only a shard that it has caught up with gets a new one: a replica may not have what is further back.
     fn retain(&mut self, view: &View) {
         if let Some((at, job)) = &mut self.retaining
             && (clock::now() < *at + RETAIN_INTERVAL || job.ended().is_none())
@@ -319,16 +319,23 @@ impl Writer {
             return;
         }
         let mut by_node = BTreeMap::<NodeId, Vec<(ShardKey, SeqNo)>>::new();
+        let mut behind = by_node.clone();
+        let can_advance = view.state.feature_level >= feature_level::ARCHIVE_FORMAT_2;
         for (uuid, shard, _, position) in self.chain.catalogue.shards() {
             let key = (uuid.clone(), shard);
-            if let Some((node, _)) = view.seen.get(&key).filter(|(_, seen)| seen.checkpoint == position) {
+            let Some((node, seen)) = view.seen.get(&key) else { continue };
+            if seen.checkpoint == position {
                 by_node.entry(node.clone()).or_default().push((key, position.seq_no.next()));
+            } else if seen.continues && can_advance {
+                behind.entry(node.clone()).or_default().push((key, position.seq_no.next()));
             }
         }
         let services = self.services.clone();
         let moving = async move {
             let asked: Vec<_> = by_node.iter().map(|(node, shards)| call(&services, node, Retain(shards.clone()), RETAIN_LIMIT)).collect();
-            join_all(asked).await.into_iter().collect::<Result<()>>()
+            let retained = join_all(asked).await;
+            let asked: Vec<_> = behind.iter().map(|(node, shards)| call(&services, node, Advance(shards.clone()), RETAIN_LIMIT)).collect();
+            join_all(asked).await.into_iter().chain(retained).collect::<Result<()>>()
         };
         self.retaining = Some((clock::now(), Job::spawn(&self.services, "archive-retain", moving)));
     }

@@ -76,6 +76,7 @@ impl FromArchive {
         restores.connections = connections.map(|(key, value)| (key.to_owned(), value.clone())).collect();
         restores.off = Switch::ALL.into();
         restores.restored_from = Some(self.point.clone());
+        restores.was_encrypted = self.key.is_some();
         Ok(())
     }
 
