@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use tandem_archive::format::{Base, Catalogue, Key, Mark, MarkId, Timeline, keys, record};
+use tandem_archive::format::pack::read_span;
+use tandem_archive::format::{Base, Catalogue, Key, Mark, MarkId, PackIndex, Timeline, keys, record};
 use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::planted;
 use tandem_cluster_tests::process::{TestNode, eventually};
@@ -71,22 +72,22 @@ impl Folder {
                 let commit: ShardRecord = record::decode(&base.record, &self.read(&base.record)).unwrap();
                 commit.files.iter().for_each(|file| assert_eq!(self.read(&file.key).len() as u64, file.length));
             }
-            let mut last = log.base.checkpoint().unwrap();
-            for pack in marks.iter().filter(|mark| mark.id.number >= log.since).flat_map(|mark| &mark.packs) {
-                let bytes = self.read(&pack.key);
-                for block in &pack.blocks {
-                    let decoded = block.decode(&pack.key, &bytes[block.offset as usize..][..block.length as usize]).unwrap();
-                    let own = block.spans.iter().zip(decoded).filter(|(span, _)| span.index == *uuid && span.shard == shard);
-                    let above = last;
-                    for operation in own.flat_map(|(_, operations)| operations).filter(|operation| operation.seq_no > above) {
-                        assert_eq!(operation.seq_no, SeqNo(last.0 + 1), "an operation is missing");
-                        last = operation.seq_no;
-                        let id = (catalogue.indices[uuid].name.clone(), operation.id);
-                        match operation.kind {
-                            LoggedKind::Index { source } => documents.insert(id, serde_json::from_slice::<Value>(&source).unwrap()),
-                            LoggedKind::Delete => documents.remove(&id),
-                        };
-                    }
+            let mut last = log.inherited.last().map(|part| part.last).or(log.base.checkpoint()).unwrap();
+            let mut index = PackIndex::default();
+            marks.iter().filter(|mark| mark.id.number >= log.since).for_each(|mark| index.add(mark.id.number, &mark.packs));
+            for span in index.spans.get(uuid).into_iter().flatten().filter(|span| span.shard == shard) {
+                let block = &index.blocks[span.block as usize];
+                let contents = block.decode(&self.read(&block.key)[block.offset as usize..][..block.length as usize], None).unwrap();
+                let mut operations = read_span(&contents, span.skip, span.first, span.count).unwrap();
+                operations.retain(|operation| operation.seq_no > last);
+                for operation in operations {
+                    assert_eq!(operation.seq_no, SeqNo(last.0 + 1), "an operation is missing");
+                    last = operation.seq_no;
+                    let id = (catalogue.indices[uuid].name.clone(), operation.id);
+                    match operation.kind {
+                        LoggedKind::Index { source } => documents.insert(id, serde_json::from_slice::<Value>(&source).unwrap()),
+                        LoggedKind::Delete => documents.remove(&id),
+                    };
                 }
             }
             assert_eq!(last, position.seq_no, "an operation is missing");

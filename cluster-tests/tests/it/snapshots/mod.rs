@@ -1,6 +1,8 @@
 //! Snapshots and restores with real processes. With `S3_TEST_ENDPOINT`, which `scripts/check/snapshots-s3.sh` sets, they go to an S3 server.
 
 mod api;
+mod archive_failover;
+mod archive_objects;
 mod archive_upkeep;
 mod bucket;
 mod cloud;

@@ -8,24 +8,24 @@ use tandem_cluster_tests::cluster::TestCluster;
 use tandem_cluster_tests::process::{TestNode, assert_same, eventually};
 use tandem_common::env::clock::wall_millis;
 
-const ARCHIVE: &str = "/_plugins/_archive";
-const RESTORE: &str = "/_plugins/_archive/_repository/r/_restore";
-const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
+pub(super) const ARCHIVE: &str = "/_plugins/_archive";
+pub(super) const RESTORE: &str = "/_plugins/_archive/_repository/r/_restore";
+pub(super) const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const USER: &str = "/_plugins/_security/api/internalusers/bob";
 const PASSWORD: &str = "a-long-Pass-4-bob!";
 
-fn node_with_repository(store: &Store, name: &str) -> TestNode {
+pub(super) fn node_with_repository(store: &Store, name: &str) -> TestNode {
     let node = store.node(name);
     store.register(&node, json!({}));
     node
 }
 
-fn start_archive(node: &TestNode) {
+pub(super) fn start_archive(node: &TestNode) {
     node.must(200, "PUT", ARCHIVE, Some(&json!({"repository": "r", "interval": "100ms", "key": KEY, "check_every": "-1"})));
 }
 
 /// Waits until the archive has all that was done so far, and returns a time at which the cluster was so.
-fn archived(node: &TestNode) -> i64 {
+pub(super) fn archived(node: &TestNode) -> i64 {
     let (now, mut reached) = (wall_millis(), 0);
     eventually(LIMIT, "the archive has caught up", || {
         reached = node.must(200, "GET", ARCHIVE, None)["restorable_to_millis"].as_i64().unwrap_or(0);
@@ -35,7 +35,7 @@ fn archived(node: &TestNode) -> i64 {
 }
 
 /// Makes an index that begins with documents, so that the archive needs a base of it, and changes it after that base.
-fn index_with_base(node: &TestNode, index: &str, shards: u32, bytes: usize) {
+pub(super) fn index_with_base(node: &TestNode, index: &str, shards: u32, bytes: usize) {
     create_index(node, "seed", shards, 0);
     write(node, "seed", 0..60, bytes);
     snapshot(node, "seed", "seed");
@@ -52,22 +52,22 @@ fn delete(node: &TestNode, index: &str, numbers: std::ops::Range<u64>) {
 }
 
 /// Restores, waits for the end, and returns the answer.
-fn restored(node: &TestNode, state: &str, body: &Value) -> Value {
+pub(super) fn restored(node: &TestNode, state: &str, body: &Value) -> Value {
     let answer = node.must(200, "POST", &format!("{RESTORE}?wait_for_completion=true"), Some(body));
     assert_eq!(answer["progress"]["state"], state, "{answer}");
     answer
 }
 
-fn refused(node: &TestNode, status: u16, body: &Value, part: &str) {
+pub(super) fn refused(node: &TestNode, status: u16, body: &Value, part: &str) {
     let answer = node.must(status, "POST", &format!("{RESTORE}?dry_run=true"), Some(body));
     assert!(answer["error"]["reason"].as_str().is_some_and(|reason| reason.contains(part)), "{part}: {answer}");
 }
 
-fn as_copy(at: i64, index: &str, name: &str) -> Value {
+pub(super) fn as_copy(at: i64, index: &str, name: &str) -> Value {
     json!({"at": at, "indices": index, "rename_pattern": ".+", "rename_replacement": name})
 }
 
-fn files_below(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn files_below(folder: &Path) -> Vec<PathBuf> {
     let entries = folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<PathBuf> = entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect();
     files.sort();

@@ -7,9 +7,11 @@ use crate::write::call;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::units::iso_time;
-use tandem_common::{Result, join_all, poll_until};
+use tandem_common::{Error, Result, feature_level, join_all, poll_until};
+use tandem_failover::peer_feature_level;
 use tandem_failover::readiness::trials::Leader;
 use tandem_following::CcrServices;
+use tandem_state::ClusterState;
 use tandem_state::archive::ArchiveConfig;
 
 /// How long a node may take to look.
@@ -33,6 +35,19 @@ async fn written_millis(services: &CcrServices, name: &str, timeline: &str) -> R
     let shelf = Shelf { repository: services.repositories.get(&state, name).await?, timeline: timeline.to_owned() };
     let Some(record) = shelf.find().await? else { return Ok(None) };
     Ok(Some(shelf.newest().await?.map_or(record.began_millis, |newest| newest.at_millis)))
+}
+
+/// Refuses encryption unless this cluster and its standby can both write it.
+#[tandem_common::boxed]
+pub(crate) async fn require_format_2(services: &CcrServices, state: &ClusterState) -> Result<()> {
+    state.require_feature_level(feature_level::ARCHIVE_FORMAT_2, "an encrypted archive")?;
+    let Some(group) = state.standby_group() else { return Ok(()) };
+    let blocker = match peer_feature_level(services, group, ASK_LIMIT).await {
+        Ok(level) if level >= feature_level::ARCHIVE_FORMAT_2 => return Ok(()),
+        Ok(_) => "runs an earlier release; upgrade it first".to_owned(),
+        Err(error) => format!("cannot be asked for its release: {error}"),
+    };
+    Err(Error::illegal_argument(format!("[encrypt] needs a standby that can continue the archive, and [{}] {blocker}", group.peer.name)))
 }
 
 /// Returns why this standby could not go on with its leader's archive.

@@ -119,3 +119,5 @@ pub const REVOKED_CLUSTERS: u32 = 12;
 pub const CA_ROTATION: u32 = 12;
 /// A leader asks its standby to repeat a force merge.
 pub const STANDBY_FORCE_MERGE: u32 = 12;
+/// Timelines of the archive that are encrypted, or that continue from the objects of their parent.
+pub const ARCHIVE_FORMAT_2: u32 = 12;

@@ -44,3 +44,4 @@ pub mod wiring;
 pub mod workflow;
 
 pub use assessment::faults::NodeCondition;
+pub use peers::peer_feature_level;

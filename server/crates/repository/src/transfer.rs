@@ -2,6 +2,7 @@
 
 use super::Repository;
 use super::catalog::REQUESTS_MAX;
+use super::cipher::{CHUNK_BYTES, Cipher};
 use super::layout::{self, IndexRecord, ShardRecord, StoredFile};
 use super::store::Source;
 use bytes::Bytes;
@@ -21,8 +22,8 @@ use tandem_state::snapshots::{FileCount, ShardOutcome, ShardSnapshotStats};
 
 /// How many files of one shard are copied at once.
 pub(crate) const FILES_IN_FLIGHT: usize = 3;
-/// The size of each read from a repository, in bytes.
-pub(crate) const READ_BYTES: u64 = 8 << 20;
+/// The size of each read from a repository, in bytes. It ends with a whole chunk of an encrypted file.
+pub(crate) const READ_BYTES: u64 = 128 * CHUNK_BYTES;
 
 /// The statistics of a running copy into a repository.
 pub type Progress = Mutex<ShardSnapshotStats>;
@@ -31,7 +32,8 @@ pub type Progress = Mutex<ShardSnapshotStats>;
 struct Upload<'a> {
     repository: &'a Repository,
     commit: &'a Arc<CommitLease>,
-    name: &'a str,
+    file: &'a StoredFile,
+    cipher: Option<&'a Cipher>,
     progress: &'a Progress,
 }
 
@@ -40,8 +42,17 @@ impl Source for Upload<'_> {
         Box::pin(async move {
             let count = |bytes: u64| self.progress.lock().processed.bytes += bytes;
             self.repository.snapshot_throttle.admit_in_steps(length, &count).await;
-            let (commit, name) = (Arc::clone(self.commit), self.name.to_owned());
-            blocking::run(move || commit.read(&name, offset, length as usize)).await
+            let commit = Arc::clone(self.commit);
+            let file = self.file.clone();
+            let cipher = self.cipher.cloned();
+            blocking::run(move || {
+                let read = |start: u64, bytes: usize| commit.read(&file.name, start, bytes);
+                match cipher {
+                    Some(cipher) => cipher.encrypt_range(&file.key, file.length, offset..offset + length, read),
+                    None => read(offset, length as usize),
+                }
+            })
+            .await
         })
     }
 }
@@ -64,7 +75,7 @@ impl Repository {
         base: Option<&ShardRecord>,
         progress: &Progress,
     ) -> Result<ShardOutcome> {
-        let record = self.store_commit(&layout::data_key(uuid, ""), commit, base, progress).await?;
+        let record = self.store_commit(&layout::data_key(uuid, ""), commit, base, None, progress).await?;
         // Each attempt uses a new key, because a stale primary may still be copying the same shard.
         let list = layout::data_key(uuid, &format!("shard-{}", random_text_id()));
         self.put(&list, layout::encode(&record)?).await?;
@@ -74,15 +85,17 @@ impl Repository {
     }
 
     /// Copies the files of `commit` that `base` lacks into `folder`, which ends with a slash. Returns the record, and does not write it.
+    /// `base` must have been stored with the same `cipher`. The record has the lengths and checksums of the plaintext.
     pub async fn store_commit(
         &self,
         folder: &str,
         commit: &Arc<CommitLease>,
         base: Option<&ShardRecord>,
+        cipher: Option<&Cipher>,
         progress: &Progress,
     ) -> Result<ShardRecord> {
         let marks = if base.is_some() { self.damage_marks().await? } else { BTreeSet::new() };
-        let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, &marks, file)).collect();
+        let lookups: Vec<_> = commit.files.iter().map(|file| self.reusable(base, &marks, file, cipher)).collect();
         let reused: Vec<Option<String>> = stream::iter(lookups).buffered(REQUESTS_MAX).try_collect().await?;
         let (mut files, mut new) = (Vec::new(), Vec::new());
         for (CommitFile { name, length, crc32 }, known) in commit.files.iter().cloned().zip(reused) {
@@ -96,35 +109,55 @@ impl Repository {
             let mut stats = progress.lock();
             (stats.total, stats.incremental) = (count(&files), count(&new));
         }
-        let uploads: Vec<_> = new.iter().map(|file| self.store_file(commit, file, progress)).collect();
+        let uploads: Vec<_> = new.iter().map(|file| self.store_file(commit, file, cipher, progress)).collect();
         stream::iter(uploads).buffer_unordered(FILES_IN_FLIGHT).try_collect::<()>().await?;
         Ok(ShardRecord { files, checkpoint: commit.checkpoint, op_term: commit.op_term, lineage: commit.lineage.clone() })
     }
 
     /// Returns the key under which `base` has this file. An object that is missing, truncated, archived or marked as damaged is not reused,
     /// so a new snapshot uploads the file again.
-    async fn reusable(&self, base: Option<&ShardRecord>, marks: &BTreeSet<String>, file: &CommitFile) -> Result<Option<String>> {
+    async fn reusable(
+        &self,
+        base: Option<&ShardRecord>,
+        marks: &BTreeSet<String>,
+        file: &CommitFile,
+        cipher: Option<&Cipher>,
+    ) -> Result<Option<String>> {
         let same = |stored: &&StoredFile| stored.name == file.name && stored.length == file.length && stored.crc32 == file.crc32;
         let Some(stored) = base.and_then(|base| base.files.iter().find(same)) else { return Ok(None) };
-        Ok(self.obstacle_to_reuse(stored, marks).await?.is_none().then(|| stored.key.clone()))
+        let object = StoredFile { length: stored_length(cipher, stored.length), ..stored.clone() };
+        let obstacle = self.obstacle_to_reuse(&object, marks).await?;
+        Ok(obstacle.is_none().then_some(object.key))
     }
 
-    async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, progress: &Progress) -> Result<()> {
+    async fn store_file(&self, commit: &Arc<CommitLease>, file: &StoredFile, cipher: Option<&Cipher>, progress: &Progress) -> Result<()> {
         layout::check_key(&file.key)?;
         self.require_writable("cannot write to a readonly repository")?;
-        let upload = Upload { repository: self, commit, name: &file.name, progress };
-        self.store.upload(&file.key, file.length, &upload).await.map_err(|error| self.failure(error))?;
+        let upload = Upload { repository: self, commit, file, cipher, progress };
+        self.store.upload(&file.key, stored_length(cipher, file.length), &upload).await.map_err(|error| self.failure(error))?;
         progress.lock().processed.files += 1;
         Ok(())
     }
 
     /// Copies the files of a shard into `folder`, and reports the progress. The caller verifies their checksums.
-    pub async fn fetch_shard(&self, record: &ShardRecord, folder: &Path, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
-        let downloads: Vec<_> = record.files.iter().map(|file| self.fetch_file(file, folder, arrived)).collect();
+    pub async fn fetch_shard(
+        &self,
+        record: &ShardRecord,
+        cipher: Option<&Cipher>,
+        folder: &Path,
+        arrived: &(dyn Fn(FileCount) + Sync),
+    ) -> Result<()> {
+        let downloads: Vec<_> = record.files.iter().map(|file| self.fetch_file(file, cipher, folder, arrived)).collect();
         stream::iter(downloads).buffer_unordered(FILES_IN_FLIGHT).try_collect().await
     }
 
-    async fn fetch_file(&self, file: &StoredFile, folder: &Path, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
+    async fn fetch_file(
+        &self,
+        file: &StoredFile,
+        cipher: Option<&Cipher>,
+        folder: &Path,
+        arrived: &(dyn Fn(FileCount) + Sync),
+    ) -> Result<()> {
         layout::check_key(&file.key)?;
         if file.name.is_empty() || file.name.contains(['/', '\\']) || file.name.starts_with('.') {
             return Err(Error::Corrupt { reason: format!("the snapshot names a file [{}] that cannot be written", file.name) });
@@ -135,18 +168,32 @@ impl Repository {
         let mut offset = 0;
         while offset < file.length {
             let length = READ_BYTES.min(file.length - offset);
-            let bytes = self.store.read(&file.key, offset, length).await.map_err(|error| self.failure(error))?;
-            if bytes.len() as u64 != length {
+            let stored = stored_length(cipher, length);
+            let bytes = self.store.read(&file.key, stored_length(cipher, offset), stored).await.map_err(|error| self.failure(error))?;
+            if bytes.len() as u64 != stored {
                 return Err(Error::Corrupt { reason: format!("[{}] is cut short after [{offset}] bytes", file.key) });
             }
             self.restore_throttle.admit_in_steps(length, &count).await;
             let target = Arc::clone(&target);
-            blocking::run(move || Ok(target.write_all_at(&bytes, offset)?)).await?;
+            let encrypted = cipher.map(|cipher| (cipher.clone(), file.clone()));
+            blocking::run(move || {
+                let plaintext = match encrypted {
+                    Some((cipher, file)) => Bytes::from(cipher.decrypt_chunks(&file.key, file.length, offset, &bytes)?),
+                    None => bytes,
+                };
+                Ok(target.write_all_at(&plaintext, offset)?)
+            })
+            .await?;
             offset += length;
         }
         arrived(FileCount { files: 1, bytes: 0 });
         Ok(())
     }
+}
+
+/// Returns how many bytes of an object hold the first `length` bytes of its file.
+fn stored_length(cipher: Option<&Cipher>, length: u64) -> u64 {
+    if cipher.is_some() { Cipher::stored_length(length) } else { length }
 }
 
 fn count(files: &[StoredFile]) -> FileCount {

@@ -12,8 +12,10 @@ pub(crate) use schedule::start;
 pub use shard::{Compared, HANDLERS};
 
 use crate::format::{Catalogue, Key, Secrets, Shelf};
-use crate::read::logs::Logs;
+use crate::read::logs::whole_shards;
+use crate::read::verify::{Depth, verify};
 use crate::write::definitions::split;
+use crate::write::files;
 use crate::write::moment::archived;
 use shard::CompareShard;
 use std::collections::BTreeSet;
@@ -21,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::ask::ask;
 use tandem_common::env::{clock, rng};
-use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, blocking, log, retry};
+use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, Subject, blocking, feature_level, log, retry};
 use tandem_following::CcrServices;
 use tandem_indices::ShardKey;
 use tandem_state::archive::Check;
@@ -151,8 +153,14 @@ async fn open(services: &CcrServices, wanted: &BTreeSet<IndexUuid>) -> Result<(u
             earlier = now;
             continue;
         }
+        if state.feature_level >= feature_level::ARCHIVED_FILES
+            && let Some(reason) = files::problem(&catalogue)
+        {
+            return Err(Error::IllegalState { reason });
+        }
         let whole: BTreeSet<IndexUuid> = catalogue.indices.keys().filter(|uuid| is_whole(uuid)).cloned().collect();
-        Logs::read(&shelf, id, &catalogue, &whole).await?.check_objects().await?;
+        let shards = whole_shards(&shelf, id, &catalogue, &whole)?;
+        verify(&shelf, id, &catalogue, &shards, Depth::Full).await?;
         return Ok((id.number, catalogue));
     }
 }

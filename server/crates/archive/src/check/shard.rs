@@ -3,9 +3,9 @@
 //! The digest of the primary is that of one checkpoint. The shard is then rebuilt in a scratch folder, as a restore does, up to that very
 //! operation.
 
-use super::newest::Marks;
+use super::newest::{Marks, config_of};
 use super::{STEP_LIMIT, detached, timed_out};
-use crate::format::{Catalogue, MarkId, Shelf};
+use crate::format::{Catalogue, Key, MarkId, Shelf};
 use crate::read::logs::Logs;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -90,7 +90,9 @@ async fn compare(services: &CcrServices, key: &ShardKey, folder: &Path) -> Resul
     // The mark comes first: while a large shard is read, it may get a base above the checkpoint.
     let (shelf, id, catalogue) = covering(services, key, &history, checkpoint).await?;
     let live = digests::of_range(searcher, SeqNo(0), SeqNo(i64::MAX)).await?;
-    let logs = Logs::read(&shelf, id, &catalogue, &BTreeSet::from([key.0.clone()])).await?;
+    let archive_key = Key::parse(&config_of(&services.cluster.state())?.key.0)?;
+    let archive_key = shelf.describe().await?.is_encrypted.then_some(archive_key);
+    let logs = Logs::read(&shelf, id, &catalogue, &BTreeSet::from([key.clone()]), archive_key).await?;
     let open = parameters(services, &catalogue, key, folder).await?;
     let rebuilt = logs.rebuild(key, Some(checkpoint), open, &RecoveryProgress::default()).await?;
     let restored = digest_at(&rebuilt, checkpoint).await;

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{HistoryId, IndexUuid, PrimaryTerm, SeqNo};
+use tandem_shard::Fork;
 use tandem_state::IndexMetadata;
 use tandem_state::definitions::Definitions;
 use tandem_state::lifecycle::ManagedIndex;
@@ -34,6 +35,8 @@ pub struct Catalogue {
     pub floors: Vec<MarkId>,
     /// The events from the last full mark on, oldest first.
     pub events: Vec<Event>,
+    /// The last report of a delete or update by query that the events cover.
+    pub by_query_sequence: u64,
 }
 
 /// How far the archive has an index.
@@ -67,7 +70,7 @@ pub struct Lack {
     pub whole_at: Option<MarkId>,
 }
 
-/// What a shard is rebuilt from: its base, and then the operations above that in the packs of the marks from `since` on.
+/// What a shard is rebuilt from: its base, the inherited operations, and then those in the packs of the marks from `since` on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardLog {
     /// The history that the shard is in.
@@ -79,6 +82,30 @@ pub struct ShardLog {
     pub since: u64,
     /// About when that was, in epoch milliseconds.
     pub since_millis: i64,
+    /// The operations above the base that are in earlier timelines, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inherited: Vec<InheritedLog>,
+    /// The forks that lead from the history of the base to `history`, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub forks: Vec<Fork>,
+    /// Whether it is the parent timeline's, and the primary has not yet shown that it shares that history. The index is lacking meanwhile.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_provisional: bool,
+}
+
+/// Consecutive operations of a shard in an earlier timeline. They begin after the base, or after the entry before this one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InheritedLog {
+    /// That timeline.
+    pub timeline: String,
+    /// The UUID that the index has there.
+    pub index: IndexUuid,
+    /// The number of the first mark that may have them.
+    pub since: u64,
+    /// A mark that has them all, or leads back to them.
+    pub mark: MarkId,
+    /// The last of them. Later ones in that timeline were lost in the failover.
+    pub last: SeqNo,
 }
 
 /// Where the log of a shard begins.
@@ -119,6 +146,8 @@ pub struct Changes {
     definitions: Option<Arc<Definitions>>,
     secrets: Option<Sealed>,
     floors: Option<Vec<MarkId>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    by_query_sequence: Option<u64>,
 }
 
 impl Catalogue {
@@ -133,6 +162,7 @@ impl Catalogue {
             definitions: (self.definitions != before.definitions).then(|| Arc::clone(&self.definitions)),
             secrets: self.secrets.as_ref().filter(|_| self.secrets != before.secrets).cloned(),
             floors: (self.floors != before.floors).then(|| self.floors.clone()),
+            by_query_sequence: (self.by_query_sequence != before.by_query_sequence).then_some(self.by_query_sequence),
         }
     }
 
@@ -141,7 +171,7 @@ impl Catalogue {
         if mark.id.is_full {
             *self = Self::default();
         }
-        let Changes { indices, positions, logs, managed, streams, definitions, secrets, floors } = mark.changes.clone();
+        let Changes { indices, positions, logs, managed, streams, definitions, secrets, floors, by_query_sequence } = mark.changes.clone();
         change(&mut self.indices, indices);
         change(&mut self.positions, positions);
         change(&mut self.logs, logs);
@@ -150,6 +180,7 @@ impl Catalogue {
         self.definitions = definitions.unwrap_or_else(|| Arc::clone(&self.definitions));
         self.secrets = secrets.or_else(|| self.secrets.take());
         self.floors = floors.unwrap_or_else(|| std::mem::take(&mut self.floors));
+        self.by_query_sequence = by_query_sequence.unwrap_or(self.by_query_sequence);
         mark.events.iter().for_each(|event| event.add_to(&mut self.events));
     }
 
@@ -175,9 +206,13 @@ impl Event {
 
     /// Appends it to earlier events, or joins it with the deletion of documents that it continues.
     pub fn add_to(&self, events: &mut Vec<Event>) {
-        if let EventKind::DocumentsDeleted { uuid: index, count: more, .. } = &self.kind {
+        if let EventKind::DocumentsDeleted { uuid: index, count: more, by_query: None, .. } = &self.kind {
             for earlier in events.iter_mut().rev() {
-                if let EventKind::DocumentsDeleted { uuid, count, .. } = &mut earlier.kind
+                if matches!(&earlier.kind, EventKind::DocumentsDeleted { uuid, by_query: Some(task), .. } if uuid == index && task.deletes)
+                {
+                    break;
+                }
+                if let EventKind::DocumentsDeleted { uuid, count, by_query: None, .. } = &mut earlier.kind
                     && *uuid == *index
                     && self.before.at_millis.saturating_sub(earlier.at_millis) <= SAME_EVENT_MILLIS
                 {
@@ -188,6 +223,18 @@ impl Event {
             }
         }
         events.push(self.clone());
+    }
+}
+
+impl ShardLog {
+    /// Creates one that needs no operation of another timeline.
+    pub fn new(history: HistoryId, base: Base, since: u64, since_millis: i64) -> Self {
+        Self { history, base, since, since_millis, inherited: Vec::new(), forks: Vec::new(), is_provisional: false }
+    }
+
+    /// Returns the history in which the base was made.
+    pub fn base_history(&self) -> &HistoryId {
+        self.forks.first().map_or(&self.history, |fork| &fork.parent)
     }
 }
 

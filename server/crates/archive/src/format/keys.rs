@@ -52,6 +52,31 @@ pub fn timeline(timeline: &str) -> String {
     format!("{}{timeline}", timelines())
 }
 
+/// Returns the key of the tombstone of a timeline, which is written before any of its objects is removed.
+pub fn removed(timeline: &str) -> String {
+    format!("{}{timeline}.removed", timelines())
+}
+
+/// Returns the key of the record that says that the cluster of a timeline follows its successor.
+pub fn ended(timeline: &str) -> String {
+    format!("{}{timeline}.ended", timelines())
+}
+
+/// Returns the key of the pack index that ends with the mark `full`.
+pub fn pack_index(timeline: &str, full: MarkId) -> String {
+    format!("{}{:012}-{:08x}.index", packs(timeline, full.hour()), full.number, full.tag)
+}
+
+/// Returns the timeline in whose folder an object is.
+pub fn owner(key: &str) -> Option<&str> {
+    Some(key.strip_prefix(ARCHIVE)?.split_once('/')?.0)
+}
+
+/// Whether a text can be the id of a timeline.
+pub fn is_timeline_id(text: &str) -> bool {
+    !text.is_empty() && text != "timelines" && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
+}
+
 /// Returns the folder of the full marks.
 pub fn full_marks(timeline: &str) -> String {
     format!("{ARCHIVE}{timeline}/full/")

@@ -1,12 +1,14 @@
 //! Timelines, and the marks that they consist of.
 
+use super::record::{FORMAT_1, FORMAT_2};
 use super::{Changes, MarkId, Pack};
 use serde::{Deserialize, Serialize};
 use tandem_common::IndexUuid;
 use tandem_state::archive::Succession;
+use tandem_state::by_query::ByQueryTask;
 use tandem_state::lineage::StatePosition;
 
-/// The marks of one leader. A timeline needs no object of another.
+/// The marks of one leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timeline {
     /// Its id.
@@ -24,6 +26,28 @@ pub struct Timeline {
     /// An earlier timeline that was not in the repository when this one, or one before it, began without an operator's asking.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing_timeline: Option<String>,
+    /// Whether its packs and the files of its bases are encrypted with that key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_encrypted: bool,
+}
+
+impl Timeline {
+    /// Whether it may need objects of the timelines before it.
+    pub fn continues_parent(&self) -> bool {
+        self.parent.as_ref().is_some_and(|parent| parent.is_continued)
+    }
+
+    /// Returns the lowest format that a release must know to read it.
+    pub fn format(&self) -> u8 {
+        if self.is_encrypted || self.continues_parent() { FORMAT_2 } else { FORMAT_1 }
+    }
+}
+
+/// Says that the cluster of a timeline has become the standby of a later one, so the two are no split brain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimelineEnd {
+    /// When that cluster recorded it, in epoch milliseconds. A later mark is from a copy of its disks.
+    pub at_millis: i64,
 }
 
 /// The timeline before another.
@@ -36,6 +60,9 @@ pub struct Parent {
     /// The time of its mark to which the other's cluster was restored, in epoch milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_to_millis: Option<i64>,
+    /// Whether the other begins with its bases and operations.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_continued: bool,
 }
 
 /// One state of the cluster.
@@ -68,6 +95,9 @@ pub struct Mark {
     pub events: Vec<Event>,
     /// In a full mark: the events of the marks from `previous_full` to `previous`, so that a list of events needs few reads.
     pub earlier_events: Vec<Event>,
+    /// In a full mark: a copy of the timeline's record, which is its oldest object and so the first that a bucket's lifecycle rule takes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeline: Option<Box<Timeline>>,
 }
 
 /// A time of which the archive knows nothing. It ends with the mark that tells of it.
@@ -90,6 +120,28 @@ pub struct Event {
     pub kind: EventKind,
 }
 
+/// What one mark tells of a delete or update by query. A reader joins those of the same task and index.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ByQueryEvent {
+    /// The request.
+    pub task: ByQueryTask,
+    /// Whether it deletes documents.
+    pub deletes: bool,
+    /// Whether the mark before the event has none of its writes to the index.
+    pub has_start: bool,
+    /// Whether it has ended, so that the number of documents is known.
+    pub has_end: bool,
+    /// Whether a restore point was taken just before its first write.
+    pub has_restore_point: bool,
+}
+
+impl ByQueryEvent {
+    /// Returns the time to restore to, given the mark before the event.
+    pub fn before_millis(&self, before: MarkId) -> i64 {
+        if self.has_start { before.at_millis } else { self.task.started_millis }
+    }
+}
+
 /// What has happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -100,6 +152,9 @@ pub enum EventKind {
         name: String,
         /// Its UUID.
         uuid: IndexUuid,
+        /// Its aliases.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        aliases: Vec<String>,
     },
     /// An index whose deletion the same mark tells of may have acknowledged writes that the mark before lacks.
     MayLackWrites {
@@ -113,7 +168,7 @@ pub enum EventKind {
         /// Its name.
         name: String,
     },
-    /// Documents were deleted in large numbers.
+    /// Documents were deleted or updated by query, or otherwise deleted in large numbers.
     DocumentsDeleted {
         /// The name of the index.
         name: String,
@@ -121,6 +176,12 @@ pub enum EventKind {
         uuid: IndexUuid,
         /// How many.
         count: u64,
+        /// Its aliases.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        aliases: Vec<String>,
+        /// The request; `None` if the event is inferred from the rate of deletes.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        by_query: Option<Box<ByQueryEvent>>,
     },
     /// The archive was interrupted.
     Gap(Gap),

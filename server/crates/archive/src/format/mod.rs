@@ -2,9 +2,11 @@
 //!
 //! ```text
 //! tandem/archive/timelines/<timeline>                      Timeline
+//! tandem/archive/timelines/<timeline>.ended                TimelineEnd
 //! tandem/archive/<timeline>/full/<mark>                    Mark, with the whole catalogue
 //! tandem/archive/<timeline>/marks/<hour>/<mark>            Mark, with what has changed
 //! tandem/archive/<timeline>/packs/<hour>/<number>-<id>     blocks of operations
+//! tandem/archive/<timeline>/packs/<hour>/<number>-*.index  PackIndex
 //! tandem/archive/<timeline>/bases/<number>-<id>/record     the files of one commit of one shard
 //! tandem/archive/<timeline>/bases/<number>-<id>/file-<id>  the bytes of one file
 //! ```
@@ -15,17 +17,21 @@ mod catalogue;
 pub mod keys;
 mod mark;
 pub mod pack;
+mod pack_index;
 pub mod record;
+mod rewind;
 mod secrets;
 mod shelf;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use catalogue::SAME_EVENT_MILLIS;
-pub use catalogue::{Base, Catalogue, Changes, Lack, Position, ShardLog, ShardPosition, StoredBase};
+pub use catalogue::{Base, Catalogue, Changes, InheritedLog, Lack, Position, ShardLog, ShardPosition, StoredBase};
 pub use keys::MarkId;
-pub use mark::{Event, EventKind, Gap, Mark, Parent, Timeline};
+pub use mark::{ByQueryEvent, Event, EventKind, Gap, Mark, Parent, Timeline, TimelineEnd};
 pub use pack::{Block, Pack, Span};
+pub use pack_index::{BlockLocation, PackIndex, SpanLocation};
+pub(crate) use rewind::Rewind;
 pub use secrets::{Key, Sealed, Secrets, is_plain, names_webhook};
 pub use shelf::Shelf;
 

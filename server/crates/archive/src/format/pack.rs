@@ -2,12 +2,14 @@
 //!
 //! A pack is a header and blocks. A block is one Zstandard frame with operations in postcard, and is read on its own. Shards with few
 //! operations share a block, because a few documents compress badly. The table of a pack is in the mark that names it.
+//! In format 2 each frame is encrypted.
 
-use super::damaged;
-use super::record::{FORMAT, compress, expand};
+use super::record::{FORMAT_1, FORMAT_2, compress, expand};
+use super::{BlockLocation, Key, damaged};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tandem_common::{Error, IndexUuid, PrimaryTerm, Result, SeqNo};
+use tandem_repository::Cipher;
 use tandem_shard::{LoggedKind, LoggedOperation};
 use tandem_tls::sha256;
 
@@ -72,20 +74,21 @@ struct Stored<'a> {
 }
 
 /// A pack that is being made. Its methods compress, so they block.
+#[derive(Default)]
 pub struct PackWriter {
-    bytes: Vec<u8>,
-    blocks: Vec<Block>,
+    cipher: Option<Cipher>,
+    /// The blocks that have ended, compressed.
+    frames: Vec<(Vec<u8>, Vec<Span>)>,
     open: Vec<u8>,
     spans: Vec<Span>,
 }
 
-impl Default for PackWriter {
-    fn default() -> Self {
-        Self { bytes: [MAGIC, &[FORMAT]].concat(), blocks: Vec::new(), open: Vec::new(), spans: Vec::new() }
-    }
-}
-
 impl PackWriter {
+    /// Begins a pack, which is encrypted if there is a key.
+    pub fn new(key: Option<Key>) -> Self {
+        Self { cipher: key.map(|key| key.data_cipher()), ..Self::default() }
+    }
+
     /// Adds consecutive operations of a shard.
     pub fn add(&mut self, index: &IndexUuid, shard: u32, operations: &[LoggedOperation]) -> Result<()> {
         let (Some(first), Some(last)) = (operations.first(), operations.last()) else { return Ok(()) };
@@ -116,7 +119,7 @@ impl PackWriter {
 
     /// Returns the length of the blocks that have ended.
     pub fn written_bytes(&self) -> usize {
-        self.bytes.len()
+        self.frames.iter().map(|(frame, _)| frame.len()).sum()
     }
 
     /// Returns the table and the bytes of the pack that will be stored at `key`.
@@ -124,14 +127,25 @@ impl PackWriter {
         if !self.spans.is_empty() {
             self.end_block()?;
         }
-        Ok((Pack { key, blocks: self.blocks }, self.bytes.into()))
+        let format = if self.cipher.is_some() { FORMAT_2 } else { FORMAT_1 };
+        let mut bytes = [MAGIC, &[format]].concat();
+        let mut blocks = Vec::new();
+        for (frame, spans) in self.frames {
+            let offset = bytes.len() as u64;
+            let stored = match &self.cipher {
+                Some(cipher) => cipher.encrypt_block(&key, offset, &frame)?,
+                None => frame,
+            };
+            blocks.push(Block { offset, length: stored.len() as u64, sha256: sha256(&stored), spans });
+            bytes.extend_from_slice(&stored);
+        }
+        Ok((Pack { key, blocks }, bytes.into()))
     }
 
     fn end_block(&mut self) -> Result<()> {
-        let frame = compress(&self.open)?;
-        let (offset, length) = (self.bytes.len() as u64, frame.len() as u64);
-        self.blocks.push(Block { offset, length, sha256: sha256(&frame), spans: std::mem::take(&mut self.spans) });
-        self.bytes.extend_from_slice(&frame);
+        let mut frame = compress(&self.open)?;
+        frame.shrink_to_fit();
+        self.frames.push((frame, std::mem::take(&mut self.spans)));
         self.open.clear();
         Ok(())
     }
@@ -151,29 +165,36 @@ impl Span {
     }
 }
 
-impl Block {
-    /// Returns the operations of each span. `frame` is the part of the pack at `key` that this block describes. Blocking.
+impl BlockLocation {
+    /// Checks, decrypts and decompresses the bytes at this location. Blocking.
     ///
     /// # Errors
     /// [`Error::Corrupt`], which names the key.
-    pub fn decode(&self, key: &str, frame: &[u8]) -> Result<Vec<Vec<LoggedOperation>>> {
-        if sha256(frame) != self.sha256 {
-            return Err(damaged(key, format!("is damaged at offset [{}], or belongs elsewhere", self.offset)));
+    pub fn decode(&self, stored: &[u8], cipher: Option<&Cipher>) -> Result<Vec<u8>> {
+        if sha256(stored) != self.sha256 {
+            return Err(damaged(&self.key, format!("is damaged at offset [{}], or belongs elsewhere", self.offset)));
         }
-        let mut rest = Bytes::from(expand(key, frame)?);
-        let spans: Option<Vec<_>> = self.spans.iter().map(|span| take_span(span, &mut rest)).collect();
-        spans.filter(|_| rest.is_empty()).ok_or_else(|| damaged(key, "does not hold the operations that its restore point names"))
+        match cipher {
+            Some(cipher) => expand(&self.key, &cipher.decrypt_block(&self.key, self.offset, stored)?),
+            None => expand(&self.key, stored),
+        }
     }
 }
 
-fn take_span(span: &Span, rest: &mut Bytes) -> Option<Vec<LoggedOperation>> {
-    let (mut operations, mut operation_id) = (Vec::new(), 0u64);
-    for seq_no in span.first.0..=span.last.0 {
-        let (stored, after) = postcard::take_from_bytes::<Stored<'_>>(&rest[..]).ok()?;
-        let (source, after) = after.split_at_checked(stored.source_bytes.unwrap_or(0))?;
+/// Returns the `count` operations of a span that begins with `first`, after `skip` others in the `contents` of a block. `None` if the
+/// block does not have them.
+pub fn read_span(contents: &[u8], skip: u32, first: SeqNo, count: u32) -> Option<Vec<LoggedOperation>> {
+    let mut rest = contents;
+    for _ in 0..skip {
+        take_operation(&mut rest)?;
+    }
+    let mut operations = Vec::new();
+    let mut operation_id = 0u64;
+    for offset in 0..count {
+        let (stored, source) = take_operation(&mut rest)?;
         operation_id = operation_id.wrapping_add(stored.operation_id);
         operations.push(LoggedOperation {
-            seq_no: SeqNo(seq_no),
+            seq_no: SeqNo(first.0.checked_add(i64::from(offset))?),
             op_term: PrimaryTerm(stored.op_term),
             mapping_version: stored.mapping_version,
             operation_id,
@@ -181,10 +202,21 @@ fn take_span(span: &Span, rest: &mut Bytes) -> Option<Vec<LoggedOperation>> {
             id: stored.id.to_owned(),
             routing: stored.routing.map(str::to_owned),
             fresh: stored.fresh,
-            kind: if stored.source_bytes.is_some() { LoggedKind::Index { source: rest.slice_ref(source) } } else { LoggedKind::Delete },
+            // A copy, because a few sources must not keep the whole block in memory, which no limit would count.
+            kind: if stored.source_bytes.is_some() {
+                LoggedKind::Index { source: Bytes::copy_from_slice(source) }
+            } else {
+                LoggedKind::Delete
+            },
         });
-        let taken = rest.len() - after.len();
-        *rest = rest.slice(taken..);
     }
     Some(operations)
+}
+
+fn take_operation<'a>(rest: &mut &'a [u8]) -> Option<(Stored<'a>, &'a [u8])> {
+    let bytes: &'a [u8] = rest;
+    let (stored, after) = postcard::take_from_bytes::<Stored<'a>>(bytes).ok()?;
+    let (source, after) = after.split_at_checked(stored.source_bytes.unwrap_or(0))?;
+    *rest = after;
+    Some((stored, source))
 }

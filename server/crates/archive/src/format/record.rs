@@ -12,8 +12,10 @@ use tandem_common::{Error, Result};
 
 /// What a record begins with, before the byte of its format.
 const MAGIC: &[u8] = b"TNDMARC";
-/// The format that this build writes, and the highest that it reads.
-pub(super) const FORMAT: u8 = 1;
+/// The format of every object that 0.11 can read.
+pub const FORMAT_1: u8 = 1;
+/// The format of encrypted packs, and of the record of a timeline that is encrypted or continues its parent. This build reads no higher.
+pub const FORMAT_2: u8 = 2;
 /// The fastest level of Zstandard that still codes entropy.
 const LEVEL: i32 = 1;
 /// The most that a record or a block expands to.
@@ -21,7 +23,12 @@ const EXPANDED_BYTES_MAX: u64 = 1 << 30;
 
 /// Encodes the record that will be stored at `key`.
 pub fn encode<T: Serialize>(key: &str, record: &T) -> Result<Bytes> {
-    let mut bytes = [MAGIC, &[FORMAT], &compress(&to_bytes(record)?)?].concat();
+    encode_as(FORMAT_1, key, record)
+}
+
+/// The same for a record that only the releases with `format` may read.
+pub fn encode_as<T: Serialize>(format: u8, key: &str, record: &T) -> Result<Bytes> {
+    let mut bytes = [MAGIC, &[format], &compress(&to_bytes(record)?)?].concat();
     bytes.extend_from_slice(&checksum(key, &bytes));
     Ok(bytes.into())
 }
@@ -31,17 +38,26 @@ pub fn encode<T: Serialize>(key: &str, record: &T) -> Result<Bytes> {
 /// # Errors
 /// [`Error::Corrupt`], which names the key.
 pub fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T> {
-    let intact = bytes.split_last_chunk::<4>().filter(|(body, sum)| checksum(key, body) == **sum);
-    let parts = intact.and_then(|(body, _)| body.strip_prefix(MAGIC)?.split_first());
-    let (format, compressed) = parts.ok_or_else(|| damaged(key, "is damaged, or belongs elsewhere"))?;
-    if *format > FORMAT {
-        return Err(damaged(key, format!("has format [{format}] of a later release; this one reads up to [{FORMAT}]")));
+    let (format, compressed) = split(key, bytes).ok_or_else(|| damaged(key, "is damaged, or belongs elsewhere"))?;
+    if *format > FORMAT_2 {
+        return Err(damaged(key, format!("has format [{format}] of a later release; this one reads up to [{FORMAT_2}]")));
     }
     let json = expand(key, compressed)?;
     let mut reader = serde_json::Deserializer::from_slice(&json);
     // As in the cluster state: dots in field names make a mapping deeper than any request.
     reader.disable_recursion_limit();
     T::deserialize(&mut reader).map_err(|error| damaged(key, format!("cannot be read: {error}")))
+}
+
+/// Whether these are the bytes that were written to `key`, in whatever format.
+pub(super) fn is_intact(key: &str, bytes: &[u8]) -> bool {
+    split(key, bytes).is_some()
+}
+
+/// Returns the format and the compressed JSON of a record with the right checksum.
+fn split<'a>(key: &str, bytes: &'a [u8]) -> Option<(&'a u8, &'a [u8])> {
+    let (body, _) = bytes.split_last_chunk::<4>().filter(|(body, sum)| checksum(key, body) == **sum)?;
+    body.strip_prefix(MAGIC)?.split_first()
 }
 
 fn checksum(key: &str, body: &[u8]) -> [u8; 4] {

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use tandem_common::env::rng;
 use tandem_common::json::to_bytes;
 use tandem_common::{Error, IndexUuid, Result, Settings};
+use tandem_repository::Cipher;
 use tandem_state::archive::KeyText;
 use tandem_state::definitions::{Definitions, Kind};
 use tandem_state::lifecycle::ManagedIndex;
@@ -101,6 +102,11 @@ impl Key {
     /// Returns a name that tells it from other keys, and gives nothing away.
     pub fn id(&self) -> String {
         sha256(&[b"tandem archive key ".as_slice(), &self.0].concat()).chars().take(ID_LENGTH).collect()
+    }
+
+    /// Returns the cipher for packs and the files of bases.
+    pub fn data_cipher(&self) -> Cipher {
+        Cipher::new(&self.0)
     }
 
     /// Seals secrets for a timeline.

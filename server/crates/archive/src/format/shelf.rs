@@ -1,18 +1,17 @@
 //! Finds and reads the objects of one timeline. It takes no lock, and lists no more than the full marks and single hours.
 
-use super::{Block, Catalogue, Mark, MarkId, StoredBase, Timeline, damaged, keys, record};
-use futures::stream::{self, StreamExt as _};
+use super::{Catalogue, Mark, MarkId, Rewind, StoredBase, Timeline, damaged, keys, record};
+use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::{Error, Result, blocking};
 use tandem_repository::Repository;
-use tandem_repository::layout::ShardRecord;
-use tandem_shard::LoggedOperation;
+use tandem_repository::layout::{ARCHIVE, ShardRecord};
 
-/// How many marks are read at once.
-const READS_MAX: usize = 32;
+/// How many full marks are tried for a copy of the record of their timeline.
+const RECORD_COPIES_MAX: usize = 3;
 
 /// One timeline in an open repository. An object that is missing or damaged is an `Error::Corrupt` with its key.
 #[derive(Clone)]
@@ -24,18 +23,48 @@ pub struct Shelf {
 }
 
 impl Shelf {
-    /// Lists the timelines of a repository. One may have no mark.
+    /// Lists the timelines of a repository. One may have no mark, or have lost its record.
     pub async fn all(repository: &Arc<Repository>) -> Result<Vec<Shelf>> {
-        let folder = keys::timelines();
-        let listed = repository.list(&folder).await?;
-        // A dot is in the name of a file that is still being written.
-        let ids = listed.iter().filter_map(|(key, _)| key.strip_prefix(&folder)).filter(|id| !id.contains(['.', '/']));
-        Ok(ids.map(|id| Shelf { repository: Arc::clone(repository), timeline: id.to_owned() }).collect())
+        let recorded = timeline_ids(repository, &keys::timelines()).await?;
+        let mut ids = timeline_ids(repository, ARCHIVE).await?;
+        ids.extend(recorded.iter().cloned());
+        let mut shelves = Vec::new();
+        for timeline in ids {
+            let shelf = Shelf { repository: Arc::clone(repository), timeline };
+            if recorded.contains(&shelf.timeline) || !shelf.full_marks().await?.is_empty() {
+                shelves.push(shelf);
+            }
+        }
+        Ok(shelves)
     }
 
-    /// Reads the record of the timeline.
+    /// Returns another timeline of the same repository.
+    pub fn sibling(&self, timeline: &str) -> Shelf {
+        Shelf { repository: Arc::clone(&self.repository), timeline: timeline.to_owned() }
+    }
+
+    /// Reads the record of the timeline, or else its copy in a full mark; `None` if both are lost.
+    ///
+    /// # Errors
+    /// `Error::Corrupt` if a later release has written it.
+    #[tandem_common::boxed]
+    pub async fn record(&self) -> Result<Option<Timeline>> {
+        let key = keys::timeline(&self.timeline);
+        let stored = self.repository.get(&key).await?;
+        if let Some(bytes) = stored.filter(|bytes| record::is_intact(&key, bytes)) {
+            return record::decode(&key, &bytes).map(Some);
+        }
+        for id in self.full_marks().await?.into_iter().rev().take(RECORD_COPIES_MAX) {
+            if let Some(mark) = self.read_optional::<Mark>(id.key(&self.timeline)).await? {
+                return Ok(mark.timeline.map(|copy| *copy));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Reads the record of the timeline, which must exist.
     pub async fn describe(&self) -> Result<Timeline> {
-        self.read(keys::timeline(&self.timeline)).await
+        self.record().await?.ok_or_else(|| damaged(&keys::timeline(&self.timeline), "is missing or damaged"))
     }
 
     /// The same; `None` if it is missing or damaged.
@@ -44,6 +73,11 @@ impl Shelf {
             Err(Error::Corrupt { .. }) => Ok(None),
             read => read.map(Some),
         }
+    }
+
+    /// Whether it has expired or was removed. What is left of it only serves other timelines.
+    pub async fn is_removed(&self) -> Result<bool> {
+        Ok(self.repository.get(&keys::removed(&self.timeline)).await?.is_some())
     }
 
     /// Lists the full marks, oldest first. Each hour with marks has one.
@@ -63,6 +97,15 @@ impl Shelf {
         Ok(self.marks_of_hour(full.hour()).await?.into_iter().rfind(is_early).max(Some(full)))
     }
 
+    /// Finds the mark with a number. Of two with one number, the later one has replaced a failed attempt.
+    pub async fn numbered(&self, number: u64) -> Result<Option<MarkId>> {
+        let mut listed = self.full_marks().await?;
+        if let Some(hour) = listed.iter().rfind(|full| full.number <= number).map(|full| full.hour()) {
+            listed.extend(self.marks_of_hour(hour).await?);
+        }
+        Ok(listed.into_iter().filter(|id| id.number == number).max())
+    }
+
     /// Finds the newest mark.
     pub async fn newest(&self) -> Result<Option<MarkId>> {
         self.last_until(i64::MAX).await
@@ -73,40 +116,23 @@ impl Shelf {
         self.read(id.key(&self.timeline)).await
     }
 
-    /// Reads the marks that `last` leads back to, from the number `first` on and with `last` itself, oldest first. The listings only say
-    /// what to read ahead, so one that lies costs time and nothing else.
-    #[tandem_common::boxed]
-    pub async fn chain(&self, first: u64, last: MarkId) -> Result<Vec<Mark>> {
-        let mut listed = self.full_marks().await?;
-        let start = listed.iter().rfind(|full| full.number <= first).map_or(i64::MIN, |full| full.hour());
-        let hours: BTreeSet<i64> = listed.iter().map(|full| full.hour()).filter(|hour| (start..=last.hour()).contains(hour)).collect();
-        for hour in hours {
-            listed.extend(self.marks_of_hour(hour).await?);
-        }
-        listed.retain(|id| (first..=last.number).contains(&id.number));
-        let reads: Vec<_> = listed.iter().map(|id| self.mark(*id)).collect();
-        let read: Vec<Result<Mark>> = stream::iter(reads).buffered(READS_MAX).collect().await;
-        let mut ahead: BTreeMap<MarkId, Result<Mark>> = listed.iter().copied().zip(read).collect();
-        let (mut chain, mut next) = (Vec::new(), Some(last));
-        while let Some(id) = next {
-            let mark = match ahead.remove(&id) {
-                Some(read) => read?,
-                None => self.mark(id).await?,
-            };
-            next = mark.previous.filter(|previous| (first..id.number).contains(&previous.number));
-            chain.push(mark);
-        }
-        chain.reverse();
-        Ok(chain)
-    }
-
     /// Reads a mark with its catalogue.
     #[tandem_common::boxed]
     pub async fn open(&self, id: MarkId) -> Result<(Mark, Catalogue)> {
-        let (mark, mut catalogue) = (self.mark(id).await?, Catalogue::default());
-        if let Some((full, previous)) = mark.previous_full.zip(mark.previous).filter(|_| !id.is_full) {
-            self.chain(full.number, previous).await?.iter().for_each(|earlier| catalogue.apply(earlier));
+        let mark = self.mark(id).await?;
+        let first = if id.is_full { id.number } else { mark.previous_full.map_or(id.number, |full| full.number) };
+        let previous = |later: &Mark| later.previous.filter(|earlier| (first..later.id.number).contains(&earlier.number));
+        let mut marks = Rewind::<Mark>::new(self.clone(), first);
+        let mut chain = Vec::new();
+        let mut next = previous(&mark);
+        while let Some(earlier) = next {
+            let mut read = marks.read(earlier).await?;
+            next = previous(&read).filter(|before| before.number < earlier.number);
+            read.packs = Vec::new();
+            chain.push(read);
         }
+        let mut catalogue = Catalogue::default();
+        chain.iter().rev().for_each(|earlier| catalogue.apply(earlier));
         catalogue.apply(&mark);
         Ok((mark, catalogue))
     }
@@ -116,19 +142,24 @@ impl Shelf {
         self.read(base.record.clone()).await
     }
 
-    /// Reads one block of the pack at `key`, and returns the operations of each of its spans.
-    pub async fn block(&self, key: &str, block: &Block) -> Result<Vec<Vec<LoggedOperation>>> {
-        let frame = match self.repository.get_range(key, block.offset, block.length).await {
-            Ok(frame) => frame,
-            // Only a read of the whole object tells a missing or short one from a store that fails.
-            Err(_) => {
-                let whole = self.repository.get(key).await?.ok_or_else(|| damaged(key, "is missing"))?;
-                let part = whole.get(block.offset as usize..).and_then(|rest| rest.get(..block.length as usize));
-                whole.slice_ref(part.ok_or_else(|| damaged(key, "is cut short"))?)
-            }
-        };
-        let (key, block) = (key.to_owned(), block.clone());
-        blocking::run(move || block.decode(&key, &frame)).await
+    /// Reads a part of the pack at `key`.
+    #[tandem_common::boxed]
+    pub async fn pack_range(&self, key: &str, offset: u64, length: u64) -> Result<Bytes> {
+        if let Ok(part) = self.repository.get_range(key, offset, length.max(1)).await
+            && part.len() as u64 == length
+        {
+            return Ok(part);
+        }
+        // Only a read of the whole object tells a missing or short one from a store that fails.
+        let whole = self.repository.get(key).await?.ok_or_else(|| damaged(key, "is missing"))?;
+        let part = whole.get(offset as usize..).and_then(|rest| rest.get(..length as usize));
+        part.map(Bytes::copy_from_slice).ok_or_else(|| damaged(key, "is cut short"))
+    }
+
+    /// Writes the record of a new timeline.
+    pub async fn begin(&self, timeline: &Timeline) -> Result<()> {
+        let key = keys::timeline(&self.timeline);
+        self.repository.put(&key, record::encode_as(timeline.format(), &key, timeline)?).await
     }
 
     /// Writes a record at a key that is new.
@@ -138,15 +169,29 @@ impl Shelf {
         self.repository.put(key, bytes).await
     }
 
-    async fn read<T: DeserializeOwned + Send + 'static>(&self, key: String) -> Result<T> {
+    /// Reads a record; `None` if it is missing or damaged.
+    pub(crate) async fn read_optional<T: DeserializeOwned + Send + 'static>(&self, key: String) -> Result<Option<T>> {
+        match self.read(key).await {
+            Err(Error::Corrupt { .. }) => Ok(None),
+            read => read.map(Some),
+        }
+    }
+
+    pub(super) async fn read<T: DeserializeOwned + Send + 'static>(&self, key: String) -> Result<T> {
         let bytes = self.repository.get(&key).await?.ok_or_else(|| damaged(&key, "is missing"))?;
         blocking::run(move || record::decode(&key, &bytes)).await
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<MarkId>> {
         let mut ids: Vec<MarkId> =
-            self.repository.list(folder).await?.iter().filter_map(|(key, _)| MarkId::of_key(&self.timeline, key)).collect();
+            self.repository.list_children(folder).await?.iter().filter_map(|(key, _)| MarkId::of_key(&self.timeline, key)).collect();
         ids.sort_unstable();
         Ok(ids)
     }
+}
+
+/// Lists the names in a folder that can be those of timelines.
+async fn timeline_ids(repository: &Repository, folder: &str) -> Result<BTreeSet<String>> {
+    let listed = repository.list_children(folder).await?;
+    Ok(listed.iter().filter_map(|(key, _)| key.strip_prefix(folder)).filter(|id| keys::is_timeline_id(id)).map(str::to_owned).collect())
 }

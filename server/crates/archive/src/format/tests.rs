@@ -1,9 +1,9 @@
-//! The format. The files in `sample` are of format 1: every release must read them, so they never change.
+//! The format. The files in `sample` are of formats 1 and 2: every release must read them, so they never change.
 
-use super::pack::PackWriter;
-use super::{Catalogue, Key, Mark, MarkId, Secrets, Timeline, keys, record};
+use super::pack::{PackWriter, read_span};
+use super::{Catalogue, Key, Mark, MarkId, Pack, PackIndex, Secrets, Timeline, keys, record};
 use bytes::Bytes;
-use tandem_common::{IndexUuid, PrimaryTerm, SeqNo};
+use tandem_common::{IndexUuid, PrimaryTerm, Result, SeqNo};
 use tandem_shard::{LoggedKind, LoggedOperation};
 use tandem_state::archive::Succession;
 use tandem_state::definitions::Kind;
@@ -29,6 +29,19 @@ fn operations() -> Vec<LoggedOperation> {
     vec![written, deleted]
 }
 
+/// Returns the operations of each span of a pack with one index.
+fn decode(pack: &Pack, bytes: &[u8], key: Option<&Key>) -> Result<Vec<Vec<LoggedOperation>>> {
+    let mut index = PackIndex::default();
+    index.add(1, std::slice::from_ref(pack));
+    let mut decoded = Vec::new();
+    for span in index.spans.values().flatten() {
+        let block = &index.blocks[span.block as usize];
+        let contents = block.decode(&bytes[block.offset as usize..][..block.length as usize], key.map(Key::data_cipher).as_ref())?;
+        decoded.push(read_span(&contents, span.skip, span.first, span.count).unwrap());
+    }
+    Ok(decoded)
+}
+
 #[test]
 fn the_sample_of_format_1_is_read() {
     let (key, uuid) = (Key::parse(KEY).unwrap(), IndexUuid("u".into()));
@@ -40,7 +53,35 @@ fn the_sample_of_format_1_is_read() {
     assert_eq!((catalogue.logs[&uuid][0].base.checkpoint(), catalogue.positions[&uuid].shards[0].seq_no), (Some(SeqNo(4)), SeqNo(6)));
     assert!(key.open("t", &catalogue.secrets.unwrap()).unwrap().definitions.get(Kind::User, "kim").is_some());
     let (pack, bytes) = (&mark.packs[0], include_bytes!("sample/pack.bin"));
-    assert_eq!(pack.blocks[0].decode(&pack.key, &bytes[pack.blocks[0].offset as usize..]), Ok(vec![operations()]));
+    assert_eq!(decode(pack, bytes, None), Ok(vec![operations()]));
+}
+
+#[test]
+fn the_sample_of_format_2_is_read() {
+    let timeline: Timeline = record::decode(&keys::timeline("t"), include_bytes!("sample/timeline-2.bin")).unwrap();
+    assert!(timeline.is_encrypted && timeline.continues_parent());
+    let id = MarkId { is_full: true, ..MarkId::of_key("t", MARK_KEY).unwrap() };
+    let mark: Mark = record::decode(&id.key("t"), include_bytes!("sample/mark-2.bin")).unwrap();
+    assert_eq!(mark.timeline.as_deref(), Some(&timeline));
+    let mut catalogue = Catalogue::default();
+    catalogue.apply(&mark);
+    let log = &catalogue.logs[&IndexUuid("u".into())][0];
+    assert_eq!((log.base_history().as_str(), log.inherited[0].index.as_str(), log.inherited[0].last), ("former", "v", SeqNo(4)));
+    let mut index = PackIndex::new(mark.previous);
+    index.add(id.number, &mark.packs);
+    assert_eq!(record::decode::<PackIndex>(&keys::pack_index("t", id), include_bytes!("sample/index-2.bin")), Ok(index));
+    assert_eq!(decode(&mark.packs[0], include_bytes!("sample/pack-2.bin"), Some(&Key::parse(KEY).unwrap())), Ok(vec![operations()]));
+}
+
+#[test]
+fn an_encrypted_pack_opens_only_with_its_key_and_in_its_place() {
+    let key = Key::random();
+    let mut writer = PackWriter::new(Some(key.clone()));
+    writer.add(&IndexUuid("u".into()), 0, &operations()).unwrap();
+    let (pack, bytes) = writer.finish("p".into()).unwrap();
+    assert_eq!(decode(&pack, &bytes, Some(&key)), Ok(vec![operations()]));
+    assert!(decode(&pack, &bytes, None).is_err() && decode(&pack, &bytes, Some(&Key::random())).is_err());
+    assert!(decode(&Pack { key: "q".into(), ..pack }, &bytes, Some(&key)).is_err());
 }
 
 #[test]
@@ -60,10 +101,10 @@ fn small_shards_share_a_block_that_gives_their_operations_back_or_is_refused() {
     (0..100).for_each(|shard| writer.add(&IndexUuid("u".into()), shard, &operations()).unwrap());
     let (pack, bytes) = writer.finish("p".into()).unwrap();
     let [block] = &pack.blocks[..] else { panic!("{pack:?}") };
-    let mut frame = bytes[block.offset as usize..].to_vec();
-    assert_eq!(block.decode("p", &frame), Ok(vec![operations(); 100]));
-    frame[0] ^= 1;
-    assert!(block.decode("p", &frame).unwrap_err().to_string().contains("[p]"));
+    let mut bytes = bytes.to_vec();
+    assert_eq!(decode(&pack, &bytes, None), Ok(vec![operations(); 100]));
+    bytes[block.offset as usize] ^= 1;
+    assert!(decode(&pack, &bytes, None).unwrap_err().to_string().contains("[p]"));
 }
 
 #[test]

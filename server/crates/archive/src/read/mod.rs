@@ -3,10 +3,13 @@
 pub mod coverage;
 pub mod events;
 pub mod logs;
+pub mod needs;
 mod overlap;
 pub mod reach;
 mod rebuild;
 pub mod timelines;
+mod trace;
+pub mod verify;
 
 use tandem_common::Error;
 

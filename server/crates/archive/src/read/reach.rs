@@ -22,12 +22,17 @@ pub struct Extent {
     pub newest: MarkId,
     /// The interval that the last one names.
     pub interval_millis: u32,
+    /// The time of the first mark of a timeline that has continued it without a gap. Until then, its last mark is the best there is.
+    pub continued_millis: Option<i64>,
 }
 
 impl Extent {
-    /// Reads it; `None` if the timeline has no mark.
+    /// Reads it; `None` if the timeline has no mark, or was removed.
     #[tandem_common::boxed]
     pub async fn of(shelf: &Shelf) -> Result<Option<Extent>> {
+        if shelf.is_removed().await? {
+            return Ok(None);
+        }
         let Some(mut newest) = shelf.newest().await? else { return Ok(None) };
         // An hour that has lost its full mark must not make an older mark pass for the newest.
         while let Some(later) = shelf.marks_of_hour(newest.hour() + 1).await?.pop() {
@@ -40,12 +45,13 @@ impl Extent {
             Err(error) => return Err(error),
         };
         let first = shelf.full_marks().await?.first().copied();
-        Ok(Some(Extent { oldest: floor.or(first).unwrap_or(newest), newest, interval_millis }))
+        Ok(Some(Extent { oldest: floor.or(first).unwrap_or(newest), newest, interval_millis, continued_millis: None }))
     }
 
     /// Whether a time is within it, or so soon after it that the cluster may have been idle.
     pub(super) fn covers(self, millis: i64) -> bool {
-        (self.oldest.at_millis..=self.newest.at_millis.saturating_add(self.idle_millis())).contains(&millis)
+        let idle_until = self.newest.at_millis.saturating_add(self.idle_millis());
+        (self.oldest.at_millis..=idle_until.max(self.continued_millis.unwrap_or(idle_until))).contains(&millis)
     }
 
     /// Whether the newest mark is so young at a time that its cluster seems to run.
@@ -122,12 +128,7 @@ impl Extent {
     /// # Errors
     /// It has expired, or was never written.
     pub async fn mark_numbered(self, shelf: &Shelf, number: u64) -> Result<MarkId> {
-        let mut listed = shelf.full_marks().await?;
-        if let Some(hour) = listed.iter().rfind(|full| full.number <= number).map(|full| full.hour()) {
-            listed.extend(shelf.marks_of_hour(hour).await?);
-        }
-        // Of two with one number, the later one has replaced a failed attempt.
-        let found = listed.into_iter().filter(|id| id.number == number && number >= self.oldest.number).max();
+        let found = shelf.numbered(number).await?.filter(|id| id.number >= self.oldest.number);
         let (timeline, first, last) = (&shelf.timeline, self.oldest.number, self.newest.number);
         found.ok_or_else(|| {
             refusal(format!("timeline [{timeline}] has no restore point [{number}]; its restore points go from [{first}] to [{last}]"))
@@ -149,7 +150,7 @@ mod tests {
             (300_000, 300, true, true),
             (300_000, 800, false, false),
         ] {
-            let (extent, millis) = (Extent { oldest: mark, newest: mark, interval_millis }, seconds * 1_000);
+            let (extent, millis) = (Extent { oldest: mark, newest: mark, interval_millis, continued_millis: None }, seconds * 1_000);
             assert_eq!((extent.covers(millis), extent.is_live_at(millis)), (covers, is_live), "{interval_millis} {seconds}");
         }
     }

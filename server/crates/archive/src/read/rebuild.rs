@@ -1,11 +1,12 @@
 //! Rebuilds one shard: copies its base, and then takes the operations from the packs as a follower takes them from its leader.
 
 use super::READS_MAX;
-use super::logs::{Logs, ShardWay, Step, range_of};
-use crate::format::{Base, StoredBase, damaged};
+use super::logs::{Logs, ShardWay};
+use crate::format::pack::read_span;
+use crate::format::{Base, SpanLocation, StoredBase, damaged};
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
@@ -15,7 +16,7 @@ use tandem_indices::ShardKey;
 use tandem_indices::recovery::progress::RecoveryProgress;
 use tandem_indices::recovery::restore::copy_commit;
 use tandem_repository::layout::StoredFile;
-use tandem_shard::{IndexShard, LoggedKind, LoggedOperation, OpenShard};
+use tandem_shard::{IndexShard, LoggedOperation, OpenShard};
 use tokio::sync::OnceCell;
 
 /// About how many bytes of operations are appended and synced together.
@@ -28,9 +29,9 @@ const BATCH_LIMIT: Duration = Duration::from_secs(600);
 const PAUSE_FIRST: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(100);
 
-/// The key of a pack in the cache: its place in the list.
+/// The key of a block in the cache: its place in the list.
 #[derive(PartialEq, Eq, Hash)]
-struct PackKey(usize);
+struct BlockKey(u32);
 
 impl Logs {
     /// Builds a shard in the empty folder of `open`, up to the operation `up_to` or else to the mark. It is then an active follower in the
@@ -54,7 +55,7 @@ impl Logs {
             Base::Stored(base) => self.copy_base(way, base, open, progress).await?,
             Base::Empty | Base::Awaited(_) => {
                 progress.begin(0, 0);
-                IndexShard::create(open, way.log.history.clone()).await?
+                IndexShard::create(open, way.log.base_history().clone()).await?
             }
         };
         if let Err(error) = self.replay(way, up_to.unwrap_or(way.end.seq_no), &shard, progress).await {
@@ -69,11 +70,11 @@ impl Logs {
     #[tandem_common::boxed]
     async fn copy_base(&self, way: &ShardWay, base: &StoredBase, open: OpenShard, progress: &RecoveryProgress) -> Result<Arc<IndexShard>> {
         let record = self.shelf.base(base).await?;
-        if record.checkpoint != base.checkpoint || record.lineage.history != way.log.history {
+        if record.checkpoint != base.checkpoint || record.lineage.history != *way.log.base_history() {
             return Err(damaged(&base.record, "is not the base that its restore point names"));
         }
         let (folder, files) = (open.path.join("index"), record.files.clone());
-        let commit = copy_commit(&self.shelf.repository, record, &open.path, progress).await?;
+        let commit = copy_commit(&self.shelf.repository, record, self.cipher.as_ref(), &open.path, progress).await?;
         match IndexShard::create_from_files(open, commit).await {
             // That error names the copy, which is about to be removed.
             Err(error @ Error::Corrupt { .. }) => {
@@ -86,32 +87,39 @@ impl Logs {
 
     #[tandem_common::boxed]
     async fn replay(&self, way: &ShardWay, up_to: SeqNo, shard: &IndexShard, progress: &RecoveryProgress) -> Result<()> {
+        if !way.log.forks.is_empty() {
+            let mut lineage = shard.history().lineage;
+            lineage.forks.extend(way.log.forks.iter().cloned());
+            lineage.history = way.log.history.clone();
+            // The shard has no operation above its base, so none is saved to a file.
+            shard.follow_fork(&lineage, way.start, PathBuf::new()).await?;
+        }
         // The term of a follower only fences, and nobody else knows of this copy.
         shard.activate_follower(PrimaryTerm(1), &BTreeSet::new()).await?;
-        let needed = way.steps.partition_point(|step| self.packs[step.pack].blocks[step.block].spans[step.span].first <= up_to);
-        let by_pack: Vec<&[Step]> = way.steps[..needed].chunk_by(|one, other| one.pack == other.pack).collect();
-        let largest = self.packs.iter().map(range_of).map(|range| range.end - range.start).max().unwrap_or(0);
+        let needed = &way.spans[..way.spans.partition_point(|span| span.first <= up_to)];
+        let largest = needed.iter().map(|span| self.blocks[span.block as usize].length).max().unwrap_or(0);
         let ahead = ((AHEAD_BYTES / largest.max(1)) as usize).clamp(1, READS_MAX);
-        let (mut batch, mut bytes, mut last) = (Vec::new(), 0, way.start);
         let mapping_version = shard.mapping().version;
-        for packs in by_pack.chunks(ahead) {
-            let reads: Vec<_> = packs.iter().map(|steps| self.fetch(steps[0].pack)).collect();
-            for (steps, fetched) in packs.iter().zip(join_all(reads).await) {
-                for step in *steps {
-                    for operation in self.operations(*step, fetched.as_ref()).await? {
-                        if operation.seq_no <= last || operation.seq_no > up_to {
-                            continue;
-                        }
-                        if operation.mapping_version > mapping_version {
-                            return Err(damaged(&self.packs[step.pack].key, "needs a later mapping than its restore point has"));
-                        }
-                        (last, bytes) = (operation.seq_no, bytes + operation.bytes());
-                        batch.push(operation);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
+        let mut last = way.start;
+        for spans in needed.chunks(ahead) {
+            let reads: Vec<_> = spans.iter().map(|span| self.fetch(span.block)).collect();
+            for (span, fetched) in spans.iter().zip(join_all(reads).await) {
+                for operation in self.operations(*span, fetched).await? {
+                    if operation.seq_no <= last || operation.seq_no > up_to {
+                        continue;
                     }
-                    if bytes >= BATCH_BYTES {
-                        append(shard, &std::mem::take(&mut batch), progress).await?;
-                        bytes = 0;
+                    if operation.mapping_version > mapping_version {
+                        return Err(damaged(&self.blocks[span.block as usize].key, "needs a later mapping than its restore point has"));
                     }
+                    last = operation.seq_no;
+                    bytes += operation.bytes();
+                    batch.push(operation);
+                }
+                if bytes >= BATCH_BYTES {
+                    append(shard, &std::mem::take(&mut batch), progress).await?;
+                    bytes = 0;
                 }
             }
         }
@@ -125,37 +133,39 @@ impl Logs {
         Ok(())
     }
 
-    /// Returns the needed part of a pack. The first shard that asks reads it for all. `None` if that has failed.
-    async fn fetch(&self, place: usize) -> Option<Bytes> {
-        let (key, range) = (&self.packs[place].key, range_of(&self.packs[place]));
-        let length = range.end - range.start;
-        let cell = self.fetched.get(PackKey(place), |_| length as usize, || Ok::<_, Error>(OnceCell::<Bytes>::new())).ok()?;
-        cell.get_or_try_init(|| self.shelf.repository.get_range(key, range.start, length.max(1))).await.ok().cloned()
+    /// Returns the bytes of a block. The first shard that asks reads it for all. `None` if that has failed.
+    async fn fetch(&self, position: u32) -> Option<Bytes> {
+        let block = &self.blocks[position as usize];
+        let read = || self.shelf.repository.get_range(&block.key, block.offset, block.length.max(1));
+        if self.shards.len() == 1 {
+            return read().await.ok();
+        }
+        let cell = self.fetched.get(BlockKey(position), |_| block.length as usize, || Ok::<_, Error>(OnceCell::<Bytes>::new())).ok()?;
+        cell.get_or_try_init(read).await.ok().cloned()
     }
 
     /// Returns the operations of a span, from what [`Self::fetch`] has read if that is good.
     #[tandem_common::boxed]
-    async fn operations(&self, step: Step, fetched: Option<&Bytes>) -> Result<Vec<LoggedOperation>> {
-        let pack = &self.packs[step.pack];
-        let block = &pack.blocks[step.block];
-        let start = block.offset.saturating_sub(range_of(pack).start) as usize;
-        let frame = fetched.and_then(|part| Some(part.slice_ref(part.get(start..)?.get(..block.length as usize)?))).unwrap_or_default();
-        let (key, table) = (pack.key.clone(), block.clone());
-        let mut spans = match blocking::run(move || table.decode(&key, &frame)).await {
-            Ok(spans) => spans,
-            // A read of its own mends a failed transfer, or says what is wrong with the object.
-            Err(_) => self.shelf.block(&pack.key, block).await?,
-        };
-        let mut operations = spans.swap_remove(step.span);
-        if !spans.is_empty() {
-            // A few sources must not keep the whole block in memory, which no limit would count.
-            for operation in &mut operations {
-                if let LoggedKind::Index { source } = &mut operation.kind {
-                    *source = Bytes::copy_from_slice(source);
-                }
-            }
+    async fn operations(&self, span: SpanLocation, fetched: Option<Bytes>) -> Result<Vec<LoggedOperation>> {
+        if let Some(stored) = fetched
+            && let Ok(operations) = self.decode(span, stored).await
+        {
+            return Ok(operations);
         }
-        Ok(operations)
+        // A read of its own mends a failed transfer, or says what is wrong with the object.
+        let block = &self.blocks[span.block as usize];
+        let stored = self.shelf.pack_range(&block.key, block.offset, block.length).await?;
+        self.decode(span, stored).await
+    }
+
+    async fn decode(&self, span: SpanLocation, stored: Bytes) -> Result<Vec<LoggedOperation>> {
+        let block = self.blocks[span.block as usize].clone();
+        let cipher = self.cipher.clone();
+        blocking::run(move || {
+            let operations = read_span(&block.decode(&stored, cipher.as_ref())?, span.skip, span.first, span.count);
+            operations.ok_or_else(|| damaged(&block.key, "does not hold the operations that its restore point names"))
+        })
+        .await
     }
 }
 

@@ -1,8 +1,9 @@
 //! Rebuilds the primaries of restored indices for this node's recoveries. The shards of one restore share what they read.
 
 use super::mark_of;
-use crate::format::Shelf;
-use crate::read::logs::Logs;
+use crate::format::{Key, Shelf};
+use crate::read::logs::{Logs, whole_shards};
+use crate::read::refusal;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -30,6 +31,10 @@ impl ArchiveReader for Reader {
     async fn rebuild(&self, wanted: ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>> {
         let (shared, state) = (self.shared(&wanted, &open), Arc::clone(&wanted.states.borrow()));
         let ArchivedShard { repository, restore, replay, progress, .. } = wanted;
+        let repository = match replay.ignore_after_millis {
+            Some(millis) => repository.as_of(millis)?,
+            None => repository,
+        };
         let shelf = Shelf { repository, timeline: replay.point.timeline.clone() };
         let logs = shared.get_or_try_init(|| read(&shelf, state, restore, replay)).await?;
         logs.rebuild(&(replay.index.clone(), open.shard.shard), None, open, progress).await
@@ -67,5 +72,24 @@ async fn read(shelf: &Shelf, state: Arc<ClusterState>, restore: &str, own: &Repl
     }
     let id = mark_of(&own.point);
     let (_, catalogue) = shelf.open(id).await?;
-    Logs::read(shelf, id, &catalogue, &indices).await
+    let shards = whole_shards(shelf, id, &catalogue, &indices)?;
+    let recorded = state.snapshots.archive_restores.latest.iter().find(|one| one.id == restore);
+    let key = recorded.and_then(|one| one.key.as_ref()).map(|text| Key::parse(&text.0)).transpose()?;
+    let key = decryption_key(shelf, &state, key).await?;
+    Logs::read(shelf, id, &catalogue, &shards, key).await
+}
+
+/// Returns the key of a timeline if that is encrypted: the `given` one, or else that of this cluster's own archive.
+///
+/// # Errors
+/// It is not the timeline's.
+#[tandem_common::boxed]
+pub(super) async fn decryption_key(shelf: &Shelf, state: &ClusterState, given: Option<Key>) -> Result<Option<Key>> {
+    let Some(record) = shelf.record().await?.filter(|record| record.is_encrypted) else { return Ok(None) };
+    let needed = format!("timeline [{}] is encrypted: give its [key], which has the id [{}]", record.id, record.key_id);
+    match given.or_else(|| Key::parse(&state.archive.config.as_ref()?.key.0).ok()) {
+        Some(key) if key.id() == record.key_id => Ok(Some(key)),
+        Some(key) => Err(refusal(format!("{needed}; the key [{}] does not open it", key.id()))),
+        None => Err(refusal(format!("{needed}; no document can be restored without it"))),
+    }
 }

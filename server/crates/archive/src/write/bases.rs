@@ -53,7 +53,7 @@ impl Bases {
                 None => return true,
                 Some(Ok(base)) => {
                     let (replaces, (since, since_millis)) = (running.replaces.clone(), running.since);
-                    let log = ShardLog { history: replaces.history.clone(), base: Base::Stored(base), since, since_millis };
+                    let log = ShardLog::new(replaces.history.clone(), Base::Stored(base), since, since_millis);
                     self.stored.insert(key.clone(), NewBase { replaces, log });
                     self.failed.remove(key);
                 }
@@ -116,7 +116,7 @@ pub(super) fn due<'a>(catalogue: &'a Catalogue, view: &View) -> Vec<(ShardKey, &
     let total: u64 = catalogue.shards().map(|(_, _, log, position)| replayed(log, position)).sum();
     let retention = view.state.archive.config.as_ref().map_or(Duration::MAX, |config| config.retention);
     let mut due = Vec::new();
-    for (uuid, shard, log, position) in catalogue.shards() {
+    for (uuid, shard, log, position) in catalogue.shards().filter(|(_, _, log, _)| !log.is_provisional) {
         let (operations, bytes) = (replayed(log, position), log.base.files().map_or(0, |base| base.bytes));
         let is_long = total > REPLAY_MAX && operations >= REPLAY_OF_SHARD_MIN.max(bytes / BYTES_PER_OPERATION);
         let age_max = Duration::from_millis((bytes >> 30).clamp(AGE_HOURS.0, AGE_HOURS.1) * HOUR_MILLIS as u64).min(retention);

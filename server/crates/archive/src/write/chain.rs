@@ -2,8 +2,9 @@
 
 use super::draft::number_after;
 use super::moment::{Confirmed, View};
+use super::pack_indices::PackIndexer;
 use super::retention::raise_floor;
-use crate::format::{Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack};
+use crate::format::{Catalogue, Changes, Event, EventKind, Gap, Mark, MarkId, Pack, PackIndex, Timeline};
 use crate::status::Progress;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,12 +32,15 @@ pub(super) struct Chain {
     /// The interval that it names.
     interval_millis: u32,
     /// The last time at which the cluster was seen to be as the newest mark says.
-    held_until_millis: i64,
+    pub(super) held_until_millis: i64,
     /// The cluster state at that time.
     held_state: Option<StatePosition>,
     /// The last time at which the cluster was seen to be as a moment with every index says.
     whole_until_millis: Option<i64>,
     gaps: Vec<(i64, i64, String)>,
+    /// The record of the timeline, of which each full mark has a copy.
+    record: Option<Box<Timeline>>,
+    indexer: PackIndexer,
 }
 
 /// What a round has found and written.
@@ -52,12 +56,22 @@ pub(super) struct News {
     pub(super) tag: u32,
 }
 
+/// Returns the longest time between two marks that is no gap.
+pub(super) fn silence_max(interval: Duration) -> Duration {
+    2 * interval + LATE_MAX
+}
+
 impl Chain {
+    /// Begins a timeline with the logs that it has `inherited`.
+    pub(super) fn begin(record: Timeline, inherited: Catalogue) -> Self {
+        Self { record: Some(Box::new(record)), catalogue: Arc::new(inherited), ..Self::default() }
+    }
+
     /// Goes on from a mark that another writer has left.
-    pub(super) fn after(mark: &Mark, catalogue: Catalogue) -> Self {
+    pub(super) fn after(record: Timeline, mark: &Mark, catalogue: Catalogue) -> Self {
         let lacks = catalogue.positions.values().filter_map(|position| position.lacks.as_ref());
         let whole_until_millis = lacks.filter_map(|lack| lack.whole_at).map(|id| id.at_millis).min();
-        let mut chain = Self { whole_until_millis, ..Self::default() };
+        let mut chain = Self { whole_until_millis, record: Some(Box::new(record)), ..Self::default() };
         mark.earlier_events.iter().chain(&catalogue.events).for_each(|event| chain.note_gap(event));
         chain.move_to(mark, catalogue);
         chain
@@ -82,7 +96,7 @@ impl Chain {
     pub(super) fn has_missed(&self, view: &View, catalogue: &Catalogue, interval: Duration) -> bool {
         let silence = Duration::from_millis(u64::try_from(view.at_millis.saturating_sub(self.held_until_millis)).unwrap_or(0));
         let is_unchanged = || view.state.position() == self.held_state && self.has(catalogue);
-        self.newest.is_some() && silence > 2 * interval + LATE_MAX && !is_unchanged()
+        self.newest.is_some() && silence > silence_max(interval) && !is_unchanged()
     }
 
     /// Records that the cluster was still as the newest mark says.
@@ -102,7 +116,7 @@ impl Chain {
         let is_due =
             |full: MarkId| full.hour() != id.hour() || number >= full.number + FULL_EVERY || since(full.at_millis) >= config.retention / 2;
         let is_first_whole = catalogue.floors.is_empty() && catalogue.is_whole();
-        id.is_full = !self.has_written || is_first_whole || self.newest_full.is_none_or(is_due);
+        id.is_full = !self.has_written || is_first_whole || self.indexer.is_full() || self.newest_full.is_none_or(is_due);
         let is_late = self.has_missed(&confirmed.view, &catalogue, config.interval);
         let gap = is_late.then_some(Gap { from_millis: self.held_until_millis, reason: obstacle });
         events.extend(gap.clone().map(|gap| (EventKind::Gap(gap), None)));
@@ -131,6 +145,7 @@ impl Chain {
             packs,
             events,
             earlier_events,
+            timeline: if id.is_full { self.record.clone() } else { None },
         };
         (mark, catalogue)
     }
@@ -138,8 +153,14 @@ impl Chain {
     /// Records that the next mark is written.
     pub(super) fn extend(&mut self, mark: &Mark, catalogue: Catalogue) {
         self.has_written = true;
+        self.indexer.add(mark);
         mark.events.iter().for_each(|event| self.note_gap(event));
         self.move_to(mark, catalogue);
+    }
+
+    /// Returns the pack index that the last full mark has completed, once.
+    pub(super) fn take_pack_index(&mut self) -> Option<(MarkId, PackIndex)> {
+        self.indexer.complete.take()
     }
 
     fn move_to(&mut self, mark: &Mark, catalogue: Catalogue) {

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::{IndexUuid, NodeId, SeqNo, planted};
 use tandem_indices::ShardKey;
+use tandem_shard::Fork;
 use tandem_state::{IndexMetadata, IndexOrigin};
 
 /// A shard whose translog is whole needs no base, unless it has more operations than this.
@@ -74,10 +75,7 @@ impl<'a> Draft<'a> {
         let is_unborn = metadata.in_sync.is_empty() && index.origin == IndexOrigin::Empty;
         let (log, position) = known.unwrap_or_else(|| {
             let base = if is_unborn { Base::Empty } else { Base::Awaited(None) };
-            (
-                ShardLog { history: metadata.history.clone(), base, since: self.number(), since_millis: self.view.at_millis },
-                ShardPosition::START,
-            )
+            (ShardLog::new(metadata.history.clone(), base, self.number(), self.view.at_millis), ShardPosition::START)
         });
         let is_settled = has_closed(self.before, index) && !self.view.state.is_replicable(index);
         let is_known = is_settled || (is_unborn && position == ShardPosition::START);
@@ -87,6 +85,12 @@ impl<'a> Draft<'a> {
     /// Returns the log that a primary goes on with. It is a new one unless the primary has all that the archive lacks.
     fn continued(&self, known: Option<(ShardLog, ShardPosition)>, seen: &Seen) -> (ShardLog, ShardPosition) {
         let former = match known {
+            Some((log, position)) if log.is_provisional => {
+                if let Some(shared) = shared_log(&log, position, seen) {
+                    return shared;
+                }
+                log.base.files().cloned()
+            }
             Some((log, position)) => {
                 // An awaited base makes the operations before it useless.
                 let is_unbegun = log.base.checkpoint().is_none() && position == ShardPosition::START;
@@ -99,7 +103,7 @@ impl<'a> Draft<'a> {
             None => None,
         };
         let (base, position) = beginning(seen, former);
-        (ShardLog { history: seen.history.clone(), base, since: self.number(), since_millis: self.view.at_millis }, position)
+        (ShardLog::new(seen.history.clone(), base, self.number(), self.view.at_millis), position)
     }
 
     fn number(&self) -> u64 {
@@ -154,6 +158,7 @@ impl<'a> Draft<'a> {
             definitions: Arc::clone(&before.definitions),
             secrets: before.secrets.clone(),
             floors: before.floors.clone(),
+            by_query_sequence: state.by_query.sequence,
             ..Catalogue::default()
         };
         for (uuid, (index, shards)) in &self.indices {
@@ -191,6 +196,30 @@ impl Shard {
             Some(target) => (target != self.position.seq_no).then_some("has operations that are not in the archive yet"),
         }
     }
+}
+
+/// Returns the part of a provisional log, which ends at `position`, that a promoted primary shares and can continue.
+fn shared_log(log: &ShardLog, position: ShardPosition, seen: &Seen) -> Option<(ShardLog, ShardPosition)> {
+    let checkpoint = log.base.checkpoint()?;
+    let first_fork =
+        if log.history == seen.history { seen.forks.len() } else { seen.forks.iter().position(|fork| fork.parent == log.history)? };
+    let forks = &seen.forks[first_fork..];
+    let end = match forks.iter().min_by_key(|fork| fork.last_shared.seq_no) {
+        // The failover has lost archived writes. One op term has one primary, which proves that the earlier ones are the same.
+        Some(fork) if fork.last_shared.seq_no < position.seq_no => {
+            let is_shared = fork.last_shared.op_term == position.op_term && fork.last_shared.seq_no >= checkpoint;
+            (is_shared && fork.is_retained).then_some(fork.last_shared)?
+        }
+        _ => seen.continues.then_some(position)?,
+    };
+    let mut shared = ShardLog { history: seen.history.clone(), is_provisional: false, ..log.clone() };
+    shared.forks.extend(forks.iter().map(|fork| Fork { parent: fork.parent.clone(), fork: fork.last_shared.seq_no }));
+    let mut reached = checkpoint;
+    shared.inherited.retain_mut(|part| {
+        part.last = part.last.min(end.seq_no);
+        std::mem::replace(&mut reached, part.last) < part.last
+    });
+    Some((shared, end))
 }
 
 /// Returns where a new log of a shard begins.

@@ -1,8 +1,8 @@
 //! The work of a node for the archive: it holds its primaries for a moment, and writes their packs and bases.
 
-use super::requests::{BaseOrder, PackOrder, Packed, Place, Seen, Wanted};
+use super::requests::{BaseOrder, PackOrder, Packed, Place, Seen, SeenFork, Wanted};
 use crate::format::pack::PackWriter;
-use crate::format::{ShardPosition, Shelf, StoredBase};
+use crate::format::{Key, ShardPosition, Shelf, StoredBase};
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +20,8 @@ const READ_BYTES: usize = 2 << 20;
 const READY_LIMIT: Duration = Duration::from_secs(30);
 /// How long a shard with `async` durability may take to sync. After that it counts as not active.
 const SYNC_LIMIT: Duration = Duration::from_secs(1);
+/// How many forks a primary reports. It has more than one since the newest mark only if failovers follow each other at once.
+const FORKS_MAX: usize = 4;
 /// How late the planted bug writes a pack.
 const PLANTED_DELAY: Duration = Duration::from_secs(10);
 
@@ -51,6 +53,7 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
                 && history.lowest_retained <= archived.seq_no.next(),
             has_whole_log: history.lowest_retained <= SeqNo(0) && history.lineage.forks.is_empty(),
             is_settled: is_closed(&state, key) && checkpoint == history.max_seq_no,
+            forks: latest_forks(&history),
             history: history.history,
         })
     };
@@ -63,6 +66,18 @@ pub(super) async fn look(services: &CcrServices, shards: &[(ShardKey, ShardPosit
 
 fn position_of(history: &HistoryState, seq_no: SeqNo) -> ShardPosition {
     ShardPosition { seq_no, op_term: history.lineage.op_term_at(seq_no).unwrap_or(PrimaryTerm(0)) }
+}
+
+fn latest_forks(history: &HistoryState) -> Vec<SeenFork> {
+    let forks = &history.lineage.forks;
+    let latest = forks.iter().skip(forks.len().saturating_sub(FORKS_MAX));
+    latest
+        .map(|fork| SeenFork {
+            parent: fork.parent.clone(),
+            last_shared: position_of(history, fork.fork),
+            is_retained: history.lowest_retained <= fork.fork.next(),
+        })
+        .collect()
 }
 
 fn is_closed(state: &ClusterState, key: &ShardKey) -> bool {
@@ -83,7 +98,7 @@ pub(super) fn release(services: &CcrServices, id: u64) -> bool {
 pub(super) async fn write_pack(services: CcrServices, order: PackOrder) -> Result<Packed> {
     let PackOrder { place, key, bytes_max, wanted } = order;
     let shelf = shelf_at(&services, &place).await?;
-    let (mut writer, mut problem, mut is_full) = (PackWriter::default(), None, false);
+    let (mut writer, mut problem, mut is_full) = (PackWriter::new(encryption_key(&services, &place)?), None, false);
     for one in &wanted {
         let mut next = one.first;
         while next <= one.last && !is_full {
@@ -136,6 +151,7 @@ async fn read(services: &CcrServices, wanted: &Wanted, next: SeqNo) -> Result<Ve
 #[tandem_common::boxed]
 pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Result<StoredBase> {
     let shelf = shelf_at(&services, &order.place).await?;
+    let cipher = encryption_key(&services, &order.place)?.map(|key| key.data_cipher());
     let _turn = services.repositories.copy_turns.acquire().await;
     let former = match &order.former {
         Some(former) => match shelf.base(former).await {
@@ -156,7 +172,7 @@ pub(super) async fn store_base(services: CcrServices, order: BaseOrder) -> Resul
         return Err(Error::ShardNotReady { reason: format!("{} has changed since its base was asked for", shard.shard_id()) });
     }
     let (commit, progress) = (Arc::new(commit), Progress::default());
-    let record = shelf.repository.store_commit(&order.folder, &commit, former.as_ref(), &progress).await?;
+    let record = shelf.repository.store_commit(&order.folder, &commit, former.as_ref(), cipher.as_ref(), &progress).await?;
     let bytes = record.files.iter().map(|file| file.length).sum();
     let base = StoredBase { record: format!("{}record", order.folder), checkpoint: record.checkpoint, bytes };
     shelf.write(&base.record, record).await?;
@@ -169,6 +185,17 @@ fn primary_in(services: &CcrServices, key: &ShardKey, history: &HistoryId) -> Re
         return Err(Error::ShardNotReady { reason: format!("{} is in another history now", shard.shard_id()) });
     }
     Ok(shard)
+}
+
+/// Returns the key of a timeline, if that is encrypted.
+fn encryption_key(services: &CcrServices, place: &Place) -> Result<Option<Key>> {
+    let Some(id) = &place.encrypted_with else { return Ok(None) };
+    let state = services.cluster.state();
+    let key = state.archive.config.as_ref().map(|config| Key::parse(&config.key.0)).transpose()?;
+    match key {
+        Some(key) if key.id() == *id => Ok(Some(key)),
+        _ => Err(Error::IllegalState { reason: "the key of the archive has changed".into() }),
+    }
 }
 
 pub(super) async fn shelf_at(services: &CcrServices, place: &Place) -> Result<Shelf> {

@@ -3,8 +3,9 @@
 use super::bases::due;
 use super::chain::{Chain, News};
 use super::draft::{Draft, NewBase};
+use super::inheritance::inherit;
 use super::moment::{Confirmed, View};
-use super::requests::Seen;
+use super::requests::{Seen, SeenFork};
 use super::retention::needed_from;
 use crate::format::{Base, Block, Catalogue, Mark, Pack, Position, ShardLog, ShardPosition, Span, StoredBase};
 use std::collections::BTreeMap;
@@ -38,7 +39,7 @@ fn key() -> ShardKey {
 /// A primary that continues the archive, and whose translog is not whole.
 fn at(seq_no: i64) -> Seen {
     let (checkpoint, history) = (ShardPosition { seq_no: SeqNo(seq_no), op_term: TERM }, HistoryId("h".into()));
-    Seen { checkpoint, primary_term: TERM, history, continues: true, has_whole_log: false, is_settled: false }
+    Seen { checkpoint, primary_term: TERM, history, continues: true, has_whole_log: false, is_settled: false, forks: Vec::new() }
 }
 
 fn state() -> ClusterState {
@@ -94,6 +95,7 @@ impl Rig {
             kept_until_millis: 0,
             check_every: None,
             key: KeyText(String::new()),
+            encrypt: false,
             timeline: None,
         };
         let (mark, catalogue) = self.chain.next(&confirmed, &config, news);
@@ -216,4 +218,42 @@ fn a_clock_that_jumps_ahead_does_not_use_up_the_retention() {
     rig.millis += 1_000_000_000;
     rig.round(Some(at(20)));
     assert_eq!(rig.chain.floor.map(|floor| floor.number), Some(6), "of the full marks 1, 6 and 11");
+}
+
+/// Returns the writer of a promoted standby, whose parent has a base at operation 11 and ends at operation 20.
+fn promoted() -> Rig {
+    let mut parent = Rig::begun();
+    parent.store_base(11);
+    parent.round(Some(at(20)));
+    let mut rig = Rig::default();
+    rig.chain.catalogue = Arc::new(inherit(&state(), "parent", parent.marks[1].id, &parent.chain.catalogue));
+    rig
+}
+
+#[test]
+fn a_promoted_primary_inherits_just_what_it_is_proven_to_share() {
+    let fork = |seq_no: i64| SeenFork { parent: HistoryId("h".into()), last_shared: at(seq_no).checkpoint, is_retained: true };
+    let other_term = ShardPosition { seq_no: SeqNo(15), op_term: PrimaryTerm(7) };
+    // The fork, whether the primary continues operation 20, and the ends of what is inherited; `None` if it needs a base.
+    for (fork, continues, expected) in [
+        (fork(20), true, Some(vec![20])),
+        (fork(25), true, Some(vec![20])),
+        (fork(25), false, None),
+        (fork(15), false, Some(vec![15])),
+        (fork(11), false, Some(vec![])),
+        (fork(10), false, None),
+        (SeenFork { is_retained: false, ..fork(15) }, false, None),
+        (SeenFork { last_shared: other_term, ..fork(15) }, false, None),
+        (SeenFork { parent: HistoryId("unrelated".into()), ..fork(20) }, true, None),
+    ] {
+        let mut rig = promoted();
+        assert!(rig.round(None).is_some() && rig.log().is_provisional);
+        let lack = rig.round(Some(Seen { history: HistoryId("promoted".into()), forks: vec![fork.clone()], continues, ..at(30) }));
+        let ends: Vec<i64> = rig.log().inherited.iter().map(|part| part.last.0).collect();
+        if lack.is_none() {
+            assert_eq!(rig.marks[1].packs[0].spans().next().unwrap().first.0, ends.last().unwrap_or(&11) + 1);
+            assert_eq!(rig.log().base_history().as_str(), "h");
+        }
+        assert_eq!(lack.is_none().then_some(ends), expected, "{fork:?}");
+    }
 }

@@ -100,6 +100,14 @@ pub(crate) async fn reach(services: &CcrServices, peer: &Peer, limit: Duration) 
     Ok((remote, level))
 }
 
+/// Asks the other cluster of a group for its feature level.
+///
+/// # Errors
+/// It does not answer within `limit`.
+pub async fn peer_feature_level(services: &CcrServices, group: &Group, limit: Duration) -> Result<u32> {
+    Ok(reach(services, &group.peer, limit).await?.1)
+}
+
 /// Whether a cluster of the name of `peer` answers on a connection and `peer` on none, as after it was rebuilt from empty disks.
 pub(crate) async fn is_replaced(services: &CcrServices, peer: &Peer) -> bool {
     let remotes = services.remotes.list(&services.cluster.state());

@@ -5,6 +5,7 @@ mod connections;
 pub(crate) mod pair;
 pub(crate) mod replay;
 
+pub use connections::peer_feature_level;
 pub(crate) use connections::{
     connection_for, connection_to, describe, forget, identify, identify_with_level, is_replaced, last_known_level, reach,
 };

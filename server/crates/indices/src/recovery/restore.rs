@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::{clock, fs};
 use tandem_common::{Error, Result, blocking, log};
-use tandem_repository::Repository;
 use tandem_repository::layout::ShardRecord;
+use tandem_repository::{Cipher, Repository};
 use tandem_shard::{CommitFile, CopiedCommit, IndexShard, OpenShard};
 use tandem_state::archive_restores::Replay;
 use tandem_state::snapshots::{FileCount, SnapshotSource};
@@ -87,7 +87,7 @@ async fn attempt(
     let Some(record) = repository.shard_record(&source.record, open.shard.shard).await? else {
         return IndexShard::create(open, history).await;
     };
-    let mut commit = copy_commit(&repository, record, &open.path, progress).await?;
+    let mut commit = copy_commit(&repository, record, None, &open.path, progress).await?;
     commit.lineage.fork(history.clone(), commit.checkpoint);
     commit.history = history;
     let shard = IndexShard::create_from_files(open, commit).await?;
@@ -97,13 +97,19 @@ async fn attempt(
 
 /// Copies the files of a commit into the empty folder of a shard copy. [`IndexShard::create_from_files`] verifies and opens them.
 #[tandem_common::boxed]
-pub async fn copy_commit(repository: &Repository, record: ShardRecord, path: &Path, progress: &RecoveryProgress) -> Result<CopiedCommit> {
+pub async fn copy_commit(
+    repository: &Repository,
+    record: ShardRecord,
+    cipher: Option<&Cipher>,
+    path: &Path,
+    progress: &RecoveryProgress,
+) -> Result<CopiedCommit> {
     let folder = path.join("index");
     let fresh = folder.clone();
     blocking::run(move || Ok(fs::create_folders(&fresh)?)).await?;
     progress.begin(record.files.len() as u64, record.files.iter().fold(0, |sum, file| file.length.saturating_add(sum)));
     let arrived = |count: FileCount| if count.files == 0 { progress.add_bytes(count.bytes) } else { progress.add_file() };
-    repository.fetch_shard(&record, &folder, &arrived).await?;
+    repository.fetch_shard(&record, cipher, &folder, &arrived).await?;
     let ShardRecord { files, checkpoint, op_term, lineage } = record;
     let files = files.into_iter().map(|file| CommitFile { name: file.name, length: file.length, crc32: file.crc32 }).collect();
     Ok(CopiedCommit { files, checkpoint, op_term, history: lineage.history.clone(), lineage })

@@ -1,0 +1,123 @@
+//! Finds the last time that can still be restored when newer objects are missing, as in a replica of the bucket that lags.
+//!
+//! It steps back in growing steps and then bisects, so it assumes that what is whole comes before what is not. The time that it names
+//! is verified in any case.
+
+use super::{At, RestoreRequest};
+use crate::format::{Catalogue, MarkId};
+use crate::read::logs::whole_shards;
+use crate::read::timelines::{Period, Survey, own_timeline};
+use crate::read::verify::{Depth, verify};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::snapshots::restore_plan::select;
+use tandem_common::env::clock;
+use tandem_common::units::iso_time;
+use tandem_common::{Error, IndexUuid, Result};
+use tandem_repository::Repository;
+use tandem_state::ClusterState;
+use tandem_state::resolve::{IndexNames, IndicesOptions};
+
+/// How long the search may take. After that the refusal names the best time so far.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// What a restore to one mark would meet.
+enum Probe {
+    /// It would succeed.
+    Whole(MarkId),
+    /// No object is missing, but the mark is inconsistent or lacks an index.
+    Unsuitable,
+    /// An object is missing or damaged.
+    Broken,
+}
+
+/// Returns the end of the refusal of `request`, which has met a missing or damaged object.
+#[tandem_common::boxed]
+pub(super) async fn advice(state: &ClusterState, repository: Arc<Repository>, request: &RestoreRequest) -> String {
+    let mut best = None;
+    let outcome = clock::timeout(SEARCH_TIMEOUT, search(state, repository, request, &mut best)).await;
+    let Some((timeline, id)) = best else { return String::new() };
+    let which = if matches!(outcome, Some(Ok(()))) { "the last" } else { "an earlier" };
+    format!("; {which} time that can be restored whole is [{}] in timeline [{timeline}]", iso_time(id.at_millis))
+}
+
+#[tandem_common::boxed]
+async fn search(
+    state: &ClusterState,
+    repository: Arc<Repository>,
+    request: &RestoreRequest,
+    best: &mut Option<(String, MarkId)>,
+) -> Result<()> {
+    let time = if let At::Time(millis) = request.at { Some(millis) } else { None };
+    let own = if request.is_whole() { None } else { own_timeline(state) };
+    let survey = Survey::of(&repository).await?;
+    let (newest, mut periods) = survey.open(repository, request.timeline.as_deref(), time, own).await?;
+    periods.insert(0, newest);
+    for period in &periods {
+        let Some(last) = period.shelf.last_until(period.until_millis.min(time.unwrap_or(i64::MAX))).await? else { continue };
+        search_timeline(period, last.number.min(request.mark.unwrap_or(u64::MAX)), request, best).await?;
+        if best.is_some() {
+            break;
+        }
+    }
+    Ok(())
+}
+
+async fn search_timeline(period: &Period, last: u64, request: &RestoreRequest, best: &mut Option<(String, MarkId)>) -> Result<()> {
+    let oldest = period.extent.oldest.number;
+    // The first broken mark is in `low..=high`.
+    let mut low = oldest;
+    let mut high = last.saturating_add(1);
+    let mut step = 1u64;
+    while low < high {
+        let number = high.saturating_sub(step).max(low + (high - low) / 2);
+        step = step.saturating_mul(4);
+        match probe(period, number, request).await? {
+            Probe::Broken => high = number,
+            Probe::Unsuitable => low = number + 1,
+            Probe::Whole(id) => {
+                *best = Some((period.shelf.timeline.clone(), id));
+                low = number + 1;
+            }
+        }
+    }
+    let first = best.as_ref().map_or(oldest, |(_, id)| id.number + 1);
+    for number in (first..low).rev() {
+        if let Probe::Whole(id) = probe(period, number, request).await? {
+            *best = Some((period.shelf.timeline.clone(), id));
+            break;
+        }
+    }
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn probe(period: &Period, number: u64, request: &RestoreRequest) -> Result<Probe> {
+    let Some(id) = period.shelf.numbered(number).await? else { return Ok(Probe::Broken) };
+    let (mark, catalogue) = match period.shelf.open(id).await {
+        Err(Error::Corrupt { .. }) => return Ok(Probe::Broken),
+        opened => opened?,
+    };
+    let indices = requested(&catalogue, request);
+    let Ok(shards) = indices.and_then(|indices| whole_shards(&period.shelf, id, &catalogue, &indices)) else {
+        return Ok(Probe::Unsuitable);
+    };
+    match verify(&period.shelf, id, &catalogue, &shards, Depth::Quick).await {
+        Ok(()) if mark.is_moment => Ok(Probe::Whole(id)),
+        Ok(()) => Ok(Probe::Unsuitable),
+        Err(Error::Corrupt { .. }) => Ok(Probe::Broken),
+        Err(error) => Err(error),
+    }
+}
+
+fn requested(catalogue: &Catalogue, request: &RestoreRequest) -> Result<BTreeSet<IndexUuid>> {
+    if request.indices.is_empty() && !request.is_whole() {
+        return Ok(BTreeSet::new());
+    }
+    let names: Vec<&String> = catalogue.indices.values().map(|index| &index.name).collect();
+    let options = IndicesOptions { allow_no_indices: request.is_whole(), ..IndicesOptions::default() };
+    let selected = select(&names, &IndexNames { names: request.indices.clone(), options })?;
+    let selected: BTreeSet<String> = selected.into_iter().map(|one| one.name).collect();
+    Ok(catalogue.indices.values().filter(|index| selected.contains(&index.name)).map(|index| index.uuid.clone()).collect())
+}
