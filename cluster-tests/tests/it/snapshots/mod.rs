@@ -5,12 +5,14 @@ mod archive_failover;
 mod archive_objects;
 mod archive_upkeep;
 mod bucket;
+mod by_query;
 mod cloud;
 mod evidence;
 mod faults;
 mod followers;
 mod hung;
 mod policies;
+mod restore_plans;
 mod shared;
 mod to_a_time;
 

@@ -12,7 +12,7 @@ pub(super) const ARCHIVE: &str = "/_plugins/_archive";
 pub(super) const RESTORE: &str = "/_plugins/_archive/_repository/r/_restore";
 pub(super) const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const USER: &str = "/_plugins/_security/api/internalusers/bob";
-const PASSWORD: &str = "a-long-Pass-4-bob!";
+pub(super) const PASSWORD: &str = "a-long-Pass-4-bob!";
 
 pub(super) fn node_with_repository(store: &Store, name: &str) -> TestNode {
     let node = store.node(name);
@@ -47,7 +47,7 @@ pub(super) fn index_with_base(node: &TestNode, index: &str, shards: u32, bytes: 
     delete(node, index, 0..10);
 }
 
-fn delete(node: &TestNode, index: &str, numbers: std::ops::Range<u64>) {
+pub(super) fn delete(node: &TestNode, index: &str, numbers: std::ops::Range<u64>) {
     node.bulk(index, &numbers.map(|number| format!("{}\n", json!({"delete": {"_id": number.to_string()}}))).collect::<String>()).unwrap();
 }
 
