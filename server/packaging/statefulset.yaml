@@ -55,7 +55,8 @@ spec:
     matchLabels: {app: "tandem"}
   template:
     metadata:
-      labels: {app: "tandem"}
+      labels:
+        app: tandem
     spec:
       automountServiceAccountToken: false
       # Their variables could begin with TANDEM_, as settings do.
@@ -63,12 +64,13 @@ spec:
       # After its own grace period a node still leaves the cluster and flushes.
       terminationGracePeriodSeconds: 620
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname

@@ -50,6 +50,8 @@ REFUSED = {
     "env[0].name=TANDEM_PATH_DATA,env[0].value=/tmp": "path.data",
     "env[0].name=TANDEM_TRANSPORT_TCP_PORT,env[0].value=9301": "old name",
     "env[0].name=TANDEM_PATH_REPO,env[0].value=/a,settings.path.repo=/b": "no effect",
+    "podLabels.app=other": "podLabels",
+    "service.loadBalancerSourceRanges={10.0.0.0/8}": "needs the type LoadBalancer",
     "env[0].name=POD,env[0].value=a": "variable POD",
 }
 # A null removes the default.
@@ -61,7 +63,7 @@ OPTIONAL = {
     "image": {"digest": "sha256:" + "0" * 64, "pullSecrets": [{"name": "registry"}]},
     "storageClass": "fast",
     "service": {"type": "NodePort", "annotations": SCALARS},
-    "transportService": {"enabled": True, "annotations": SCALARS},
+    "transportService": {"enabled": True, "annotations": SCALARS, "loadBalancerSourceRanges": ["10.0.0.0/8"]},
     "zoneLabel": "topology.kubernetes.io/zone",
     "settings": {"path.repo": ["/backups"]},
     "env": [
@@ -76,6 +78,10 @@ OPTIONAL = {
     "tolerations": [{"operator": "Exists"}, {"key": "a", "value": True}],
     "serviceAccountName": "default",
     "podAnnotations": SCALARS,
+    "podLabels": SCALARS,
+    "podSecurityContext": {"runAsUser": 1000680000, "runAsGroup": None},
+    "envFrom": [{"secretRef": {"name": "bucket"}}],
+    "archiveKeySecret": "archive-key",
 }
 
 
@@ -151,13 +157,33 @@ def check_strings(release: str) -> None:
         expect(f"the annotations of {service}", {key: annotations[key] for key in SCALARS if key in annotations}, STRINGS)
 
 
+def check_optional_values(release: str) -> None:
+    template = get("statefulset", release)["spec"]["template"]
+    pod = template["spec"]
+    expect("the labels of a pod", template["metadata"]["labels"], STRINGS | {"app": release})
+    ids = [pod["securityContext"].get(key) for key in ("runAsUser", "runAsGroup", "fsGroup")]
+    expect("the user and groups of a pod", ids, [1000680000, None, 1000])
+    expect("envFrom", pod["containers"][0]["envFrom"], OPTIONAL["envFrom"])
+    expect("the secret with the archive's key", pod["volumes"][1]["secret"]["secretName"], "archive-key")
+    expect("the source ranges", get("service", f"{release}-transport")["spec"]["loadBalancerSourceRanges"], ["10.0.0.0/8"])
+
+
+def check_notes() -> None:
+    for ranges, warns in (("null", True), ("{0.0.0.0/0}", True), ("{10.0.0.0/8}", False)):
+        values = f"--set=transportService.enabled=true,transportService.loadBalancerSourceRanges={ranges}"
+        notes = run("helm", "install", "noted", CHART, "--dry-run=client", values)
+        expect(f"the warning of a public address with the ranges {ranges}", "may get a public address" in notes, warns)
+
+
 def check_objects(folder: pathlib.Path) -> None:
     check_versions()
     lint()
     check_manifest()
     check_refusals()
+    check_notes()
     (folder / "optional.json").write_text(json.dumps(OPTIONAL))
     for role in ("region", "witness"):
         install(f"full-{role}", f"--set=role={role}", f"--values={folder}/optional.json")
         admit_pod(f"full-{role}")
         check_strings(f"full-{role}")
+        check_optional_values(f"full-{role}")

@@ -17,6 +17,8 @@ image:
 # The names of two secrets that you create. Defaults: RELEASE-admin and RELEASE-tls.
 adminSecret: ""
 tlsSecret: ""
+# A secret whose entry `key` is the key of the archive. The pods get it as /archive-key/key.
+archiveKeySecret: ""
 
 region:
   replicas: 3
@@ -34,9 +36,9 @@ storageClass: ""
 
 ports: {https: 9200, transport: 9300}
 # For clients.
-service: {type: ClusterIP, annotations: {}}
-# For clusters that cannot reach the pods.
-transportService: {enabled: false, type: LoadBalancer, annotations: {}}
+service: {type: ClusterIP, annotations: {}, loadBalancerSourceRanges: []}
+# For clusters that cannot reach the pods. A load balancer may get a public address, so name the other sites in the ranges.
+transportService: {enabled: false, type: LoadBalancer, annotations: {}, loadBalancerSourceRanges: []}
 
 # How long a restarted pod is ready before the next one is stopped.
 minReadySeconds: 30
@@ -54,6 +56,7 @@ settings: {}
 
 # As in the specification of a pod.
 env: []
+envFrom: []
 volumes: []
 volumeMounts: []
 nodeSelector: {}
@@ -62,3 +65,6 @@ affinity: {}
 priorityClassName: ""
 serviceAccountName: ""
 podAnnotations: {}
+podLabels: {}
+# Replaces single fields of the chart's own. A null removes one, as OpenShift needs for runAsUser, runAsGroup and fsGroup.
+podSecurityContext: {}

@@ -85,3 +85,25 @@ plugins.security.ssl.http.enabled: true
 {{- end }}
 {{- toYaml $items }}
 {{- end }}
+
+{{- define "tandem.podLabels" -}}
+{{- $labels := include "tandem.strings" .Values.podLabels | fromYaml }}
+{{- if hasKey $labels "app" }}
+{{- include "tandem.refuse" "podLabels cannot set [app], by which the Services find the pods" }}
+{{- end }}
+{{- toYaml (set $labels "app" .Release.Name) }}
+{{- end }}
+
+{{/* The defaults are here, because `helm upgrade --reuse-values` would not see new ones in values.yaml. */}}
+{{- define "tandem.podSecurityContext" -}}
+{{- $context := dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "fsGroupChangePolicy" "OnRootMismatch" }}
+{{- $_ := set $context "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- range $key, $value := .Values.podSecurityContext }}
+{{- if kindIs "invalid" $value }}
+{{- $_ := unset $context $key }}
+{{- else }}
+{{- $_ := set $context $key $value }}
+{{- end }}
+{{- end }}
+{{- toYaml $context }}
+{{- end }}

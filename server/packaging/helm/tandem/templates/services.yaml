@@ -25,6 +25,12 @@ metadata:
   {{- end }}
 spec:
   type: {{ .values.type }}
+  {{- if .values.loadBalancerSourceRanges }}
+  {{- if ne .values.type "LoadBalancer" }}
+  {{- include "tandem.refuse" (printf "loadBalancerSourceRanges of the Service %s needs the type LoadBalancer" .name) }}
+  {{- end }}
+  loadBalancerSourceRanges: {{ toJson .values.loadBalancerSourceRanges }}
+  {{- end }}
   selector: {app: {{ quote $name }}}
   ports:
     - {name: {{ .port }}, port: {{ get $.Values.ports .port }}}

@@ -19,7 +19,7 @@ spec:
     matchLabels: {app: {{ quote $name }}}
   template:
     metadata:
-      labels: {app: {{ quote $name }}}
+      labels: {{- include "tandem.podLabels" . | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- include "tandem.strings" . | nindent 8 }}
       {{- end }}
@@ -29,13 +29,7 @@ spec:
       enableServiceLinks: false
       # After its own grace period a node still leaves the cluster and flushes.
       terminationGracePeriodSeconds: {{ add .Values.shutdown.gracePeriodSeconds 20 }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {{- include "tandem.podSecurityContext" . | nindent 8 }}
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
@@ -75,6 +69,9 @@ spec:
             {{- with .Values.env }}
             {{- include "tandem.stringValues" . | nindent 12 }}
             {{- end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: https, containerPort: {{ .Values.ports.https }}}
             - {name: transport, containerPort: {{ .Values.ports.transport }}}
@@ -98,12 +95,19 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tls, mountPath: /tls, readOnly: true}
+            {{- if .Values.archiveKeySecret }}
+            - {name: archive-key, mountPath: /archive-key, readOnly: true}
+            {{- end }}
             {{- with .Values.volumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
       volumes:
         - name: tls
           secret: {secretName: {{ .Values.tlsSecret | default (print $name "-tls") | quote }}, defaultMode: 0440}
+        {{- with .Values.archiveKeySecret }}
+        - name: archive-key
+          secret: {secretName: {{ quote . }}, defaultMode: 0440, items: [{key: key, path: key}]}
+        {{- end }}
         {{- with .Values.volumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
