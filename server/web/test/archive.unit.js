@@ -36,6 +36,7 @@ test("an undo goes back to just before the deletion, and beside an index that st
   const plain = { at: "1970-01-01T00:00:01.500Z", timeline: "t", key: undefined, indices: ["a"], definitions: undefined, overwrite: false };
   assert.deepEqual(undo("index"), plain);
   assert.deepEqual(undo("documents"), { ...plain, rename_pattern: ".+", rename_replacement: "restored-$0" });
+  assert.deepEqual(undo("updated_documents"), undo("documents"));
   assert.deepEqual(undo("script"), { ...plain, indices: undefined, definitions: ["script/a"] });
   assert.equal(bodyOf({ ...EMPTY_FORM, prefix: "$1\\" }).rename_replacement, "\\$1\\\\$0");
   assert.deepEqual([placeOf(5, 0, 20), placeOf(-1, 0, 20), placeOf(7, 7, 7)], [25, 0, 0]);

@@ -42,7 +42,7 @@ export function RestoreDialog({ cluster, repository, timeline, first, onBegun, o
   );
   return (
     <FormDialog title={`Restore into ${cluster.title}`} kind="wide" submit="Restore" disabled={!plan} onSubmit={restore} onClose={onClose}>
-      <Field label="Time" hint="Such as 2026-05-04T14:04:59Z, or latest.">
+      <Field label="Time" hint="Such as 2026-05-04 16:04:59+02, or latest. The default zone is UTC.">
         {input("at")}
       </Field>
       <Field label="Indices" hint="Names or patterns, with commas. Without indices and metadata, an empty cluster gets everything.">
@@ -54,7 +54,7 @@ export function RestoreDialog({ cluster, repository, timeline, first, onBegun, o
       <Field label="Prefix" hint="For each name, to restore beside what exists.">
         {input("prefix")}
       </Field>
-      <Field label="Key" hint="The text of the key file, for users and other secrets of another cluster's archive.">
+      <Field label="Key" hint="The text of the key file, for the users and encrypted documents of another cluster's archive.">
         {input("key")}
       </Field>
       <Toggle checked={form.overwrite} onChange={(/** @type {boolean} */ overwrite) => setForm({ ...form, overwrite })}>

@@ -30,11 +30,18 @@ export function describeArchive(name, status) {
   if (!status) return { tone: "muted", title: unknown, detail: "" };
   const { state, repository, problems, last_check: check, behind_millis: behind = 0 } = status;
   if (state === "off")
-    return { tone: "warn", title: `${name} has no archive`, detail: "To start it, and get its key: tandem archive start REPOSITORY" };
+    return {
+      tone: "warn",
+      title: `${name} has no archive`,
+      detail: "To start it, and get its key: tandem archive start REPOSITORY --encrypt",
+    };
   if (state === "standby") return { tone: "info", title: "The leader writes the archive", detail: `${name} goes on when it takes over.` };
   if (!problems)
     return { tone: "muted", title: unknown, detail: `${NO_ASSESSMENT} Its state is ${state}. ${status.error ?? check?.problem ?? ""}` };
-  const options = `Every ${status.interval} to ${repository}, for ${status.retention}.`;
+  const encryption = status.encrypted
+    ? "It is encrypted, and cannot be restored without its key."
+    : "Its documents are readable in the repository; start it with --encrypt to change that.";
+  const options = `Every ${status.interval} to ${repository}, for ${status.retention}. ${encryption}`;
   const [worst] = problems
     .filter(({ severity }) => severity !== "note")
     .map(({ severity }) => ({ tone: toneFor(severity) }))
@@ -47,8 +54,12 @@ export function describeArchive(name, status) {
 }
 
 /** @param {Event} event */
-export function describe({ type, name, reason, documents, may_lack_writes: mayLack }) {
+export function describe({ type, name, reason, documents, user, target, may_lack_writes: mayLack }) {
   if (type === "gap") return `A gap: ${reason}`;
+  if (target != null) {
+    const count = documents == null ? "Documents" : plural(documents, "document");
+    return `${count} of ${name} ${type === "documents" ? "deleted" : "updated"} by ${user ? `${user}'s` : "a"} query on ${target}`;
+  }
   if (type === "documents") return `${plural(documents, "document")} of ${name} deleted`;
   return `The ${type.replaceAll("_", " ")} ${name} deleted${mayLack ? "; its last writes may be missing" : ""}`;
 }
@@ -61,7 +72,7 @@ export function describe({ type, name, reason, documents, may_lack_writes: mayLa
  */
 export function undoOf({ type, name = "", before_millis }) {
   const form = { ...EMPTY_FORM, at: iso(before_millis) };
-  if (type === "documents") return { ...form, indices: name, prefix: "restored-" };
+  if (type === "documents" || type === "updated_documents") return { ...form, indices: name, prefix: "restored-" };
   return type === "index" || type === "data_stream" ? { ...form, indices: name } : { ...form, definitions: `${type}/${name}` };
 }
 

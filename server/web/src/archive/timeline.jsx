@@ -80,7 +80,7 @@ export function TimeLine({ cluster, repository, id, from, to, snapshots, round, 
       {events.length > 0 && (
         <ul class="entries" aria-label="Deletions and gaps">
           {events.slice(0, limit).map((event) => (
-            <li key={`${event.at_millis} ${describe(event)}`}>
+            <li key={`${event.at_millis} ${event.started_millis} ${describe(event)}`}>
               <div class="grow">
                 {describe(event)}
                 <small class="below">

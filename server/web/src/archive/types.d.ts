@@ -9,6 +9,7 @@ export type Status = {
   repository?: string;
   interval?: string;
   retention?: string;
+  encrypted?: boolean;
   timeline?: string;
   behind_millis?: number;
   error?: string;
@@ -25,6 +26,10 @@ export type Event = {
   name?: string;
   reason?: string;
   documents?: number;
+  /** Set for a delete or update by query. */
+  target?: string;
+  user?: string;
+  started_millis?: number;
   may_lack_writes?: boolean;
   at_millis: number;
   before_millis: number;
