@@ -3,6 +3,7 @@
 //! It steps back in growing steps and then bisects, so it assumes that what is whole comes before what is not. The time that it names
 //! is verified in any case.
 
+use super::names::expand_aliases;
 use super::{At, RestoreRequest};
 use crate::format::{Catalogue, MarkId};
 use crate::read::logs::whole_shards;
@@ -117,7 +118,8 @@ fn requested(catalogue: &Catalogue, request: &RestoreRequest) -> Result<BTreeSet
     }
     let names: Vec<&String> = catalogue.indices.values().map(|index| &index.name).collect();
     let options = IndicesOptions { allow_no_indices: request.is_whole(), ..IndicesOptions::default() };
-    let selected = select(&names, &IndexNames { names: request.indices.clone(), options })?;
+    let wanted = request.indices.iter().flat_map(|name| expand_aliases(catalogue, name)).collect();
+    let selected = select(&names, &IndexNames { names: wanted, options })?;
     let selected: BTreeSet<String> = selected.into_iter().map(|one| one.name).collect();
     Ok(catalogue.indices.values().filter(|index| selected.contains(&index.name)).map(|index| index.uuid.clone()).collect())
 }

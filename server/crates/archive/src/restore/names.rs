@@ -102,7 +102,7 @@ impl Selection<'_> {
 }
 
 /// Replaces a name, pattern or exclusion that matches only aliases with their indices.
-fn expand_aliases(catalogue: &Catalogue, name: &str) -> Vec<String> {
+pub(super) fn expand_aliases(catalogue: &Catalogue, name: &str) -> Vec<String> {
     let (sign, part) = name.strip_prefix('-').map_or(("", name), |part| ("-", part));
     let members = catalogue.indices.values().filter(|index| index.aliases.keys().any(|alias| pattern::matches(part, alias)));
     let expanded: Vec<String> = members.map(|index| format!("{sign}{}", index.name)).collect();
