@@ -60,6 +60,23 @@ fn gone_since(state: &ClusterState, timeline: &str, catalogue: &Catalogue) -> Ve
     gone
 }
 
+/// Returns the by-query requests of this cluster between the `former` timeline and the first mark of `period`. No mark has their start,
+/// and an earlier deletion must not be undone in their place.
+pub(super) fn between_timelines(state: &ClusterState, former: &Period, period: &Period) -> Vec<Event> {
+    let first = period.extent.oldest;
+    let mut events = Vec::new();
+    for mut kind in recorded(&Catalogue::default(), state) {
+        if let EventKind::DocumentsDeleted { by_query: Some(by_query), .. } = &mut kind
+            && !by_query.has_restore_point
+            && (former.until_millis..first.at_millis).contains(&by_query.task.started_millis)
+        {
+            by_query.has_start = false;
+            events.push(Event { before: first, at_millis: first.at_millis, kind });
+        }
+    }
+    events
+}
+
 /// Returns a warning for each deletion of one definition, other than that after the mark `chosen`, newest first.
 pub(super) fn others(events: &[Event], kind: Kind, wanted: &str, chosen: MarkId) -> Vec<String> {
     let subject = format!("{} [{wanted}]", kind.name());

@@ -1,6 +1,6 @@
 //! Finds the timeline and the marks of a restore, and keeps the catalogues that it has read.
 
-use super::deletions::{has_deletion, require_archived};
+use super::deletions::{between_timelines, has_deletion, require_archived};
 use super::{At, RestoreRequest};
 use crate::format::{Catalogue, Event, MarkId, Shelf};
 use crate::read::coverage::Coverage;
@@ -67,7 +67,12 @@ impl<'a> Selection<'a> {
             }
         };
         if request.at == At::BeforeDeletion {
-            events = events_until(&period, mark.at_millis, &mut warnings).await?;
+            if let Some(former) = earlier.first()
+                && period.is_own(state)
+            {
+                events = between_timelines(state, former, &period);
+            }
+            events.extend(events_until(&period, mark.at_millis, &mut warnings).await?);
             // A restore reads one timeline: the newest in which any of its things was deleted.
             for former in earlier {
                 let found = events_until(&former, former.until_millis, &mut warnings).await?;
