@@ -29,8 +29,8 @@ const PEAK_LIFETIME: Duration = Duration::from_secs(20);
 pub(crate) struct Lateness {
     /// The moving average of this node.
     average: Mutex<Duration>,
-    /// The highest average of this node and of those that it checks, and when it was seen.
-    peak: Mutex<Option<(Duration, Instant)>>,
+    /// The recent averages of this node and of those that it checks which no later one has reached, oldest first. Each tick prunes them.
+    peaks: Mutex<Vec<(Duration, Instant)>>,
 }
 
 impl Lateness {
@@ -52,14 +52,14 @@ impl Lateness {
 
     /// Records the average of any node.
     pub(crate) fn record(&self, average: Duration) {
-        if average >= self.peak() {
-            *self.peak.lock() = Some((average, clock::now()));
-        }
+        let now = clock::now();
+        let mut peaks = self.peaks.lock();
+        peaks.retain(|(peak, seen)| *peak > average && now < *seen + PEAK_LIFETIME);
+        peaks.push((average, now));
     }
 
     fn peak(&self) -> Duration {
-        let recent = self.peak.lock().filter(|(_, seen)| clock::now() < *seen + PEAK_LIFETIME);
-        recent.map_or(Duration::ZERO, |(peak, _)| peak)
+        self.peaks.lock().first().map_or(Duration::ZERO, |(peak, _)| *peak)
     }
 
     /// Returns how much longer a probe of another node may take. Removing a node that is only busy adds recoveries to the load.

@@ -122,10 +122,19 @@ impl BulkWindow {
 impl Piece<'_> {
     /// Adjusts the window to the time that the response has taken.
     pub(super) fn arrived(self) {
+        self.adjust(0.0);
+    }
+
+    /// The same for a response that may have taken long to compute, which is no reason to shrink the window.
+    pub(super) fn arrived_after_work(self) {
+        self.adjust(1.0);
+    }
+
+    fn adjust(self, growth_min: f64) {
         let now = clock::now();
         let mut state = self.window.state.lock();
         state.last_response = now;
-        let growth = state.base.growth(now.saturating_duration_since(self.began), now);
+        let growth = state.base.growth(now.saturating_duration_since(self.began), now).max(growth_min);
         // A window that is not used says nothing about the link.
         if growth < 1.0 || state.in_flight >= state.size / 2 {
             let size = f64::from(state.size) + f64::from(self.bytes) * (growth - 1.0);

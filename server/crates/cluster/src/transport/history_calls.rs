@@ -257,7 +257,7 @@ impl HistoryCalls {
             .call(limit, request, async |mut client: Client, request| client.read_delta(request).await)
             .await?;
         if let Some(piece) = piece {
-            piece.arrived();
+            piece.arrived_after_work();
         }
         Ok(part)
     }
