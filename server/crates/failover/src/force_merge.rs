@@ -30,11 +30,15 @@ const INDICES_AT_ONCE: usize = 16;
 #[tandem_common::boxed]
 pub async fn in_both_regions(services: &CcrServices, context: &Context, names: IndexNames, order: BroadcastAction) -> Result<ShardsHeader> {
     let indices = resolve::indices(&services.cluster.state(), &names, Purpose::Open)?;
+    context.audit.add_indices(indices.iter().map(|index| &index.name));
     let mut header = broadcast::execute(services, context, names, order).await?;
     for failure in on_standby(services, context, &indices, order).await {
         header.total += 1;
         header.failed += 1;
         header.failures.push(failure);
+    }
+    if header.failed > 0 {
+        context.audit.mark_failed();
     }
     Ok(header)
 }

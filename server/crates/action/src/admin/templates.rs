@@ -235,6 +235,13 @@ async fn put(services: &Services, context: &Context, command: PutTemplate) -> Re
 #[tandem_common::boxed]
 pub async fn delete(services: &Services, context: &Context, kind: TemplateKind, pattern: &str) -> Result<Acknowledged> {
     resolve::refuse_read_only(&services.cluster.state())?;
+    let state = services.cluster.state();
+    let names: Vec<&String> = match kind {
+        TemplateKind::Component => state.templates.components.keys().collect(),
+        TemplateKind::Composable => state.templates.composable.keys().collect(),
+        TemplateKind::Legacy => state.templates.legacy.keys().collect(),
+    };
+    names.into_iter().filter(|name| pattern::matches(pattern, name)).for_each(|name| context.audit.add_subject("name", name));
     let command = DeleteTemplates { kind, pattern: pattern.to_owned() };
     services.cluster.submit(context, Command::DeleteTemplates(command)).await?;
     Ok(Acknowledged { acknowledged: true })

@@ -93,6 +93,7 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
             Err(Error::illegal_argument("[index] and [include_aliases] do not apply to a definition"))
         }
         Found::Definition(record @ DeletedDefinition { definition, .. }) => {
+            context.audit.add_subject(&definition.kind, &definition.name);
             match LostPart::in_state(definition, &state) {
                 Some(found) => parts::restore(services, context, record, found, request).await?,
                 None => definitions::restore(services, context, &state, definition, request).await?,
@@ -115,6 +116,7 @@ pub async fn purge(services: &CcrServices, context: &Context, id: &str) -> Resul
             (Command::DeleteIndex(DeleteIndex { uuids: vec![uuid.clone()] }), &deleted.index)
         }
         Found::Definition(DeletedDefinition { definition, .. }) => {
+            context.audit.add_subject(&definition.kind, &definition.name);
             definitions::require(services, context, definition, Need::Delete)?;
             (Command::PurgeDefinitions(vec![id.to_owned()]), &definition.name)
         }

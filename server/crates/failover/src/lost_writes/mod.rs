@@ -91,6 +91,7 @@ pub async fn list(services: &CcrServices, context: &Context) -> Result<Listing> 
 #[tandem_common::boxed]
 pub async fn purge(services: &CcrServices, context: &Context, index: &str, force: bool) -> Result<Vec<NodeFailure>> {
     require(services, context, index, &["indices:admin/delete"])?;
+    context.audit.add_indices([index]);
     let mut nodes = Nodes::of(services, context)?;
     let files = files_of(&mut nodes, index).await?;
     let summary = summarize(&mut nodes, index, &files).await;

@@ -3,7 +3,7 @@
 //! The two clusters share their users, so the caller is trusted to name who has signed in. That user passes this cluster's own checks.
 
 use super::{leader_change, maintenance, removal_steps};
-use crate::peers::pair::{PairCall, PairTask};
+use crate::peers::pair::{PairCall, PairTask, RunMode};
 use crate::{operations, standby};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Action, Context, Error, Result, Subject};
 use tandem_following::CcrServices;
 use tandem_proto::region as wire;
+use tandem_security::audit::AuditedChange;
 use tandem_security::{access, forwarded};
 use tandem_state::groups::Peer;
 
@@ -43,7 +44,26 @@ async fn answer(services: &CcrServices, context: &Context, caller: &Peer, call: 
     };
     let context = &Context { subject, action: PROTECT, ..context.clone() };
     access::require_cluster(&services.access, context, &[PROTECT.0])?;
-    match call.task {
+    let change = AuditedChange::from_peer(&state, context, PROTECT);
+    let (operation, mode) = match &call.task {
+        PairTask::Failover(_, mode) => ("failover", *mode),
+        PairTask::Switchover(_, mode) => ("switchover", *mode),
+        PairTask::Maintenance(_, mode) => ("maintenance", *mode),
+        PairTask::PlanRemoval { .. } => ("remove", RunMode::DryRun),
+        PairTask::Remove(_) => ("remove", RunMode::Apply),
+    };
+    change.trail().add_subject("pair_operation", operation);
+    if mode == RunMode::DryRun {
+        change.trail().mark_dry_run();
+    }
+    let result = run(services, context, call.task).await;
+    change.end_with(&result);
+    result
+}
+
+#[tandem_common::boxed]
+async fn run(services: &CcrServices, context: &Context, task: PairTask) -> Result<Bytes> {
+    match task {
         PairTask::Failover(request, mode) => to_bytes(&leader_change::failover_here(services, context, request, mode).await?),
         PairTask::Switchover(request, mode) => to_bytes(&leader_change::switchover_here(services, context, request, mode).await?),
         PairTask::Maintenance(duration, mode) => to_bytes(&maintenance::change_here(services, context, duration, mode).await?),
