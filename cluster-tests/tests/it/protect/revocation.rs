@@ -52,6 +52,9 @@ fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
         client.must(200, "PUT", "/orders/_doc/1", Some(&json!({})));
     }
 
+    // The standby keeps its own version of a role that a paired cluster has.
+    west.must(201, "PUT", &format!("{API}/remote_clusters/third"), Some(&json!({"nodes_dn": ["CN=third"], "roles": ["kept"]})));
+    put_role(200, "kept", "crud");
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
     east.must(200, "DELETE", &format!("{API}/internalusers/deleted"), None);
     east.must(200, "DELETE", &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()), None);

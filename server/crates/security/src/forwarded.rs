@@ -2,6 +2,8 @@
 //!
 //! A standby signs users in with its copy of the security document, which may be outdated. So it sends a digest of the entries that
 //! admitted the user, and the leader compares that with its own entries. A change of one user thus affects no other.
+//!
+//! The roles and action groups that a standby never takes from its leader cannot be outdated. It names them, and both leave them out.
 
 use crate::access::AccessControl;
 use crate::audit::IMPERSONATED_BY;
@@ -12,7 +14,7 @@ use tandem_common::security::{User, UserKind};
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_state::ClusterState;
 use tandem_state::security::{ApiToken, InternalUser, Role};
-use tandem_state::standby::OWN_ADMINISTRATOR;
+use tandem_state::standby::{OWN_ADMINISTRATOR, OwnEntries};
 
 /// The type of the error for a user that has changed in the leader. Its status is 503, so that a client tries its other address.
 pub const OUTDATED_USER: &str = "outdated_user_exception";
@@ -32,7 +34,9 @@ struct AccessEntries<'a> {
 /// Returns the user as it is sent to the other cluster. `state` must be that at the arrival of the request: a later one may have a
 /// password that the client does not know.
 pub fn with_digest(access: &AccessControl, state: &ClusterState, user: &User) -> User {
-    User { access_digest: digest(access, state, user), ..user.clone() }
+    let own = OwnEntries::of(state);
+    let encode = |digest: String| serde_json::to_string(&(digest, &own.roles, &own.action_groups)).expect("strings are valid JSON");
+    User { access_digest: digest(access, state, user, &own).map(encode), ..user.clone() }
 }
 
 /// Returns a user that the caller has forwarded, as this cluster knows it. Release 0.11 sends no digest, and is taken at its word.
@@ -61,7 +65,9 @@ pub fn admit(access: &AccessControl, context: &Context, user: &User) -> Result<U
         let reason = format!("[{name}] was deleted in cluster [{here}], and its standby [{standby}] has outdated users");
         return Err(Error::named("security_exception", 403, reason));
     }
-    if digest(access, &state, &user) != Some(theirs) {
+    let (theirs, roles, action_groups): (String, _, _) =
+        serde_json::from_str(&theirs).map_err(|_| Error::illegal_argument("the digest of a forwarded user cannot be read"))?;
+    if digest(access, &state, &user, &OwnEntries { roles, action_groups }) != Some(theirs) {
         let reason = format!(
             "the credentials or roles of [{name}] have changed in cluster [{here}], and its standby [{standby}] has outdated users. \
              Nothing was done; send the request to [{here}]"
@@ -79,7 +85,7 @@ fn is_deleted(state: &ClusterState, user: &User) -> bool {
     user.account.is_some() && !document.users.contains_key(&user.name)
 }
 
-fn digest(access: &AccessControl, state: &ClusterState, user: &User) -> Option<String> {
+fn digest(access: &AccessControl, state: &ClusterState, user: &User, left_out: &OwnEntries) -> Option<String> {
     let document = state.security.as_ref()?;
     let grants = access.authorizer.grants(state, &access.settings, user);
     let account = user.account.is_some().then_some(&user.name);
@@ -90,7 +96,9 @@ fn digest(access: &AccessControl, state: &ClusterState, user: &User) -> Option<S
     if user.kind != UserKind::Admin && account.is_none_or(|name| name != OWN_ADMINISTRATOR) {
         entries.sign_in = document.config.clone();
         entries.sign_in.sort_all_objects();
-        entries.roles = grants.roles().iter().map(|name| (name.as_str(), document.roles.get(name))).collect();
+        for name in grants.roles() {
+            entries.roles.insert(name, if left_out.roles.contains(name) { None } else { document.roles.get(name) });
+        }
     }
     if let UserKind::Token(id) = &user.kind {
         entries.token = document.api_tokens.get(id);
@@ -102,6 +110,7 @@ fn digest(access: &AccessControl, state: &ClusterState, user: &User) -> Option<S
     }
     while let Some(name) = actions.pop() {
         if let Some(group) = document.action_groups.get(name)
+            && !left_out.action_groups.contains(name)
             && entries.action_groups.insert(name, &group.allowed_actions).is_none()
         {
             actions.extend(&group.allowed_actions);
