@@ -146,6 +146,11 @@ impl Backlog {
         self.points.front().cloned()
     }
 
+    /// Drops the points that nobody has asked for.
+    pub(super) fn skip_unrequested(&mut self) {
+        self.points.retain(|point| point.is_requested);
+    }
+
     /// Removes the oldest point, whose mark is written.
     pub(super) fn pop(&mut self) -> Option<Point> {
         self.points.pop_front()

@@ -21,6 +21,8 @@ const FLUSH_LIMIT: Duration = Duration::from_secs(10);
 const BRIEF_LIMIT: Duration = Duration::from_secs(3);
 /// How long a request waits for a restore point to be taken.
 const POINT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a deletion lets the writer work through queued points. Then they become a gap, which is better than writes lost for good.
+const QUEUE_TIMEOUT: Duration = Duration::from_millis(500);
 /// The least time from one round to one that was asked for. It is the shortest interval.
 const SPACING: Duration = Duration::from_millis(100);
 /// The pause before another round, while a base is being stored.
@@ -44,6 +46,8 @@ struct Shared {
     secured: Secured,
     /// Whether a restore point is asked for that the next poll of the primaries is to take.
     wants_point: bool,
+    /// Whether the next round is to skip the queued points, because an index is about to be deleted.
+    wants_present: bool,
     /// The numbers of the last poll that has begun, that has ended, and that has taken a point.
     poll_begun: u64,
     poll_ended: u64,
@@ -218,6 +222,11 @@ impl Rounds {
         });
     }
 
+    /// Returns, once, whether a deletion cannot wait for the queued points.
+    pub(super) fn take_wants_present(&self) -> bool {
+        self.0.send_if_modified(|shared| std::mem::take(&mut shared.wants_present))
+    }
+
     /// Records that a poll begins, and returns whether it was asked for.
     pub(super) fn begin_poll(&self) -> bool {
         let mut is_requested = false;
@@ -288,6 +297,7 @@ impl Rounds {
 
     /// Waits for a round that begins after this call, and for more while they may bring what it lacks of `indices`, by default of all.
     async fn catch_up(&self, indices: Option<&BTreeSet<IndexUuid>>) -> Result<()> {
+        let began = clock::now();
         loop {
             let number = self.0.borrow().begun + 1;
             self.0.send_modify(|shared| shared.wanted = shared.wanted.max(number));
@@ -295,6 +305,9 @@ impl Rounds {
             let ended = self.last();
             if let Some(reason) = ended.error.clone() {
                 return Err(Error::IllegalState { reason });
+            }
+            if ended.was_queued && indices.is_some() && clock::now() > began + QUEUE_TIMEOUT {
+                self.0.send_modify(|shared| shared.wants_present = true);
             }
             if ended.was_queued || ended.opening.iter().any(|uuid| is_among(indices, uuid)) {
                 continue;

@@ -156,6 +156,9 @@ impl Writer {
     #[tandem_common::boxed]
     pub(super) async fn round(&mut self, backlog: &mut Backlog) -> Result<Outcome> {
         let interval = config_of(&self.services.cluster.state())?.interval;
+        if self.services.memory::<Rounds>().take_wants_present() {
+            backlog.skip_unrequested();
+        }
         let outcome = match backlog.next_due(self.chain.held_until_millis, clock::wall_millis(), interval) {
             Some(point) => self.archive_queued(backlog, point).await,
             None => self.archive_present(backlog).await,
