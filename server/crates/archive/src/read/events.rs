@@ -7,6 +7,9 @@ use crate::format::{Event, EventKind, Gap, MarkId, Shelf};
 use std::collections::BTreeMap;
 use tandem_common::{Error, Result, join_in_batches};
 
+/// How many deletes by query, and how many updates, are kept for each index. An application may send several a second.
+const REQUESTS_MAX: usize = 100;
+
 /// The events of some time.
 #[derive(Clone, Debug, Default)]
 pub struct Events {
@@ -14,6 +17,8 @@ pub struct Events {
     pub events: Vec<Event>,
     /// The marks that cannot be read. Their events are missing.
     pub problems: Vec<String>,
+    /// How many earlier by-query requests are left out.
+    pub omitted: u64,
 }
 
 /// The events of the marks from a full one to the next, and that first mark.
@@ -37,6 +42,7 @@ pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_mi
         }
         found.events.append(&mut all.events);
         found.problems.append(&mut all.problems);
+        found.omitted += all.omitted;
         (all, next) = (found, period.extent);
     }
     Ok(all)
@@ -50,24 +56,59 @@ pub async fn between(shelf: &Shelf, extent: Extent, from_millis: i64, to_millis:
     // A full mark tells of the marks before it, and the first mark after the time may be a full one itself.
     let end = full.iter().position(|id| id.at_millis > to_millis).map(|after| after + 1).filter(|end| *end < full.len());
     full.truncate(end.map_or(usize::MAX, |end| end + 1));
-    let reads: Vec<_> = full.iter().map(|id| before_full(shelf, *id)).collect();
-    let mut read = join_in_batches(READS_MAX, reads).await;
-    if end.is_none() {
-        read.push(since_full(shelf, extent.newest).await);
-    }
+    let mut found = Events::default();
     // A full mark that nothing builds on tells of the same stretch as a later one, which replaces it here.
-    let (mut stretches, mut found) = (BTreeMap::new(), Events::default());
-    for stretch in read {
-        match stretch {
-            Ok((first, events)) => drop(stretches.insert(first, events)),
-            Err(error @ Error::Corrupt { .. }) => found.problems.push(error.to_string()),
-            Err(error) => return Err(error),
+    let mut stretches = BTreeMap::new();
+    let mut batches = full.chunks(READS_MAX);
+    loop {
+        let reads: Vec<_> = batches.next().unwrap_or_default().iter().map(|id| before_full(shelf, *id)).collect();
+        let is_last = reads.is_empty();
+        let mut read = join_in_batches(READS_MAX, reads).await;
+        if is_last && end.is_none() {
+            read.push(since_full(shelf, extent.newest).await);
+        }
+        for stretch in read {
+            match stretch {
+                Ok((first, events)) => drop(stretches.insert(first, events)),
+                Err(error @ Error::Corrupt { .. }) => found.problems.push(error.to_string()),
+                Err(error) => return Err(error),
+            }
+        }
+        // The last stretch may still be replaced.
+        while (is_last || stretches.len() > 1)
+            && let Some((_, events)) = stretches.pop_first()
+        {
+            found.append(&events, from_millis, to_millis);
+        }
+        if is_last {
+            found.events.retain(|event| event.before >= extent.oldest && event.at_millis >= from_millis);
+            return Ok(found);
         }
     }
-    stretches.values().flatten().for_each(|event| event.add_to(&mut found.events));
-    found.events = join_reports(found.events);
-    found.events.retain(|event| event.before >= extent.oldest && event.at_millis >= from_millis && event.before.at_millis <= to_millis);
-    Ok(found)
+}
+
+impl Events {
+    /// Adds later events, and drops the oldest by-query requests beyond [`REQUESTS_MAX`].
+    fn append(&mut self, events: &[Event], from_millis: i64, to_millis: i64) {
+        if events.is_empty() {
+            return;
+        }
+        events.iter().for_each(|event| event.add_to(&mut self.events));
+        let joined = join_reports(std::mem::take(&mut self.events));
+        let mut counts = BTreeMap::<_, usize>::new();
+        for event in joined.into_iter().rev().filter(|event| event.before.at_millis <= to_millis) {
+            if let EventKind::DocumentsDeleted { uuid, by_query: Some(by_query), .. } = &event.kind {
+                let count = counts.entry((uuid.clone(), by_query.deletes, by_query.has_end)).or_default();
+                *count += 1;
+                if *count > REQUESTS_MAX {
+                    self.omitted += u64::from(event.at_millis >= from_millis);
+                    continue;
+                }
+            }
+            self.events.push(event);
+        }
+        self.events.reverse();
+    }
 }
 
 /// Makes one event of the reports of each by-query task and index, and drops those that have changed no document.
@@ -103,4 +144,30 @@ async fn before_full(shelf: &Shelf, id: MarkId) -> Result<Stretch> {
 async fn since_full(shelf: &Shelf, newest: MarkId) -> Result<Stretch> {
     let (mark, catalogue) = shelf.open(newest).await?;
     Ok((if newest.is_full { Some(newest) } else { mark.previous_full }, catalogue.events))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::ByQueryEvent;
+    use tandem_common::IndexUuid;
+    use tandem_state::by_query::ByQueryTask;
+
+    #[test]
+    fn many_updates_are_cut_short_and_displace_no_deletion() {
+        let mut found = Events::default();
+        for second in 0..=150 {
+            // The first and the last are the reports of one deletion.
+            let deletes = second % 150 == 0;
+            let task = ByQueryTask { id: (second % 150).to_string(), ..ByQueryTask::default() };
+            let by_query =
+                Some(Box::new(ByQueryEvent { task, deletes, has_start: second < 150, has_end: second > 0, has_restore_point: true }));
+            let kind =
+                EventKind::DocumentsDeleted { name: "a".into(), uuid: IndexUuid("a".into()), count: 1, aliases: Vec::new(), by_query };
+            let before = MarkId { number: 0, at_millis: second, tag: 0, is_full: false };
+            found.append(&[Event { before, at_millis: second + 1, kind }], 0, i64::MAX);
+        }
+        assert_eq!((found.events.len(), found.omitted), (101, 49));
+        assert_eq!((found.events[0].before.at_millis, found.events[0].at_millis), (0, 151));
+    }
 }

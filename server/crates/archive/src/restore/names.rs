@@ -1,7 +1,7 @@
 //! Resolves the index names of a restore, each to the mark that it comes from. Aliases and data streams are as they were then.
 
 use super::selection::Selection;
-use super::{At, undo};
+use super::{At, listed, undo};
 use crate::format::{Catalogue, MarkId};
 use std::collections::BTreeMap;
 use tandem_action::snapshots::restore_plan::{Selected, select};
@@ -61,6 +61,20 @@ impl Selection<'_> {
             Err(Error::IndexNotFound { index }) => return Err(self.not_found(&format!("index [{index}]"))),
             selected => selected?,
         };
+        let request = self.request;
+        let expression = IndexExpression::new(&request.indices);
+        let mut unselected = Vec::new();
+        for index in catalogue.indices.values().filter(|index| selected.binary_search_by(|one| one.name.cmp(&index.name)).is_err()) {
+            let aliases: Vec<String> = index.aliases.keys().cloned().collect();
+            let is_reached = expression.included.iter().any(|part| matched_name(part, &index.name, &aliases).is_some());
+            if is_reached && !expression.excludes(&index.name, &aliases) {
+                unselected.push(index.name.clone());
+            }
+        }
+        if !unselected.is_empty() {
+            self.warnings
+                .push(format!("a pattern matches these indices only by an alias; name them to restore them too: {}", listed(&unselected)));
+        }
         Ok(selected.iter().map(|one| (one.clone(), uuids[&one.name].clone(), self.mark)).collect())
     }
 

@@ -1,7 +1,7 @@
 //! Finds the timeline and the marks of a restore, and keeps the catalogues that it has read.
 
 use super::deletions::{between_timelines, has_deletion, require_archived};
-use super::{At, RestoreRequest};
+use super::{At, RestoreRequest, undo};
 use crate::format::{Catalogue, Event, MarkId, Shelf};
 use crate::read::coverage::Coverage;
 use crate::read::reach::Extent;
@@ -80,9 +80,15 @@ impl<'a> Selection<'a> {
                     continue;
                 }
                 if has_deletion(&events, request) {
+                    undo::refuse_update_after(&found, &events, &request.indices)?;
                     let timeline = &former.shelf.timeline;
                     warnings.push(format!("timeline [{timeline}] has earlier deletions that match; name it as [timeline] to undo those"));
                 } else {
+                    warnings.push(format!(
+                        "timeline [{}] ends at [{}]; if its cluster deleted more after that, give that time as [at]",
+                        former.shelf.timeline,
+                        iso_time(former.until_millis)
+                    ));
                     (mark, events) = (former.extent.newest, found);
                     period = former;
                 }

@@ -54,6 +54,11 @@ impl<'a> Deletion<'a> {
         self.by_query.is_some_and(|by_query| !by_query.deletes)
     }
 
+    /// Whether it deleted documents, or the index `name`. Aliases and data streams lose whole indices as a routine.
+    fn is_loss_for(&self, name: &str) -> bool {
+        !self.is_update() && (!self.is_whole_index() || self.index == name)
+    }
+
     fn time_before(&self) -> String {
         iso_time(self.by_query.map_or(self.before.at_millis, |by_query| by_query.before_millis(self.before)))
     }
@@ -76,6 +81,23 @@ impl<'a> Deletion<'a> {
 pub(super) fn any_deleted(events: &[Event], named: &[String]) -> bool {
     let expression = IndexExpression::new(named);
     expression.included.iter().any(|part| !matching(events, &expression, part).is_empty())
+}
+
+/// Refuses to undo an update by query if a `former` timeline has a deletion under the same name.
+pub(super) fn refuse_update_after(former: &[Event], events: &[Event], named: &[String]) -> Result<()> {
+    let expression = IndexExpression::new(named);
+    for part in &expression.included {
+        let earlier = matching(former, &expression, part);
+        for (name, deletions) in matching(events, &expression, part) {
+            let mut candidates = earlier.get(name).into_iter().flatten().chain(&deletions);
+            if let Some(latest) = deletions.last().filter(|latest| latest.is_update())
+                && let Some(other) = candidates.rfind(|one| one.is_loss_for(name))
+            {
+                return Err(ambiguous(name, latest, other));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Returns the deletions that one name or pattern reaches, oldest first, by the name through which it does.
@@ -159,7 +181,7 @@ fn undo_documents(
     if first.by_query.is_some_and(|by_query| !by_query.has_start) {
         return Err(refusal(format!("this timeline does not have the start of {what}. To undo it, give [at] as [{time}]")));
     }
-    let mut earlier = deletions.iter().filter(|one| one.before < mark && !one.is_update() && (!one.is_whole_index() || one.index == name));
+    let mut earlier = deletions.iter().filter(|one| one.before < mark && one.is_loss_for(name));
     if let Some(other) = earlier.rfind(|one| latest.is_update() || one.at_millis > mark.at_millis) {
         return Err(ambiguous(name, first, other));
     }
@@ -224,6 +246,13 @@ mod tests {
         let millis = |word: &str| word.parse::<i64>().unwrap() * 60_000;
         let before = MarkId { number: words[2].parse().unwrap(), at_millis: millis(words[2]), tag: 0, is_full: false };
         Event { before, at_millis: millis(words[3]), kind }
+    }
+
+    #[test]
+    fn a_new_timeline_does_not_make_an_update_pass_for_the_deletion() {
+        for (later, is_refused) in [("update a 3 4", true), ("purge a 3 4", false), ("update b 3 4", false)] {
+            assert_eq!(refuse_update_after(&[event("delete a 1 2")], &[event(later)], &["*".into()]).is_err(), is_refused, "{later}");
+        }
     }
 
     #[test]

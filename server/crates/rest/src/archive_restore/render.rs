@@ -80,6 +80,8 @@ pub(super) fn events_json(
         })
     };
     let events = found.events.iter().cloned().filter_map(event).collect();
+    let omitted = (found.omitted > 0).then(|| format!("{} earlier by-query requests are left out; give an earlier [to]", found.omitted));
+    let warning = warning.into_iter().chain(omitted).reduce(|first, second| format!("{first}; {second}"));
     EventsJson { timeline, from_millis, to_millis, events, problems: found.problems, warning, other_timelines }
 }
 
