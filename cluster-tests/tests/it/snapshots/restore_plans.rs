@@ -1,9 +1,9 @@
 //! What a restore from an archive brings besides documents, whom its plan names, and its command behind a load balancer.
 
 use super::to_a_time::{ARCHIVE, KEY, PASSWORD, RESTORE, archived, as_copy, node_with_repository, restored, start_archive};
-use super::{Store, create_index, write};
+use super::{Store, create_index, snapshot, write};
 use crate::NODE;
-use crate::cli::{command, run};
+use crate::cli::{at, command, run};
 use serde_json::{Value, json};
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -110,6 +110,12 @@ fn a_plan_names_who_gets_back_in_and_who_escapes_a_rule() {
     let mut renamed = as_copy(then, "books", "copy");
     renamed["at"] = "before_deletion".into();
     assert_warns(&original, &renamed, &["masks of these roles: [masked]", "in the original: [ann]", "on [books] by [admin]"]);
+    snapshot(&original, "monday", "books");
+    at(&original, "snapshot restore r monday --prefix old-").ends_with(0).says(&["in the original: [ann]"]);
+
+    put(201, "internalusers/oncall", json!({"password": PASSWORD, "opendistro_security_roles": ["tandem_restore"]}));
+    let plan = original.client_as("oncall", PASSWORD).must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(&renamed)).to_string();
+    assert!(plan.contains("1 in all") && !plan.contains("[ann]") && !plan.contains("[masked]"), "{plan}");
 }
 
 /// Starts a proxy that passes every request on, but answers one that waits for a restore with 504. Returns its URL.

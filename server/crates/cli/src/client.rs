@@ -59,6 +59,12 @@ pub(crate) struct Response {
 }
 
 impl Response {
+    /// The texts of the `Warning` headers.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let values = self.headers.get_all("warning").into_iter().map(|value| String::from_utf8_lossy(value.as_bytes()));
+        values.filter_map(|value| Some(value.split_once('"')?.1.strip_suffix('"')?.to_owned())).collect()
+    }
+
     /// The value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         str::from_utf8(self.headers.get(name)?.as_bytes()).ok()

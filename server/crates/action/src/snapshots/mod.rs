@@ -14,6 +14,7 @@ pub mod policies;
 pub mod repositories;
 pub mod restore;
 pub mod restore_plan;
+pub mod restrictions;
 pub mod status;
 pub mod verify;
 

@@ -1,7 +1,7 @@
 //! `cluster:admin/snapshot/restore`: restores indices and the global state from a snapshot.
 
 use super::restore_plan::{Selected, select, settings_of};
-use super::{completion, submit, with_time};
+use super::{completion, restrictions, submit, with_time};
 use crate::Services;
 use crate::admin::create_index::check_version;
 use crate::admin::synonym_level;
@@ -23,6 +23,8 @@ use tandem_state::{ClusterState, IndexMetadata, IndexOrigin, IndexState, ShardMe
 
 /// The permissions that the user needs on each restored index.
 const TARGET_ACTIONS: [&str; 2] = ["indices:admin/create", "indices:data/write/index"];
+/// How many names a warning lists. It is a header, whose size proxies limit.
+const WARNED_NAMES_MAX: usize = 10;
 
 /// A request to restore a snapshot.
 #[derive(Clone, Debug, Default)]
@@ -87,9 +89,15 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
     }
     context.warnings.extend(warnings(&request.index_settings));
     let mut indices = Vec::new();
+    let mut compared = Vec::new();
     for (name, selected) in &targets {
         let record: IndexRecord = repository.require(&manifest.indices[&selected.name].record).await?;
+        let aliases = record.aliases.clone();
         let index = plan.index(name, selected, record)?;
+        // An index that is restored in place keeps its present aliases.
+        if *name != selected.name || !state.indices.contains_key(name) {
+            compared.push((Arc::new(IndexMetadata { name: selected.name.clone(), aliases, ..index.clone() }), index.clone()));
+        }
         synonym_level::check(&state, &index.settings)?;
         // The shards must open. A field that the index kept without indexing it does not make its backup useless.
         let mapping = Arc::clone(&index.mapping);
@@ -111,6 +119,8 @@ pub async fn execute(services: &Services, context: &Context, request: RestoreReq
         }
         false => None,
     };
+    let lifted = restrictions::lifted(services, context, compared, WARNED_NAMES_MAX).await?;
+    context.warnings.extend(lifted);
     let shards = indices.iter().map(IndexMetadata::number_of_shards).sum();
     let restore = StartRestore {
         id: plan.id.clone(),

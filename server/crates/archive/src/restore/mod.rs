@@ -12,7 +12,6 @@ mod last_whole;
 mod names;
 mod plan;
 mod progress;
-mod restrictions;
 mod revoked;
 mod selection;
 mod shards;

@@ -4,7 +4,7 @@ use super::definitions::{Changes, PlannedDefinition};
 use super::indices::{Indices, PlannedIndex, Restored};
 use super::selection::Selection;
 use super::shards::decryption_key;
-use super::{At, RestoreRequest, last_whole, point_of, restrictions};
+use super::{At, RestoreRequest, last_whole, point_of};
 use crate::format::{Catalogue, Key, MarkId};
 use crate::read::coverage::{Coverage, Patience};
 use crate::read::logs::whole_shards;
@@ -13,6 +13,7 @@ use crate::read::verify::{Depth, verify};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::snapshots::restrictions;
 use tandem_common::env::clock;
 use tandem_common::ids::random_text_id;
 use tandem_common::{Context, Error, IndexUuid, Result, blocking, feature_level};
@@ -109,7 +110,8 @@ async fn make_from(
     selection.add_analysis_files(&restored, &mut changes).await?;
     selection.warn_of_revoked_access(&changes).await;
     if !request.is_whole() {
-        selection.warnings.extend(restrictions::lifted(services, &restored).await?);
+        let compared = restored.iter().map(|one| (Arc::clone(&one.archived), one.index.clone())).collect();
+        selection.warnings.extend(restrictions::lifted(services, context, compared, usize::MAX).await?);
     }
     let (indices, estimate) = measure(&mut selection, &restored).await?;
     let newest = restored.iter().map(|one| one.asked).max().max(changes.mark);

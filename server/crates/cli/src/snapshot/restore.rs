@@ -65,9 +65,11 @@ impl Restore {
         let (restore, body) = (format!("{path}/_restore?wait_for_completion={}", !self.no_wait), self.body());
         let patient = api.within(WORK_WAIT_MAX);
         let response = tokio::select! {
-            response = patient.call("POST", &restore, Some(&body)) => response?,
+            response = patient.send("POST", &restore, body.to_string().into_bytes()) => response?,
             never = self.show_progress(api, &path, &targets) => match never {},
         };
+        let warnings = response.warnings();
+        let response: Value = tandem_api::client::decode(&restore, &response.body)?;
         let (mut page, failed) = (Page::default(), number(&response["snapshot"]["shards"]["failed"]));
         if response["snapshot"].is_null() {
             page.line(&format!("the restore has begun; to see how far it is: {}", api.command("cat recovery")));
@@ -77,6 +79,7 @@ impl Restore {
             let indices = texts(&response["snapshot"]["indices"]);
             page.line(&format!("{} restored: {}", counted(indices.len() as u64, "index"), listed(&indices)));
         }
+        warnings.iter().for_each(|warning| page.toned(Tone::Warning, warning));
         output.print(&response, &page);
         Ok(failure_if(failed > 0))
     }

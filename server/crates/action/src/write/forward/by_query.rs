@@ -8,10 +8,11 @@ use crate::reindex::recorder;
 use crate::write::shard_bulk::ShardBulk;
 use crate::{RefreshPolicy, Services};
 use std::sync::Arc;
-use tandem_common::{Context, Error, Result, json};
+use tandem_common::{Action, Context, Error, Result, json};
 use tandem_security::access;
+use tandem_security::audit::{AuditedChange, ChangeOutcome};
 use tandem_state::IndexMetadata;
-use tandem_state::by_query::ByQueryReport;
+use tandem_state::by_query::{ByQueryReport, ByQueryStage};
 
 /// The largest report that another cluster may put into the cluster state.
 const REPORT_BYTES_MAX: usize = 4_096;
@@ -46,5 +47,12 @@ pub(super) async fn accept(services: &Services, context: &Context, index: &Index
     let report: ByQueryReport = serde_json::from_str(text).map_err(|error| Error::illegal_argument(error.to_string()))?;
     let action = if report.deletes { "indices:data/write/delete" } else { "indices:data/write/index" };
     access::require_index(&services.access, context, &[action], &index.name)?;
+    if report.stage == ByQueryStage::Starting {
+        let action = Action(if report.deletes { "indices:data/write/delete/byquery" } else { "indices:data/write/update/byquery" });
+        let change = AuditedChange::from_peer(&services.cluster.state(), context, action);
+        change.trail().add_indices([&index.name]);
+        change.trail().add_subject("user", report.task.user.as_deref().unwrap_or_default());
+        change.end(ChangeOutcome::Started);
+    }
     recorder::commit(services, index.uuid.clone(), report).await
 }

@@ -1,39 +1,51 @@
 //! Tells who sees more of a restored index than of its original. Document rules, field rules and masks go by names and aliases.
 
-use super::indices::Restored;
-use super::listed;
-use super::names::matched_name;
+use crate::Services;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::security::{INTERNAL_ATTRIBUTES, User, UserKind};
-use tandem_common::{Result, Settings, blocking};
-use tandem_following::CcrServices;
+use tandem_common::{Context, Result, Settings, blocking, pattern};
+use tandem_security::access;
 use tandem_security::authorization::{Authorizer, Grants};
 use tandem_state::security::{InternalUser, Role};
 use tandem_state::{ClusterState, IndexMetadata};
 
 const READS: [&str; 2] = ["indices:data/read/search", "indices:data/read/get"];
 
-/// Returns the warnings for the indices that get another name or lose an alias.
+/// An index as a backup has it, and as it is restored.
+pub type RestoredIndex = (Arc<IndexMetadata>, IndexMetadata);
+
+/// Returns the warnings for the indices that get another name or lose an alias. A list has at most `listed_max` names. Only an
+/// administrator gets those of users and roles.
 #[tandem_common::boxed]
-pub(super) async fn lifted(services: &CcrServices, restored: &[Restored]) -> Result<Vec<String>> {
-    let mut renamed = Vec::new();
-    for Restored { index, archived, .. } in restored {
-        if index.name != archived.name || index.aliases.len() < archived.aliases.len() {
-            renamed.push((Arc::clone(archived), index.clone()));
-        }
-    }
-    if renamed.is_empty() {
+pub async fn lifted(services: &Services, context: &Context, restored: Vec<RestoredIndex>, listed_max: usize) -> Result<Vec<String>> {
+    let mut renamed = restored;
+    renamed.retain(|(original, copy)| original.name != copy.name || !original.aliases.keys().eq(copy.aliases.keys()));
+    let state = services.cluster.state();
+    if renamed.is_empty() || state.security.is_none() {
         return Ok(Vec::new());
     }
-    let state = services.cluster.state();
     let settings = Arc::clone(&services.settings);
-    blocking::run(move || Ok(warnings(&state, &settings, &renamed))).await
+    let effects = blocking::run(move || Ok(compare(&state, &settings, &renamed))).await?;
+    let listed = |names: &BTreeSet<String>| {
+        let first = names.iter().take(listed_max).map(String::as_str).collect::<Vec<_>>().join(", ");
+        if names.len() > listed_max { format!("[{first}] and {} more", names.len() - listed_max) } else { format!("[{first}]") }
+    };
+    let is_administrator = access::is_unlimited(&services.access, context);
+    let mut warnings = Vec::new();
+    for (effect, (indices, names)) in &effects {
+        let affected = if is_administrator { listed(names) } else { format!("{} in all, named only to an administrator", names.len()) };
+        warnings.push(format!("{} {effect}: {affected}", listed(indices)));
+    }
+    Ok(warnings)
 }
 
+/// For each effect: the indices, and whom it affects.
+type Effects = BTreeMap<&'static str, (BTreeSet<String>, BTreeSet<String>)>;
+
 /// Compares each original with its copy. Roles stand in for external users, whom the cluster does not know.
-fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMetadata>, IndexMetadata)]) -> Vec<String> {
-    let Some(document) = &state.security else { return Vec::new() };
+fn compare(state: &ClusterState, settings: &Settings, renamed: &[RestoredIndex]) -> Effects {
+    let Some(document) = &state.security else { return Effects::new() };
     // The present aliases of the original count too.
     let lifts_rules = |grants: &Grants, original: &IndexMetadata, copy: &IndexMetadata| {
         let after = grants.restrictions(state, copy).ok();
@@ -47,8 +59,7 @@ fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMeta
     };
     let reads_original =
         |grants: &Grants, original: &IndexMetadata| reads(grants, state.indices.get(&original.name).map_or(original, |live| &**live));
-    // By effect: the indices, and whom it affects.
-    let mut effects = BTreeMap::<&str, (BTreeSet<String>, BTreeSet<String>)>::new();
+    let mut effects = Effects::new();
     let mut note = |effect: &'static str, index: &IndexMetadata, name: &str| {
         let (indices, names) = effects.entry(effect).or_default();
         indices.insert(index.name.clone());
@@ -81,20 +92,17 @@ fn warnings(state: &ClusterState, settings: &Settings, renamed: &[(Arc<IndexMeta
             }
         }
     }
-    let mut warnings = Vec::new();
-    for (effect, (indices, names)) in effects {
-        warnings.push(format!("{} {effect}: {}", listed(&Vec::from_iter(indices)), listed(&Vec::from_iter(names))));
-    }
-    warnings
+    effects
 }
 
 /// Whether a rule may apply to the index for some user, judged by what its pattern has before the first placeholder.
 fn has_personal_rule(role: &Role, index: &IndexMetadata) -> bool {
-    let aliases: Vec<String> = index.aliases.keys().cloned().collect();
-    let may_match = |pattern: &String| {
-        let Some((start, _)) = pattern.split_once("${") else { return false };
+    let may_match = |template: &String| {
+        let Some((start, _)) = template.split_once("${") else { return false };
+        let wildcard = format!("{}*", start.replace('?', "*"));
+        let mut names = index.aliases.keys().chain([&index.name]).map(String::as_str).chain(index.backed_stream());
         // Regular expressions and date math are not wildcards.
-        start.starts_with(['/', '<']) || matched_name(&format!("{}*", start.replace('?', "*")), &index.name, &aliases).is_some()
+        start.starts_with(['/', '<']) || names.any(|name| pattern::matches(&wildcard, name))
     };
     role.index_permissions.iter().any(|entry| {
         let restricts =
