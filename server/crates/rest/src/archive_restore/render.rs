@@ -14,7 +14,7 @@ use tandem_state::archive::Succession;
 use tandem_state::archive_restores::Switch;
 
 pub(super) fn timelines_json(survey: &Survey, own: Option<&str>) -> TimelinesJson {
-    let timeline = |Line { record, extent, is_live }: &Line| ArchiveTimelineJson {
+    let timeline = |Line { record, extent, is_live, .. }: &Line| ArchiveTimelineJson {
         id: record.id.clone(),
         cluster_name: record.cluster_name.clone(),
         cluster_uuid: record.cluster_uuid.clone(),
