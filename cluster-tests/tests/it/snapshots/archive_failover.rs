@@ -85,7 +85,10 @@ fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
     let stored = bases(&store);
     west.kill();
     write(&east, "shop-1", 1_000..1_010, 32);
-    let before = archived(&east);
+    let mut before = as_copy(archived(&east), "shop-1", "before");
+    // The idle time after the last mark becomes part of the gap that the restart records.
+    let plan = east.must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(&before))["plan"].take();
+    before["at"] = plan["at_millis"].clone();
     let with_lost_writes = east.documents("shop-1");
     east.kill();
     west.restart();
@@ -108,7 +111,7 @@ fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
     });
     restored(&empty, "done", &latest);
     assert_same(&empty.documents("shop-1"), &west.documents("shop-1"));
-    restored(&empty, "done", &as_copy(before, "shop-1", "before"));
+    restored(&empty, "done", &before);
     assert_same(&empty.documents("before"), &with_lost_writes);
 }
 
