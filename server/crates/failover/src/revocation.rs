@@ -5,6 +5,13 @@ use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::Command;
 use tandem_state::command::revocation::Revocation;
+use tandem_state::lead::Mode;
+
+/// Whether a cluster shares a group with this one, or needs its vote. The record of a failover that is off outlives both. Pure.
+pub(crate) fn is_active_partner(state: &ClusterState, uuid: &str) -> bool {
+    state.groups.values().any(|group| group.peer.uuid == uuid)
+        || state.leads.votes.values().any(|vote| vote.record.terms.mode != Mode::Off && vote.record.is_contender(uuid))
+}
 
 /// Refuses all further calls of the cluster with this UUID. Needs feature level 12.
 pub(crate) async fn revoke(services: &CcrServices, context: &Context, uuid: &str) -> Result<()> {

@@ -167,7 +167,8 @@ async fn announce(services: &CcrServices, peer: &Peer) -> Result<()> {
 /// Leaves out the clusters that an operator has connected with this one.
 async fn adopt_revocations(services: &CcrServices, state: &ClusterState, revoked: &[String]) -> Result<()> {
     for uuid in revoked {
-        let is_in_use = *uuid == state.cluster_uuid || trusted_clusters(state).contains_key(uuid) || is_partner(state, uuid);
+        let is_in_use =
+            *uuid == state.cluster_uuid || trusted_clusters(state).contains_key(uuid) || revocation::is_active_partner(state, uuid);
         if !is_in_use && !state.revoked_clusters.contains(uuid) && state.revoked_clusters.len() < REVOKED_MAX {
             revocation::revoke(services, &background(COMMIT_TIMEOUT), uuid).await?;
         }

@@ -78,8 +78,7 @@ pub(super) async fn answer_replaced(services: &CcrServices, caller: &Peer, id: &
     let record = witnessed_record(&state, caller, id)?;
     let replaced = &record.other(&caller.uuid).uuid;
     if trusted_clusters(&state).get(replaced).is_some_and(|trusted| !trusted.roles.is_empty())
-        || state.groups.values().any(|group| group.peer.uuid == *replaced)
-        || state.leads.votes.values().any(|vote| vote.record.terms.mode != Mode::Off && vote.record.is_contender(replaced))
+        || revocation::is_active_partner(&state, replaced)
     {
         return Err(Error::illegal_argument(format!("cluster [{replaced}] still has a role, a group or a vote on this witness")));
     }

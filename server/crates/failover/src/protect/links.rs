@@ -89,7 +89,7 @@ async fn connect_failure(address: &str) -> Option<String> {
 fn is_present(state: &ClusterState, request: &Request, connections: &[Connection], uuid: &str) -> bool {
     request.clusters().any(|(_, cluster)| cluster.cluster_uuid == uuid)
         || connections.iter().any(|connection| connection.reaches.as_ref().is_some_and(|peer| peer.uuid == uuid))
-        || is_partner(state, uuid)
+        || revocation::is_active_partner(state, uuid)
 }
 
 /// The changes to make.
