@@ -63,7 +63,7 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
     let copy = secured(folder.path(), "restored");
     let whole = format!("archive restore ./vault --at latest --key-file {}", key.display());
     at(&copy, "archive timelines ./vault").ends_with(0).says(&["archived", "live"]);
-    at(&copy, "archive restore ./vault --at latest --yes").ends_with(1).says(&["key"]);
+    at(&copy, "archive restore ./vault --at latest --yes").ends_with(1).says(&["--key-file"]);
     at(&copy, &format!("{whole} --dry-run")).ends_with(0).says(&["the whole cluster"]);
     assert_eq!(copy.must(200, "GET", "/_snapshot", None), json!({}));
     at(&copy, &format!("{whole} --yes")).ends_with(0).says(&["archive turn-on"]);

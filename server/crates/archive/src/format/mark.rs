@@ -136,6 +136,11 @@ pub struct ByQueryEvent {
 }
 
 impl ByQueryEvent {
+    /// Returns when it began to change the index, given the mark before the event. The request arrives before its restore point is taken.
+    pub fn started_millis(&self, before: MarkId) -> i64 {
+        self.task.started_millis.max(self.before_millis(before).saturating_add(1))
+    }
+
     /// Returns the time to restore to, given the mark before the event.
     pub fn before_millis(&self, before: MarkId) -> i64 {
         if self.has_start { before.at_millis } else { self.task.started_millis }

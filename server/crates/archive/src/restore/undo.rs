@@ -66,10 +66,10 @@ impl<'a> Deletion<'a> {
     fn describe(&self) -> String {
         let time = iso_time(self.at_millis);
         match (self.by_query, self.documents) {
-            (Some(ByQueryEvent { task, deletes, .. }), _) => {
+            (Some(by_query @ ByQueryEvent { task, deletes, .. }), _) => {
                 let verb = if *deletes { "delete" } else { "update" };
                 let user = task.user.as_ref().map(|user| format!(" by [{user}]")).unwrap_or_default();
-                format!("the {verb} by query on [{}]{user} at [{}]", task.target, iso_time(task.started_millis))
+                format!("the {verb} by query on [{}]{user} at [{}]", task.target, iso_time(by_query.started_millis(self.before)))
             }
             (None, Some(count)) => format!("the deletion of {count} documents of [{}] at [{time}]", self.index),
             (None, None) => format!("the deletion of index [{}] at [{time}]", self.index),

@@ -16,12 +16,26 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tandem_api::archive::{PlannedIndexJson, ProgressJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson};
 use tandem_api::client::unreadable;
-use tandem_common::Result;
 use tandem_common::env::fs;
 use tandem_common::units::{format_bytes, iso_time};
+use tandem_common::{Error, Result};
 
 /// The type of the error by which the cluster asks for a timeline.
 const SEVERAL_TIMELINES: &str = "archive_timeline_exception";
+/// The phrases in which the cluster names fields of the request, with the options for them. A field alone might be the name of an index.
+const OPTION_PHRASES: [(&str, &str); 11] = [
+    ("give [at] as", "give --at as"),
+    ("time as [at]", "time as --at"),
+    ("its [key]", "its key with --key-file"),
+    ("archive's [key]", "archive's key in --key-file"),
+    ("as [timeline]", "as --timeline"),
+    ("set [partial]", "add --partial"),
+    ("set [overwrite]", "add --overwrite"),
+    ("set [without_key]", "add --without-key"),
+    ("not [before_deletion]", "not --before-deletion"),
+    ("[indices] or [definitions]", "--indices or --definitions"),
+    ("with [ignore_index_settings]", "with --ignore-setting"),
+];
 
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("part").args(["indices", "definitions"]).multiple(true))]
@@ -106,7 +120,7 @@ impl Restore {
         let confirmed = Box::pin(self.confirm(api, &repository.name, body.clone(), output)).await;
         let Ok(Some(planned)) = &confirmed else {
             Box::pin(repository.release(api)).await;
-            return confirmed.map(|_| ExitCode::SUCCESS);
+            return confirmed.map(|_| ExitCode::SUCCESS).map_err(reworded);
         };
         body["timeline"] = planned.timeline.as_str().into();
         body["mark"] = planned.mark.into();
@@ -133,7 +147,9 @@ impl Restore {
         let answer: RestoreJson = match first {
             Err(error) if error.type_name() == SEVERAL_TIMELINES && self.timeline.is_none() => {
                 body["timeline"] =
-                    history::ask_for_timeline(api, repository, self.ignore_after.as_deref(), &error.to_string()).await?.into();
+                    history::ask_for_timeline(api, repository, self.ignore_after.as_deref(), &with_options(&error.to_string()))
+                        .await?
+                        .into();
                 progress::during("planning", patient.request("POST", &dry_run, Some(&body))).await?
             }
             answer => answer?,
@@ -198,8 +214,19 @@ fn plan(planned: &RestorePlanJson) -> Plan {
         plan.steps.push(format!("Leave these off until you turn them on: {}.", off.join(", ")));
     }
     plan.warnings.extend(left_out(planned));
-    plan.warnings.extend_from_slice(&planned.warnings);
+    plan.warnings.extend(planned.warnings.iter().map(|warning| with_options(warning)));
     plan
+}
+
+/// Rewords the cluster's advice for the command line. Nothing may decide by the result.
+fn with_options(text: &str) -> String {
+    OPTION_PHRASES.iter().fold(text.to_owned(), |text, (field, option)| text.replace(*field, option))
+}
+
+fn reworded(error: Error) -> Error {
+    let original = error.to_string();
+    let reason = with_options(&original);
+    if reason == original { error } else { Error::named(error.type_name(), error.status(), reason) }
 }
 
 fn left_out(planned: &RestorePlanJson) -> Vec<String> {

@@ -47,6 +47,7 @@ pub(super) fn events_json(
         let mut may_lack_writes = None;
         let mut before_millis = before.at_millis;
         let mut task = None;
+        let mut started_millis = None;
         let (r#type, name, documents, reason) = match kind {
             EventKind::IndexDeleted { name, uuid, .. } => {
                 may_lack_writes = Some(Event::may_lack_writes(&found.events, &uuid, before));
@@ -57,6 +58,7 @@ pub(super) fn events_json(
             EventKind::DocumentsDeleted { name, count, by_query: Some(by_query), .. } => {
                 may_lack_writes = Some(!by_query.has_restore_point);
                 before_millis = by_query.before_millis(before);
+                started_millis = Some(by_query.started_millis(before));
                 task = Some(by_query.task);
                 let r#type = if by_query.deletes { "documents" } else { "updated_documents" };
                 (r#type.to_owned(), Some(name), by_query.has_end.then_some(count), None)
@@ -75,7 +77,7 @@ pub(super) fn events_json(
             may_lack_writes,
             reason,
             user: task.as_ref().and_then(|task| task.user.clone()),
-            started_millis: task.as_ref().map(|task| task.started_millis),
+            started_millis,
             target: task.map(|task| task.target),
         })
     };
