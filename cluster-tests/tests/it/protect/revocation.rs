@@ -93,7 +93,8 @@ fn a_revocation_holds_without_certificates_and_after_a_switchover() {
     let mut clusters = Clusters::start(|_| ());
     write(&clusters.east, 201, "/orders/_doc/1");
     clusters.protect("--without-standby stop").ends_with(0);
-    let mut old = replace(&mut clusters.west);
+    clusters.west.kill();
+    let mut old = std::mem::replace(&mut clusters.west, TestNode::start(crate::NODE, "south"));
     clusters.protect("--yes").ends_with(0);
     write(&clusters.east, 201, "/orders/_doc/new");
     old.restart();
@@ -108,7 +109,7 @@ fn a_revocation_holds_without_certificates_and_after_a_switchover() {
         old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap();
         clusters.west.log().contains("has revoked the caller")
     });
-    at(&clusters.west, "dr switchover --to west --yes").ends_with(0);
+    at(&clusters.west, "dr switchover --to south --yes").ends_with(0);
     wait_until_leading(&clusters.west.client());
     wait_until_ready(&clusters.east.client());
     assert_ne!(old.client().json("POST", "/_remote/_add", Some(&connection)).unwrap().0, 200);

@@ -243,7 +243,9 @@ async fn rotate(target: &Target, request: &RotationRequest, out: Option<&Path>, 
     let text = match response.step {
         RotationStep::Start => {
             "All nodes trust the old and the new CA, and have both in tls/ca.pem.\n\
-             Give both to every client, also to this command. Then repeat this command with `switch`."
+             Give both to every client, or the next step locks it out. `--out FILE` saves them.\n\
+             A context keeps its own copy: repeat its `tandem context set` with `--cacert FILE`.\n\
+             Then repeat this command with `switch`."
         }
         RotationStep::Switch => {
             "All nodes have certificates from the new CA.\n\
@@ -254,6 +256,9 @@ async fn rotate(target: &Target, request: &RotationRequest, out: Option<&Path>, 
              Remove it from any http.pemtrustedcas_filepath too, in both regions: until then its client certificates work there."
         }
     };
-    output.print_line(&response, text);
+    match output {
+        Output::Text => say(format!("{text}\n").as_bytes()),
+        Output::Json => print_json(&to_json(&response)),
+    }
     Ok(())
 }

@@ -21,6 +21,7 @@ mod switch;
 
 pub use api::{allow, cancel, get, list, remembered_groups, submit_request};
 pub use plan::{OperationRequest, Selection, Submitted};
+pub(crate) use rebuilt::replacement_blocker;
 pub(crate) use serve::answer_operate;
 
 use crate::workflow;

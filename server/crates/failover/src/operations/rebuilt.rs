@@ -1,7 +1,8 @@
 //! A cluster that was rebuilt from empty disks: it has a new UUID, and knows nothing of its groups.
 //!
 //! Followers leave their definitions with the leader, which gives them back. If the leader's writes depend on the lost cluster, it puts
-//! the new one in its place, but only on evidence of its own that the old one is gone. The caller's word is none.
+//! the new one in its place, but only on evidence of its own that the old one is gone, or once it has revoked that.
+//! The caller's word is none.
 
 use super::{ACTION, handover, submit};
 use crate::peers::calls::{self, CALL_LIMIT, Credentials, GroupView, Remember, Replace, Replacement};
@@ -146,14 +147,7 @@ pub(super) async fn check_replace(
     let remotes = services.remotes.list(state);
     let reached = tandem_common::join_all(remotes.iter().map(|remote| peers::identify(services, remote, IDENTIFY_LIMIT))).await;
     let reached: Vec<(&str, Option<Peer>)> = remotes.iter().map(|remote| remote.alias()).zip(reached.into_iter().map(Result::ok)).collect();
-    let is_lead_lost = state.seat(name).is_some_and(|seat| !seat.is_holder() || services.cluster.lead_left(seat).is_err());
-    let doubt = if is_lead_lost && state.seat(name).is_some_and(|seat| state.enforces_lead(seat)) {
-        Some("it does not hold the leader lease, so that cluster may have taken over".to_owned())
-    } else if synchronous::is_peer_connected(services, &Context::background(ACTION), group).await {
-        Some("that cluster is following it".to_owned())
-    } else {
-        doubt(state, group, caller, &reached)
-    };
+    let doubt = replacement_blocker(services, state, group).await.or_else(|| doubt(state, group, caller, &reached));
     if let Some(doubt) = doubt {
         let (old, uuid) = (&lost.name, &lost.uuid);
         return Err(Error::illegal_argument(format!("cluster [{here}] keeps [{old}/{uuid}] in replication group [{name}]: {doubt}")));
@@ -164,6 +158,23 @@ pub(super) async fn check_replace(
     Ok(true)
 }
 
+/// Returns why the peer of a group is alive or may lead, whatever an operator says.
+#[tandem_common::boxed]
+pub(crate) async fn replacement_blocker(services: &CcrServices, state: &ClusterState, group: &Group) -> Option<String> {
+    let name = &group.name;
+    let is_lead_lost = state.seat(name).is_some_and(|seat| !seat.is_holder() || services.cluster.lead_left(seat).is_err());
+    if group.is_followed() {
+        Some("it follows that cluster; promote the group first".into())
+    } else if is_lead_lost && state.seat(name).is_some_and(|seat| state.enforces_lead(seat)) {
+        Some("it does not hold the leader lease, so that cluster may have taken over".to_owned())
+    } else if synchronous::is_peer_connected(services, &Context::background(ACTION), group).await {
+        Some("that cluster is following it".to_owned())
+    } else {
+        let handover = state.operations.running().find(|operation| operation.is_fence() && operation.scope.group() == Some(&group.name));
+        handover.map(|handover| format!("that cluster may have been promoted by operation [{}]; cancel that first", handover.id))
+    }
+}
+
 /// Returns why the peer of a group may still exist. `reached` has each connection with the cluster that answers on it. Pure.
 fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, Option<Peer>)]) -> Option<String> {
     let lost = &group.peer;
@@ -171,8 +182,9 @@ fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, O
         let mut entries = state.replications.values().filter(|entry| entry.leader_alias == alias);
         entries.any(|entry| !entry.leader_cluster.is_empty() && entry.leader_cluster != lost.uuid)
     };
-    if group.is_followed() {
-        Some("it follows that cluster; promote the group first".into())
+    // An operator has given it up.
+    if state.revoked_clusters.contains(&lost.uuid) {
+        None
     } else if let Some((alias, _)) = reached.iter().find(|(_, peer)| peer.as_ref().is_some_and(|peer| peer.uuid == lost.uuid)) {
         Some(format!("that cluster answers on [{alias}]"))
     } else if let Some((alias, _)) = reached.iter().find(|(alias, peer)| peer.is_none() && !leads_elsewhere(alias)) {
@@ -182,8 +194,7 @@ fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, O
     } else if caller.name != lost.name && state.may_hold_writes(&lost.uuid, &lost.name) {
         Some(format!("the new cluster has another name. If the old one is gone, take it out of [{MAY_HOLD_WRITES}]"))
     } else {
-        let handover = state.operations.running().find(|operation| operation.is_fence() && operation.scope.group() == Some(&group.name));
-        handover.map(|handover| format!("that cluster may have been promoted by operation [{}]; cancel that first", handover.id))
+        None
     }
 }
 

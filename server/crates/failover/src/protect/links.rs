@@ -4,7 +4,7 @@ use super::{GROUP, Introduction, Request, Role, Share, group};
 use crate::consents::{Consent, FORWARDER_ROLE, lacking_consents};
 use crate::group_api::prerequisites::IDENTIFY_LIMIT;
 use crate::lead::announcements::{is_partner, replaces_cas};
-use crate::{lead, peers, revocation};
+use crate::{lead, operations, peers, revocation};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -140,13 +140,28 @@ impl Links {
                 share.obstacles.push(format!("{here} has a standby already, {name}, which answers."));
             } else {
                 share.warnings.push(format!("{here} gives up its former standby {name}. Make sure that it is gone, and was not promoted."));
-                if state.feature_level >= feature_level::REVOKED_CLUSTERS || state.security.is_some() {
-                    share.steps.push(format!("{here} revokes the former {name}, whose UUID is {}.", old.uuid));
-                }
                 share.warnings.push(revocation::rotation_advice(state, &format!("the former {name}")));
             }
         }
         links
+    }
+
+    /// On the leader: revokes the standby that the request replaces, unless it may lead. That holds even if a later step fails.
+    #[tandem_common::boxed]
+    pub(super) async fn revoke_replaced(&mut self, services: &CcrServices, state: &ClusterState, request: &Request, share: &mut Share) {
+        let Some(group) = state.groups.get(GROUP) else { return };
+        let Peer { uuid, name } = &group.peer;
+        let is_replaced = share.role == Role::Leader && request.replaced().is_some_and(|old| old.peer.uuid == *uuid);
+        if !is_replaced || !share.obstacles.is_empty() || state.feature_level < feature_level::REVOKED_CLUSTERS {
+            return;
+        }
+        let here = &state.cluster_name;
+        if let Some(blocker) = operations::replacement_blocker(services, state, group).await {
+            share.warnings.push(format!("{here} cannot replace and revoke the former {name} yet: {blocker}."));
+        } else {
+            share.steps.push(format!("{here} revokes the former {name}, whose UUID is {uuid}."));
+            self.revocations.push(Revocation::Revoke(uuid.clone()));
+        }
     }
 
     /// Release 0.11 has left a replaced cluster the trust, the roles and the allowlist entries of a standby.

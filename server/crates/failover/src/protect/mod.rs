@@ -95,7 +95,8 @@ async fn planned(services: &CcrServices, context: &Context, request: &Request) -
             "{here} is read-only, as a former standby is. Name the cluster that takes the writes first, or lift {CLUSTER_READ_ONLY}."
         ));
     }
-    let links = Links::plan(&state, request, &links::survey(services, &state).await, &mut share);
+    let mut links = Links::plan(&state, request, &links::survey(services, &state).await, &mut share);
+    links.revoke_replaced(services, &state, request, &mut share).await;
     share.obstacles.extend(links.probe(services, &state).await?);
     if role != Role::Witness && !state.groups.contains_key(GROUP) {
         let refusal = state.check_room_for(&group::whole_cluster()).err();
