@@ -206,7 +206,8 @@ impl Finder<'_> {
             let is_refused = error.status() == 403;
             let advice = if is_refused {
                 format!(
-                    "{peer} runs, but refuses {here}. Restore its trust and permissions. If the pair was removed there, run `tandem dr remove` here too."
+                    "{peer} runs, but refuses {here}. If {here} was replaced, stop it and wipe its disks. If the pair was removed there, \
+                     run `tandem dr remove` here too. Otherwise restore its trust and permissions."
                 )
             } else if self.seen.lease.is_cut_off_from_holder {
                 format!("The witness confirms that {peer} runs, so do not fail over. Check the network between the two.")
