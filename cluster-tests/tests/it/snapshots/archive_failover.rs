@@ -86,7 +86,7 @@ fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
     west.kill();
     write(&east, "shop-1", 1_000..1_010, 32);
     let mut before = as_copy(archived(&east), "shop-1", "before");
-    // The idle time after the last mark becomes part of the gap that the restart records.
+    // The idle time after the last mark becomes part of the gap that the restart records, if the failover is slow.
     let plan = east.must(200, "POST", &format!("{RESTORE}?dry_run=true"), Some(&before))["plan"].take();
     before["at"] = plan["at_millis"].clone();
     let with_lost_writes = east.documents("shop-1");
@@ -109,7 +109,12 @@ fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
     eventually(LIMIT, "the latest state needs no choice", || {
         empty.client().json("POST", &format!("{RESTORE}?dry_run=true"), Some(&latest)).is_ok_and(|(status, _)| status == 200)
     });
-    restored(&empty, "done", &latest);
+    let warnings = restored(&empty, "done", &latest)["plan"]["warnings"].to_string();
+    assert!(!warnings.contains("also has timeline"), "{warnings}");
+    let from = west.must(200, "GET", ARCHIVE, None)["restorable_from_millis"].as_i64();
+    let events = west.must(200, "GET", &format!("{ARCHIVE}/_repository/r/_events"), None)["events"].take();
+    let covers_new_leader = |event: &Value| event["before_millis"].as_i64() < from && event["at_millis"].as_i64() > from;
+    assert!(!events.as_array().unwrap().iter().any(covers_new_leader), "{events}");
     assert_same(&empty.documents("shop-1"), &west.documents("shop-1"));
     restored(&empty, "done", &before);
     assert_same(&empty.documents("before"), &with_lost_writes);

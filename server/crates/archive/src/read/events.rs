@@ -35,6 +35,15 @@ pub async fn across(newest: &Period, earlier: &[Period], from_millis: i64, to_mi
             break;
         }
         let mut found = between(&period.shelf, period.extent, from_millis, to_millis.min(period.until_millis)).await?;
+        // A former leader that returns records all its absence as a gap, although the next timeline has most of that time.
+        found.events.retain_mut(|event| {
+            let spans_failover =
+                matches!(event.kind, EventKind::Gap(_)) && period.extent.failover_millis.is_some() && event.at_millis > at_millis;
+            if spans_failover {
+                event.at_millis = at_millis;
+            }
+            !(spans_failover && period.is_continued)
+        });
         let is_seamless = period.is_continued && period.extent.covers(at_millis);
         if !is_seamless && before.at_millis <= to_millis.min(period.until_millis) {
             let gap = Gap { from_millis: before.at_millis, reason: "another timeline has begun".to_owned() };

@@ -24,6 +24,8 @@ pub struct Extent {
     pub interval_millis: u32,
     /// The time of the first mark of a timeline that has continued it without a gap. Until then, its last mark is the best there is.
     pub continued_millis: Option<i64>,
+    /// When another cluster took over. The gap that its own cluster records on its return ends there.
+    pub failover_millis: Option<i64>,
 }
 
 impl Extent {
@@ -45,7 +47,13 @@ impl Extent {
             Err(error) => return Err(error),
         };
         let first = shelf.full_marks().await?.first().copied();
-        Ok(Some(Extent { oldest: floor.or(first).unwrap_or(newest), newest, interval_millis, continued_millis: None }))
+        Ok(Some(Extent {
+            oldest: floor.or(first).unwrap_or(newest),
+            newest,
+            interval_millis,
+            continued_millis: None,
+            failover_millis: None,
+        }))
     }
 
     /// Whether a time is within it, or so soon after it that the cluster may have been idle.
@@ -79,7 +87,7 @@ impl Extent {
         }
         let held = match shelf.last_until(millis).await?.filter(|id| id.at_millis == millis) {
             Some(exact) => exact,
-            None if millis < self.newest.at_millis => self.last_before(shelf, millis).await?,
+            None if millis < self.newest.at_millis => self.last_before(shelf, millis, warnings).await?,
             None if millis > clock::wall_millis().saturating_add(SKEW_MILLIS) => {
                 return Err(refusal(format!("[{time}] cannot be reached: it has not come yet")));
             }
@@ -104,15 +112,22 @@ impl Extent {
     }
 
     /// Finds the last mark up to a time by way of the mark after it, which knows of a gap and of marks that the listing lacks.
-    async fn last_before(self, shelf: &Shelf, millis: i64) -> Result<MarkId> {
+    async fn last_before(self, shelf: &Shelf, millis: i64, warnings: &mut Vec<String>) -> Result<MarkId> {
         let mut listed = shelf.full_marks().await?;
         listed.extend(shelf.marks_of_hour(millis.div_euclid(keys::HOUR_MILLIS)).await?);
         let mut next = listed.into_iter().filter(|id| id.at_millis > millis).min().unwrap_or(self.newest);
         loop {
             let mark = shelf.mark(next).await?;
-            let (time, end) = (iso_time(millis), iso_time(next.at_millis));
+            let failover = self.failover_millis.filter(|failover| (millis + 1..next.at_millis).contains(failover));
+            let time = iso_time(millis);
+            let end = iso_time(failover.unwrap_or(next.at_millis));
             match (mark.previous.filter(|previous| previous.number < next.number), mark.gap) {
                 (Some(previous), _) if previous.at_millis > millis => next = previous,
+                (Some(previous), Some(_)) if failover.is_some() && self.continued_millis.is_some() => {
+                    let last = iso_time(previous.at_millis);
+                    warnings.push(format!("the last restore point before the failover is of [{last}]; if anything was written between then and [{time}], it is missing"));
+                    return Ok(previous);
+                }
                 (_, Some(gap)) if gap.from_millis < millis => {
                     let (from, reason) = (iso_time(gap.from_millis), gap.reason);
                     return Err(refusal(format!("[{time}] cannot be reached: the archive has a gap from [{from}] to [{end}]: {reason}")));
@@ -150,7 +165,8 @@ mod tests {
             (300_000, 300, true, true),
             (300_000, 800, false, false),
         ] {
-            let (extent, millis) = (Extent { oldest: mark, newest: mark, interval_millis, continued_millis: None }, seconds * 1_000);
+            let (extent, millis) =
+                (Extent { oldest: mark, newest: mark, interval_millis, continued_millis: None, failover_millis: None }, seconds * 1_000);
             assert_eq!((extent.covers(millis), extent.is_live_at(millis)), (covers, is_live), "{interval_millis} {seconds}");
         }
     }

@@ -17,6 +17,8 @@ use tandem_state::archive::Succession;
 
 /// How long a failover usually takes at most, besides an interval.
 const FAILOVER_MILLIS: i64 = 15_000;
+/// Stands for the name of a cluster whose timeline has lost its record.
+const UNKNOWN_CLUSTER: &str = "<record lost>";
 
 /// A timeline as it is now.
 #[derive(Clone, Debug)]
@@ -103,7 +105,7 @@ impl Line {
 fn unknown_record(id: &str, extent: Extent) -> Timeline {
     Timeline {
         id: id.to_owned(),
-        cluster_name: "unknown".to_owned(),
+        cluster_name: UNKNOWN_CLUSTER.to_owned(),
         // No other timeline is taken to be of the same cluster.
         cluster_uuid: format!("unknown-{id}"),
         began_millis: extent.oldest.at_millis,
@@ -158,10 +160,17 @@ impl Survey {
     async fn interrupted(&self, repository: &Arc<Repository>) -> Result<BTreeSet<String>> {
         let mut interrupted = BTreeSet::new();
         for line in &self.lines {
-            let Some(((_, parent, _), extent)) = self.parent(line).zip(line.extent) else { continue };
-            let silence = line.leads_from_millis().saturating_sub(parent.newest.at_millis);
-            let is_long = line.record.continues_parent() && silence > FAILOVER_MILLIS + i64::from(parent.interval_millis);
+            let Some(((parent, theirs, _), extent)) = self.parent(line).zip(line.extent) else { continue };
+            if !line.record.continues_parent() {
+                continue;
+            }
             let shelf = Shelf { repository: Arc::clone(repository), timeline: line.record.id.clone() };
+            let failover_millis = line.leads_from_millis();
+            let mut last = theirs.newest;
+            if last.at_millis > failover_millis {
+                last = shelf.sibling(&parent.record.id).last_until(failover_millis).await?.unwrap_or(last);
+            }
+            let is_long = failover_millis.saturating_sub(last.at_millis) > FAILOVER_MILLIS + i64::from(theirs.interval_millis);
             if is_long && !parent_was_current(&shelf, extent.oldest).await? {
                 interrupted.insert(shelf.timeline);
             }
@@ -171,13 +180,17 @@ impl Survey {
 
     /// Lets each timeline cover the failover that has ended it, unless it had fallen silent before.
     fn extend_continued(&mut self, interrupted: &BTreeSet<String>) {
-        let continuations = self.written().filter(|line| line.record.continues_parent() && !interrupted.contains(&line.record.id));
-        let ends: Vec<(String, i64)> =
-            continuations.filter_map(|line| Some((self.parent(line)?.0.record.id.clone(), line.leads_from_millis()))).collect();
-        for (parent, millis) in ends {
-            let extent = self.lines.iter_mut().find(|line| line.record.id == parent).and_then(|line| line.extent.as_mut());
-            if let Some(extent) = extent.filter(|extent| extent.is_live_at(millis)) {
-                extent.continued_millis = Some(millis);
+        let mut failovers = Vec::new();
+        for line in self.written() {
+            if let Some((parent, _, Succession::Failover)) = self.parent(line) {
+                let is_continued = line.record.continues_parent() && !interrupted.contains(&line.record.id);
+                failovers.push((parent.record.id.clone(), line.leads_from_millis(), is_continued));
+            }
+        }
+        for (parent, millis, is_continued) in failovers {
+            if let Some(extent) = self.lines.iter_mut().find(|line| line.record.id == parent).and_then(|line| line.extent.as_mut()) {
+                extent.failover_millis = Some(millis);
+                extent.continued_millis = (is_continued && extent.is_live_at(millis)).then_some(millis);
             }
         }
     }
@@ -307,6 +320,10 @@ impl Survey {
             [only] => Ok(only),
             [] if self.written().next().is_none() => Err(refusal("the repository holds no archive")),
             [] => Err(refusal(format!("no timeline has that time: {}", listed()))),
+            _ if found.iter().any(|line| line.record.cluster_name == UNKNOWN_CLUSTER) => Err(ask(
+                "the records that order the timelines are missing or damaged. If the repository was tampered with, [ignore_after] reads it \
+                 as it was before",
+            )),
             _ => Err(ask("more than one cluster has written to this archive")),
         }
     }
@@ -383,7 +400,13 @@ mod tests {
         };
         Line {
             record,
-            extent: (to > 0).then(|| Extent { oldest: mark(from), newest: mark(to), interval_millis: 0, continued_millis: None }),
+            extent: (to > 0).then(|| Extent {
+                oldest: mark(from),
+                newest: mark(to),
+                interval_millis: 0,
+                continued_millis: None,
+                failover_millis: None,
+            }),
             is_live: to == NOW,
             has_rejoined: false,
         }

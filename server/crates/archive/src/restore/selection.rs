@@ -102,7 +102,9 @@ impl<'a> Selection<'a> {
         );
         let mut others = String::new();
         for other in survey.written().filter(|line| line.record.id != shelf.timeline) {
-            let overlaps = other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
+            let is_successor = extent.continued_millis.is_some_and(|millis| mark.at_millis < millis && other.record.continues_parent());
+            let is_rival = !other.has_rejoined && !is_successor;
+            let overlaps = is_rival && other.extent.is_some_and(|theirs| theirs.newest.at_millis > extent.oldest.at_millis);
             warnings.extend(overlaps.then(|| format!("the archive also has timeline {}", other.summary())));
             others.extend(["; there is also timeline ", other.summary().as_str()]);
         }
