@@ -156,7 +156,7 @@ fn plain_expiry_note(config: &ArchiveConfig, now_millis: i64) -> String {
     let expiry = iso_time(announced_millis + grace_period(config.retention).as_millis() as i64);
     format!(
         "Every shard is uploaded again. The plain objects of this cluster stay readable until they expire at about {expiry}, plus the time \
-         of that upload. `tandem archive remove-timeline` deletes them sooner, once that upload has ended."
+         of that upload. After the upload, `tandem archive timelines` lists them, and `remove-timeline` deletes them sooner."
     )
 }
 

@@ -51,6 +51,8 @@ pub struct Progress {
     pub timeline: Option<String>,
     /// When that began.
     pub began_millis: Option<i64>,
+    /// The timeline before it, until this one is as old as the retention.
+    pub earlier_timeline: Option<String>,
     /// An earlier timeline that the repository should have had then, and lacked.
     pub missing_timeline: Option<String>,
     /// The number of the newest mark.

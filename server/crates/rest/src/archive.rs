@@ -139,6 +139,7 @@ async fn get(app: App, call: Call) -> Result<Json<ArchiveStatusJson>> {
         encrypted: config.map(|config| config.encrypt),
         timeline: progress.timeline.or_else(|| Some(config?.timeline.as_ref()?.id.clone())),
         timeline_began_millis: progress.began_millis,
+        earlier_timeline: progress.earlier_timeline,
         missing_timeline: progress.missing_timeline,
         mark: progress.mark,
         restorable_from: progress.restorable_from_millis.map(iso_time),

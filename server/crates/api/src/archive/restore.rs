@@ -21,6 +21,8 @@ pub struct ArchiveTimelineJson {
     pub cluster_name: String,
     pub cluster_uuid: String,
     pub key_id: String,
+    /// Whether its documents are encrypted. Absent in release 0.11.
+    pub encrypted: Option<bool>,
     pub parent: Option<ArchiveParentJson>,
     pub is_live: bool,
     pub from_millis: Option<i64>,

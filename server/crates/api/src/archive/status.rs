@@ -74,6 +74,8 @@ pub struct ArchiveStatusJson {
     pub encrypted: Option<bool>,
     pub timeline: Option<String>,
     pub timeline_began_millis: Option<i64>,
+    /// The timeline before it, while times before `restorable_from` are within the retention. It may have been removed, or be elsewhere.
+    pub earlier_timeline: Option<String>,
     /// An earlier timeline of this cluster or its leader that the repository lacked. A start with `new_timeline` accepts that.
     pub missing_timeline: Option<String>,
     pub mark: Option<u64>,

@@ -143,7 +143,9 @@ impl Writer {
         if warning.is_none() && self.services.cluster.state().feature_level >= feature_level::ARCHIVE_FORMAT_2 {
             warning = super::files::problem(&self.chain.catalogue);
         }
+        let parent = self.record.parent.as_ref().map(|parent| parent.timeline.clone());
         Progress {
+            earlier_timeline: if self.chain.floor.is_none() { parent } else { None },
             timeline: Some(self.place.timeline.clone()),
             began_millis: Some(self.record.began_millis),
             missing_timeline: self.record.missing_timeline.clone(),

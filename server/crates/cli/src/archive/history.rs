@@ -136,12 +136,16 @@ pub(super) async fn ask_for_timeline(api: &Api, repository: &str, ignore_after: 
 fn table(found: &TimelinesJson) -> Page {
     let row = |timeline: &ArchiveTimelineJson| {
         let ArchiveTimelineJson { id, cluster_name, key_id, parent, is_live, from_millis, to_millis, .. } = timeline.clone();
+        let documents = if timeline.encrypted == Some(true) { "encrypted" } else { "plain" };
         let (parent, cause) = parent.map(|parent| (parent.timeline, parent.cause)).unwrap_or_default();
         let state = if is_live { "live" } else { "ended" };
-        (Tone::Plain, vec![id, cluster_name, state.to_owned(), time(from_millis), time(to_millis), key_id, parent, cause])
+        (
+            Tone::Plain,
+            vec![id, cluster_name, state.to_owned(), time(from_millis), time(to_millis), key_id, documents.to_owned(), parent, cause],
+        )
     };
     let (rows, mut page): (Vec<_>, _) = (found.timelines.iter().map(row).collect(), Page::default());
-    page.table(&["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "KEY", "AFTER", "BY"], &rows);
+    page.table(&["TIMELINE", "CLUSTER", "STATE", "FROM", "TO", "KEY", "DOCUMENTS", "AFTER", "BY"], &rows);
     found.problems.iter().for_each(|problem| page.toned(Tone::Bad, problem));
     page
 }

@@ -2,7 +2,7 @@
 
 use super::API;
 use super::key::{DEFAULT_FILE, KeyFile};
-use super::status::{add_problems, reach, reasons};
+use super::status::{add_earlier_timelines, add_problems, reach, reasons};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
@@ -188,8 +188,9 @@ impl Starting {
         progress::during("starting the archive", self.api.call("PUT", API, Some(&self.request.body(self.key.as_ref())))).await?;
         // At once and on standard error, because the wait may be interrupted, and JSON has no place for advice.
         let place = self.key.as_ref().map_or_else(|| "the one that the archive had".to_owned(), |key| format!("in {}", key.path.display()));
-        let lost = if self.after.encrypted == Some(true) { "documents, users or secrets" } else { "users or secrets" };
-        crate::complain(&format!("the key is {place}. Keep it outside the cluster: without it, a restore brings back no {lost}"));
+        // The notes of an encrypted archive say what depends on the key.
+        let why = if self.after.encrypted == Some(true) { "" } else { ": without it, a restore brings back no users or secrets" };
+        crate::complain(&format!("the key is {place}. Keep it outside the cluster{why}"));
         self.after.notes.iter().flatten().for_each(|note| crate::complain(note));
         Ok(())
     }
@@ -214,6 +215,7 @@ impl Starting {
         if problems.is_empty() {
             page.toned(Tone::Good, &format!("The cluster is archived to {repository} every {}.", self.after.interval));
             page.line(&reach(status));
+            add_earlier_timelines(&self.api, status, page);
             add_problems(&self.api, status, page);
         } else {
             page.toned(Tone::Bad, &format!("The cluster cannot be restored from {repository} yet."));

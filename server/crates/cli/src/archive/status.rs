@@ -29,7 +29,11 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
     if let ArchiveStatusJson { state, repository: Some(repository), interval: Some(interval), retention: Some(retention), .. } = &status {
         let key = status.key_id.as_deref().unwrap_or("unknown");
         page.toned(Tone::Heading, &format!("Archive in {repository}: {state}; interval {interval}, retention {retention}, key {key}"));
-        page.line(if status.encrypted == Some(true) { "Documents are encrypted." } else { "Documents are not encrypted." });
+        page.line(if status.encrypted == Some(true) {
+            "Documents are encrypted in the present timeline."
+        } else {
+            "Documents are not encrypted."
+        });
     }
     match status.state {
         ArchiveState::Off => {
@@ -38,7 +42,7 @@ pub(super) async fn run(api: &Api, output: Output) -> Result<ExitCode> {
         ArchiveState::Stopped => {}
         ArchiveState::Standby => page.line("The leader writes it. This cluster goes on when it takes over."),
         ArchiveState::Starting | ArchiveState::Running | ArchiveState::Incomplete | ArchiveState::Failing => {
-            add_progress(&status, &mut page)
+            add_progress(api, &status, &mut page)
         }
     }
     add_problems(api, &status, &mut page);
@@ -136,8 +140,18 @@ pub(super) fn reach(status: &ArchiveStatusJson) -> String {
     format!("It can be restored from {} to {to}, {} ago.", time(status.restorable_from_millis), millis(behind))
 }
 
-fn add_progress(status: &ArchiveStatusJson, page: &mut Page) {
+/// Adds that earlier timelines may reach further back, and be readable.
+pub(super) fn add_earlier_timelines(api: &Api, status: &ArchiveStatusJson, page: &mut Page) {
+    if let ArchiveStatusJson { earlier_timeline: Some(_), repository: Some(repository), .. } = status {
+        let plain = if status.encrypted == Some(true) { ", and whether any is still plain" } else { "" };
+        let command = api.command(&format!("archive timelines {}", quoted(repository)));
+        page.line(&format!("That is the present timeline. For the times of earlier ones{plain}: {command}"));
+    }
+}
+
+fn add_progress(api: &Api, status: &ArchiveStatusJson, page: &mut Page) {
     page.line(&reach(status));
+    add_earlier_timelines(api, status, page);
     let bases = &status.bases;
     page.line(&format!(
         "A restore copies {} and replays {}.",

@@ -19,6 +19,7 @@ pub(super) fn timelines_json(survey: &Survey, own: Option<&str>) -> TimelinesJso
         cluster_name: record.cluster_name.clone(),
         cluster_uuid: record.cluster_uuid.clone(),
         key_id: record.key_id.clone(),
+        encrypted: Some(record.is_encrypted),
         parent: record.parent.as_ref().map(|parent| ArchiveParentJson {
             timeline: parent.timeline.clone(),
             cause: match parent.cause {
