@@ -68,5 +68,6 @@ pub(crate) fn question(surveys: &[Survey], options: &Options) -> Option<Question
         None if surveys.iter().any(|survey| survey.ids.compared_rows == rows) => return None,
         None => "the documents are from several indices, and would replace each other wherever their ids are the same".to_owned(),
     };
+    let text = format!("{text}; {QUALIFIED_ID} keeps all documents under longer ids, and {ID} only the last of each id");
     Some(Question::new(text, [("id", QUALIFIED_ID), ("id", ID)]))
 }

@@ -61,8 +61,8 @@ pub(crate) fn read(bytes: &[u8], options: &Options, known: &[String]) -> Result<
 /// A node opens only XLSX. For the other formats the library allocates at once what a few bytes of the file ask for: the empty cells of
 /// all sheets in XLS and ODS, and the length of a record in XLSB.
 fn open<'a>(bytes: &'a [u8], options: &Options) -> Result<Sheets<Metered<'a>>> {
-    const UNREADABLE: &str =
-        "the file is an archive, another document, or a workbook that is damaged or has a password; unpack it, or save it as CSV";
+    const UNREADABLE: &str = "the file is an archive, another document, or a workbook that is damaged, has a password or spans too many cells; unpack it, \
+         or save it as CSV";
     const ONLY_XLSX: &str = "the console reads only XLSX workbooks, and cannot open this file as one. If it is XLS, XLSB or ODS, use the \
                              command tandem load, or save it as XLSX or CSV. Otherwise it is an archive or another document, is damaged, \
                              or has a password";
