@@ -47,7 +47,7 @@ fn an_archive_is_started_a_deletion_is_undone_and_empty_nodes_become_the_cluster
     assert_eq!(std::fs::read(&key).unwrap(), written);
     assert_eq!(at(&node, "archive status --json").ends_with(0).json()["retention"], "7d");
     at(&node, &format!("{start} --encrypt --dry-run")).ends_with(0).says(&["A lost key is a lost archive", "stay readable until"]);
-    at(&node, "archive expire vault --retention 30d --yes").ends_with(0).says(&["Deleted 0 objects"]);
+    at(&node, "archive expire vault --retention 30d --yes").ends_with(0).says(&["The retention is 30 days", "Deleted 0 objects"]);
     at(&node, "archive remove-timeline vault absent --yes").ends_with(1).says(&["has no timeline"]);
 
     node.must(200, "DELETE", "/a", None);

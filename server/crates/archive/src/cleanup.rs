@@ -7,12 +7,14 @@ use crate::control::check_retention;
 use crate::format::{MarkId, Shelf, keys};
 use crate::read::needs::Needs;
 use crate::read::timelines::{Survey, own_timeline};
+use crate::status::exact_time;
 use crate::write::removal::Removal;
 use crate::write::retention::{ancestors_of, expired_ancestors, grace_period};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::security::caller::require_full_admin;
 use tandem_common::env::clock;
+use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, Result};
 use tandem_following::CcrServices;
 use tandem_repository::Repository;
@@ -55,7 +57,11 @@ pub async fn expire(services: &CcrServices, context: &Context, request: &Cleanup
             add_all_needs(&mut removal.needs, &shelf).await?;
         }
     }
-    removal.run().await
+    let mut removed = removal.run().await?;
+    let words = exact_time(retention).1;
+    let cutoff = iso_time(clock::wall_millis() - retention.as_millis() as i64);
+    removed.notes.insert(0, format!("The retention is {words}: times before {cutoff} expire, unless their writer's retention is longer."));
+    Ok(removed)
 }
 
 /// Removes a timeline that nobody writes. Its objects that other timelines need stay until those no longer do.

@@ -39,7 +39,7 @@ async fn remove(app: App, call: Call) -> Result<Json<ArchiveRemovedJson>> {
 }
 
 fn render(request: &CleanupRequest, removed: Removed) -> Result<Json<ArchiveRemovedJson>> {
-    let Removed { objects, bytes, timelines, partly_kept } = removed;
+    let Removed { objects, bytes, timelines, partly_kept, notes } = removed;
     let dry_run = request.dry_run;
-    Json::ok(&ArchiveRemovedJson { acknowledged: !dry_run, dry_run, objects, size_in_bytes: bytes, timelines, partly_kept })
+    Json::ok(&ArchiveRemovedJson { acknowledged: !dry_run, dry_run, objects, size_in_bytes: bytes, timelines, partly_kept, notes })
 }

@@ -44,8 +44,10 @@ pub struct ArchiveRemovedJson {
     pub size_in_bytes: u64,
     /// The timelines that can no longer be restored.
     pub timelines: Vec<String>,
-    /// Those of them of which objects stay, because other timelines need them.
+    /// The removed ones of which objects stay, because other timelines need them.
     pub partly_kept: Vec<String>,
+    /// What stays restorable, and what was removed before.
+    pub notes: Vec<String>,
 }
 
 #[response]

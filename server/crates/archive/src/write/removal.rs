@@ -9,6 +9,7 @@ use crate::read::needs::Needs;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use tandem_common::units::iso_time;
 use tandem_common::{Result, join_in_batches, log};
 use tandem_repository::Repository;
 
@@ -42,8 +43,10 @@ pub struct Removed {
     pub bytes: u64,
     /// The timelines that can no longer be restored.
     pub timelines: Vec<String>,
-    /// Those of them that keep objects for other timelines.
+    /// The removed ones that keep objects for other timelines.
     pub partly_kept: Vec<String>,
+    /// What stays restorable, and what was removed before.
+    pub notes: Vec<String>,
 }
 
 impl Removal {
@@ -92,6 +95,7 @@ impl Removal {
         for shelf in self.retained() {
             if let Some(floor) = self.floors.get(&shelf.timeline).copied() {
                 self.trim(&shelf, floor).await?;
+                self.removed.notes.push(format!("Timeline {} is kept from {} on.", shelf.timeline, iso_time(floor.at_millis)));
             }
         }
         let links = self.links().await?;
@@ -103,7 +107,11 @@ impl Removal {
             } else if !links.contains(&timeline) && !self.dry_run {
                 remove_record(&shelf).await?;
             }
-            self.removed.timelines.push(timeline);
+            if self.tombstones.contains(&timeline) {
+                self.removed.notes.push(format!("Timeline {timeline} was removed already."));
+            } else {
+                self.removed.timelines.push(timeline);
+            }
         }
         Ok(self.removed)
     }

@@ -3,7 +3,7 @@
 use super::start::valid_time;
 use super::{WORK_WAIT_MAX, path_of};
 use crate::api::{Api, segment};
-use crate::output::{Output, to_json};
+use crate::output::{Output, Page, to_json};
 use crate::plan::{Consent, Plan};
 use crate::progress;
 use crate::words::{counted, parse_name};
@@ -63,10 +63,15 @@ async fn delete(api: &Api, method: &str, target: &str, consent: &Consent, output
     let mut steps = vec![format!("Delete {}.", amount(&planned))];
     steps.extend(planned.partly_kept.iter().map(|id| format!("Keep the objects of timeline {id} that other timelines need.")));
     let warnings = planned.timelines.iter().map(|id| format!("No time of timeline {id} can be restored afterwards.")).collect();
-    if consent.is_given(&Plan { fields: to_json(&planned), steps, warnings, ..Plan::default() }, output)? {
+    let mut plan = Plan { fields: to_json(&planned), steps, warnings, ..Plan::default() };
+    planned.notes.iter().for_each(|note| plan.subject.line(note));
+    if consent.is_given(&plan, output)? {
         let path = format!("{target}dry_run=false");
         let removed: ArchiveRemovedJson = progress::during("deleting", patient.request(method, &path, None)).await?;
-        output.print_line(&removed, &format!("Deleted {}.", amount(&removed)));
+        let mut page = Page::default();
+        removed.timelines.iter().for_each(|id| page.line(&format!("Timeline {id} is removed.")));
+        page.line(&format!("Deleted {}.", amount(&removed)));
+        output.print(&removed, &page);
     }
     Ok(ExitCode::SUCCESS)
 }
