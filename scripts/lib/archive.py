@@ -22,7 +22,7 @@ KEY = "dGhlIGtleSBvZiB0aGUgYXJjaGl2ZSdzIGNoZWNrcyE="
 # The kinds of object, by a part of their keys. The first that fits counts.
 KINDS = {"timeline": "/timelines/", "full mark": "/full/", "mark": "/marks/", "pack": "/packs/", "file": "/file-", "base": "/bases/"}
 # A short archive has none of these.
-OPTIONAL_KINDS = {"pack index": ".index", "end of a timeline": ".ended"}
+OPTIONAL_KINDS = {"pack index": ".index", "end of a timeline": ".ended", "tombstone": ".removed"}
 
 NUMBERS = itertools.count()
 

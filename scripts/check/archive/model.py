@@ -42,7 +42,7 @@ RESTORES_AT_ONCE = 2
 REFUSED, ASKS = "archive_restore_exception", "archive_timeline_exception"
 RANDOM, DURING, OLDEST = "random times", "times during a fault", "oldest times"
 # Of each period that must have no gap.
-GAPLESS_TIMES = 3
+GAPLESS_TIMES_MAX = 3
 
 
 class Run:
@@ -198,8 +198,9 @@ class Run:
             self.first = max(self.first, outcome.plan["from_millis"])
         times = [(OLDEST, self.first), *((RANDOM, at) for at in self.times(count))]
         times += [(DURING, self.chance.uniform(began, ended)) for began, ended in self.troubles if began >= self.first]
+        parts = min(count, GAPLESS_TIMES_MAX)
         for cause, began, ended in self.events.gapless:
-            shares = ((part + self.chance.random()) / GAPLESS_TIMES for part in range(GAPLESS_TIMES))
+            shares = ((part + self.chance.random()) / parts for part in range(parts))
             times += [(f"times during {cause}", began + share * (ended - began)) for share in shares if began >= self.first]
         may_be_refused = (RANDOM, DURING, OLDEST) if self.expires else (RANDOM, DURING)
         pool = ThreadPoolExecutor(RESTORES_AT_ONCE)
