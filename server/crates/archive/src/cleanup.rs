@@ -7,7 +7,7 @@ use crate::control::check_retention;
 use crate::format::{MarkId, Shelf, keys};
 use crate::read::needs::Needs;
 use crate::read::timelines::{Survey, own_timeline};
-use crate::status::exact_time;
+use crate::status::{self, exact_time};
 use crate::write::removal::Removal;
 use crate::write::retention::{ancestors_of, expired_ancestors, grace_period};
 use std::sync::Arc;
@@ -81,6 +81,10 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
         return Err(refuse("this cluster writes it"));
     }
     if !removal.tombstones.contains(timeline) {
+        // It may be in another repository.
+        if state.written_archive().is_some() && status::get(services, context).await.progress.restorable_from_millis.is_none() {
+            return Err(refuse("the present timeline of this cluster has no restore point with every index yet"));
+        }
         let survey = Survey::of(&repository).await?;
         let is_recent = |millis: i64| clock::wall_since(millis) < FIRST_MARK_TIMEOUT;
         let is_live = match survey.get(timeline) {
@@ -99,6 +103,9 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
     }
     removal.dry_run = request.dry_run;
     removal.expired.insert(timeline.to_owned());
+    for shelf in removal.retained() {
+        add_all_needs(&mut removal.needs, &shelf).await?;
+    }
     removal.run().await
 }
 
@@ -107,8 +114,7 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
 async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Option<String>> {
     let mut incomplete = None;
     for shelf in removal.retained() {
-        let ancestors = if_intact(ancestors_of(&shelf).await)?.unwrap_or_default();
-        if removal.tombstones.contains(&shelf.timeline) || ancestors.iter().all(|ancestor| ancestor.timeline != timeline) {
+        if removal.tombstones.contains(&shelf.timeline) || !descends_from(&shelf, timeline).await? {
             continue;
         }
         // The first mark with every index is a full one, and the first candidate for the floor.
@@ -120,6 +126,13 @@ async fn incomplete_successor(removal: &Removal, timeline: &str) -> Result<Optio
         incomplete = Some(shelf.timeline);
     }
     Ok(incomplete)
+}
+
+/// Whether a timeline comes after `timeline`, also as that of a cluster which was restored from it.
+async fn descends_from(shelf: &Shelf, timeline: &str) -> Result<bool> {
+    let ancestors = if_intact(ancestors_of(shelf).await)?.unwrap_or_default();
+    let original = ancestors.last().unwrap_or(shelf).find().await?.and_then(|record| record.parent);
+    Ok(ancestors.iter().any(|ancestor| ancestor.timeline == timeline) || original.is_some_and(|parent| parent.timeline == timeline))
 }
 
 async fn open(services: &CcrServices, context: &Context, request: &CleanupRequest) -> Result<Arc<Repository>> {
