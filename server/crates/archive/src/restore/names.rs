@@ -82,9 +82,10 @@ impl Selection<'_> {
     async fn resolve_deleted(&mut self) -> Result<Vec<(Selected, IndexUuid, MarkId)>> {
         let request = self.request;
         let expression = IndexExpression::new(&request.indices);
+        let state = self.state;
         let mut choices = Vec::new();
         for part in &expression.included {
-            let found = undo::choose(&self.events, request, part, &mut self.warnings)?;
+            let found = undo::choose(&self.events, request, part, |index| state.indices.contains_key(index), &mut self.warnings)?;
             if found.is_empty() {
                 return Err(self.not_found(&format!("index [{part}]")));
             }

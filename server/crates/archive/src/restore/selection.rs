@@ -80,7 +80,7 @@ impl<'a> Selection<'a> {
                     continue;
                 }
                 if has_deletion(&events, request) {
-                    undo::refuse_update_after(&found, &events, &request.indices)?;
+                    undo::refuse_across_timelines(&found, &events, &request.indices)?;
                     let timeline = &former.shelf.timeline;
                     warnings.push(format!("timeline [{timeline}] has earlier deletions that match; name it as [timeline] to undo those"));
                 } else {

@@ -83,16 +83,17 @@ pub(super) fn any_deleted(events: &[Event], named: &[String]) -> bool {
     expression.included.iter().any(|part| !matching(events, &expression, part).is_empty())
 }
 
-/// Refuses to undo an update by query if a `former` timeline has a deletion under the same name.
-pub(super) fn refuse_update_after(former: &[Event], events: &[Event], named: &[String]) -> Result<()> {
+/// Refuses to undo an update by query, or the deletion of one index among several, if a `former` timeline has a loss under the same name.
+pub(super) fn refuse_across_timelines(former: &[Event], events: &[Event], named: &[String]) -> Result<()> {
     let expression = IndexExpression::new(named);
     for part in &expression.included {
         let earlier = matching(former, &expression, part);
         for (name, deletions) in matching(events, &expression, part) {
-            let mut candidates = earlier.get(name).into_iter().flatten().chain(&deletions);
-            if let Some(latest) = deletions.last().filter(|latest| latest.is_update())
-                && let Some(other) = candidates.rfind(|one| one.is_loss_for(name))
-            {
+            let Some(latest) = deletions.last().filter(|latest| !latest.is_loss_for(name)) else { continue };
+            let all: Vec<_> = earlier.get(name).into_iter().flatten().chain(&deletions).collect();
+            // The clusters of a pair have different UUIDs for one index.
+            let is_gone = |index: &str| all.iter().any(|one| one.is_whole_index() && one.index == index);
+            if let Some(other) = all.iter().rfind(|one| one.is_loss_for(name) && (latest.is_update() || !is_gone(one.index))) {
                 return Err(ambiguous(name, latest, other));
             }
         }
@@ -115,7 +116,13 @@ fn matching<'a>(events: &'a [Event], expression: &IndexExpression<'_>, part: &st
 }
 
 /// Chooses for one name or pattern of the request, and adds to `warnings` what is undone and what is not.
-pub(super) fn choose(events: &[Event], request: &RestoreRequest, part: &str, warnings: &mut Vec<String>) -> Result<Vec<UndoChoice>> {
+pub(super) fn choose(
+    events: &[Event],
+    request: &RestoreRequest,
+    part: &str,
+    exists: impl Fn(&str) -> bool,
+    warnings: &mut Vec<String>,
+) -> Result<Vec<UndoChoice>> {
     let by_name = matching(events, &IndexExpression::new(&request.indices), part);
     let last_index_deletion = by_name.values().flatten().filter(|one| one.is_whole_index()).map(|one| one.before).max();
     let mut choices = Vec::new();
@@ -123,9 +130,9 @@ pub(super) fn choose(events: &[Event], request: &RestoreRequest, part: &str, war
         let Some(latest) = deletions.last() else { continue };
         let choice = if latest.is_whole_index() {
             undo_indices(events, name, deletions, latest)?
-        } else if request.rename.is_none() && Some(latest.before) <= last_index_deletion {
-            // The pattern is meant for the indices that were deleted since. This one exists, and would need another name.
-            warnings.push(format!("[{name}] is not restored, so {} is not undone", latest.describe()));
+        } else if request.rename.is_none() && last_index_deletion.is_some_and(|last| latest.before <= last || exists(latest.index)) {
+            // The pattern is meant for the indices that were deleted. One that exists would need another name.
+            warnings.push(format!("[{name}] is restored only under another name, so {} is not undone", latest.describe()));
             continue;
         } else {
             undo_documents(events, name, deletions, latest, warnings)?
@@ -249,9 +256,12 @@ mod tests {
     }
 
     #[test]
-    fn a_new_timeline_does_not_make_an_update_pass_for_the_deletion() {
+    fn a_new_timeline_does_not_make_a_routine_change_pass_for_the_deletion() {
+        for (later, is_refused) in [("index b 3 4", true), ("index a 3 4", false)] {
+            assert_eq!(refuse_across_timelines(&[event("delete a 1 2")], &[event(later)], &["all".into()]).is_err(), is_refused, "{later}");
+        }
         for (later, is_refused) in [("update a 3 4", true), ("purge a 3 4", false), ("update b 3 4", false)] {
-            assert_eq!(refuse_update_after(&[event("delete a 1 2")], &[event(later)], &["*".into()]).is_err(), is_refused, "{later}");
+            assert_eq!(refuse_across_timelines(&[event("delete a 1 2")], &[event(later)], &["*".into()]).is_err(), is_refused, "{later}");
         }
     }
 
@@ -261,6 +271,7 @@ mod tests {
         for (events, part, expected) in [
             ("index a 1 2, bulk b 2 3, index a 3 4", "*", "a:3"),
             ("index a 1 2, delete b 2 3", "*", "a:1 b:2"),
+            ("index a 1 2, delete live 2 3, update live 3 4", "*", "a:1"),
             ("index a 1 2, index b 2 3", "all", "b:2"),
             ("purge a 1 2, index a 2 3", "a", "a:2"),
             (stream, "s", ".ds-s-000002:5"),
@@ -275,7 +286,7 @@ mod tests {
             ("rest a 1 2", "a", "refused"),
         ] {
             let parsed: Vec<Event> = events.split(", ").map(event).collect();
-            let found = match choose(&parsed, &RestoreRequest::default(), part, &mut Vec::new()) {
+            let found = match choose(&parsed, &RestoreRequest::default(), part, |index| index == "live", &mut Vec::new()) {
                 Ok(choices) => {
                     let indices = choices.iter().flat_map(|choice| &choice.indices);
                     indices.map(|(name, (_, mark))| format!("{name}:{}", mark.number)).collect::<Vec<_>>().join(" ")
