@@ -72,6 +72,11 @@ pub async fn on_standby(
             }
             join_in_batches(INDICES_AT_ONCE, merges).await.into_iter().flatten().collect()
         }
+        // Such a group needs no connection in this direction.
+        Err(error) if !group.options.forward_requests && group.options.failover.is_none() => {
+            context.warnings.extend([format!("the standby [{standby}] has not merged, which needs a connection to it: {error}")]);
+            return Vec::new();
+        }
         Err(error) => members.into_iter().flat_map(|index| fail_each_shard(index, &error)).collect(),
     };
     for failure in &mut failures {

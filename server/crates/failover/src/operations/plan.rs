@@ -252,7 +252,7 @@ async fn find_group(
     }
     let options = &definition.group.options;
     if let Some(steps) = rejoin.as_mut().filter(|steps| !steps.is_empty()) {
-        if (options.binds_leader() || options.forward_requests) && view.bound_to.is_some_and(|bound| bound.uuid != state.cluster_uuid) {
+        if (options.binds_leader() || options.standby) && view.bound_to.is_some_and(|bound| bound.uuid != state.cluster_uuid) {
             steps.insert(0, Step::ReplacePeer);
         }
         if let Some(witness) = &definition.witness {

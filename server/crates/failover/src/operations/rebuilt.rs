@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::certificates::trusted;
 use tandem_common::json::to_bytes;
-use tandem_common::settings::catalogue::MAY_HOLD_WRITES;
+use tandem_common::settings::catalogue::{MAY_HOLD_WRITES, STANDBY_ALLOWED_CLUSTERS};
 use tandem_common::{Backoff, Context, Error, Reconciler, Result, Settings, feature_level, log, retry};
 use tandem_following::{CcrServices, names, roles};
 use tandem_indices::history::guard::{Follower, VALIDATE};
@@ -140,7 +140,9 @@ pub(super) async fn check_replace(
         return Ok(false);
     }
     let (here, lost) = (&state.cluster_name, &group.peer);
-    if !state.may_hold_writes(&caller.uuid, &caller.name) {
+    if is_unbound_standby(group) {
+        state.check_standby_consent(caller)?;
+    } else if !state.may_hold_writes(&caller.uuid, &caller.name) {
         let reason = format!("[FORBIDDEN] cluster [{}] is not among [{MAY_HOLD_WRITES}] of cluster [{here}]", caller.name);
         return Err(Error::Forbidden { reason });
     }
@@ -152,10 +154,16 @@ pub(super) async fn check_replace(
         let (old, uuid) = (&lost.name, &lost.uuid);
         return Err(Error::illegal_argument(format!("cluster [{here}] keeps [{old}/{uuid}] in replication group [{name}]: {doubt}")));
     }
-    if !reached.iter().any(|(_, peer)| peer.as_ref().is_some_and(|peer| peer.uuid == caller.uuid)) {
+    let needs_connection = !is_unbound_standby(group) || group.options.forward_requests;
+    if needs_connection && !reached.iter().any(|(_, peer)| peer.as_ref().is_some_and(|peer| peer.uuid == caller.uuid)) {
         return Err(handover::missing_connection(state, caller));
     }
     Ok(true)
+}
+
+/// Whether a group has a standby on which the leader's writes do not depend.
+fn is_unbound_standby(group: &Group) -> bool {
+    group.options.standby && !group.options.binds_leader()
 }
 
 /// Returns why the peer of a group is alive or may lead, whatever an operator says.
@@ -191,6 +199,8 @@ fn doubt(state: &ClusterState, group: &Group, caller: &Peer, reached: &[(&str, O
         Some(format!(
             "nobody answers on its connection [{alias}], so that cluster may only be cut off. If it is gone, remove the connection"
         ))
+    } else if caller.name != lost.name && is_unbound_standby(group) && state.check_standby_consent(lost).is_ok() {
+        Some(format!("the new cluster has another name. If the old one is gone, take it out of [{STANDBY_ALLOWED_CLUSTERS}]"))
     } else if caller.name != lost.name && state.may_hold_writes(&lost.uuid, &lost.name) {
         Some(format!("the new cluster has another name. If the old one is gone, take it out of [{MAY_HOLD_WRITES}]"))
     } else {

@@ -60,7 +60,7 @@ impl ClusterState {
 
     /// Whether only a replacement, which revokes the follower of a group, may give its place to another cluster.
     pub fn is_bound_to_follower(&self, group: &Group) -> bool {
-        group.options.binds_leader() || (group.options.forward_requests && self.feature_level >= REVOKED_CLUSTERS)
+        group.options.binds_leader() || (group.options.standby && self.feature_level >= REVOKED_CLUSTERS)
     }
 
     /// Returns the group to store on the leader when a follower announces one. It keeps the epoch of the group that it replaces.
