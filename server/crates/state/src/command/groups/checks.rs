@@ -58,7 +58,7 @@ impl ClusterState {
         self.leads.refuse_while_on(&group.name, "be deleted")
     }
 
-    /// Whether only a replacement, which revokes the follower of a group, may give its place to another cluster.
+    /// Whether another cluster that rejoins a group replaces its follower, which is then revoked.
     pub fn is_bound_to_follower(&self, group: &Group) -> bool {
         group.options.binds_leader() || (group.options.standby && self.feature_level >= REVOKED_CLUSTERS)
     }
@@ -73,7 +73,7 @@ impl ClusterState {
         group.options.failover = None;
         group.options.alone_after = self.merged_alone_after(announced);
         let Some(before) = self.groups.get(&group.name) else { return Ok(group) };
-        if before.side == Side::Follower || (self.is_bound_to_follower(before) && before.peer.uuid != group.peer.uuid) {
+        if before.side == Side::Follower || (before.options.binds_leader() && before.peer.uuid != group.peer.uuid) {
             let (name, peer) = (&group.name, &before.peer);
             let role = if before.is_followed() { "follows it" } else { "leads it for another follower" };
             let first = if before.is_followed() { "promote the group in the leader cluster, and " } else { "" };
