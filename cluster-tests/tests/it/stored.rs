@@ -280,7 +280,16 @@ fn the_migration_the_push_and_the_consumer_of_the_ninth_format_go_on() {
 
 #[test]
 fn the_archive_of_the_first_format_restores_each_of_its_times_with_its_user() {
-    let folder = unpack_sample("archive-1");
+    assert_archive_restores("archive-1");
+}
+
+#[test]
+fn the_encrypted_archive_of_the_second_format_restores_each_of_its_times_with_its_user() {
+    assert_archive_restores("archive-2");
+}
+
+fn assert_archive_restores(name: &str) {
+    let folder = unpack_sample(name);
     let repository = folder.path().join("repository");
     let sample: Value = serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap();
     let times = sample["times"].as_array().unwrap();
