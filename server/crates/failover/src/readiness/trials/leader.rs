@@ -41,6 +41,7 @@ pub(crate) async fn needs_of_standby(
     for (remote, peer) in remotes.iter().zip(reached) {
         if let Ok(peer) = peer
             && ![Some(&group.peer.uuid), Some(&state.cluster_uuid), witness].contains(&Some(&peer.uuid))
+            && !state.revoked_clusters.contains(&peer.uuid)
         {
             needs.insert(Trial { wanted: peer.uuid, ..Trial::of(Kind::Connection, remote.alias()) });
             needs.insert(Trial { wanted: state.cluster_uuid.clone(), ..Trial::of(Kind::RemoteSearch, remote.alias()) });
