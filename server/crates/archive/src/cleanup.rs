@@ -103,6 +103,7 @@ pub async fn remove_timeline(services: &CcrServices, context: &Context, request:
     }
     removal.dry_run = request.dry_run;
     removal.expired.insert(timeline.to_owned());
+    if_intact(removal.release_ancestors(timeline).await)?;
     for shelf in removal.retained() {
         add_all_needs(&mut removal.needs, &shelf).await?;
     }

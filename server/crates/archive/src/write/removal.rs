@@ -15,6 +15,8 @@ use tandem_repository::Repository;
 
 /// How many objects are deleted at once.
 const REMOVALS_MAX: usize = 16;
+/// The content of a tombstone whose writer could not delete. The cluster that expires for it may retain the timeline for longer.
+const ANNOUNCED: &[u8] = b"announced";
 
 /// What is to be deleted from a repository.
 pub(crate) struct Removal {
@@ -116,25 +118,40 @@ impl Removal {
         Ok(self.removed)
     }
 
+    /// Lets the removed ancestors of a timeline lose what they have kept for it.
+    #[tandem_common::boxed]
+    pub(crate) async fn release_ancestors(&mut self, timeline: &str) -> Result<()> {
+        let shelf = self.shelf(timeline);
+        for ancestor in ancestors_of(&shelf).await? {
+            let tombstone = self.repository.get(&keys::removed(&ancestor.timeline)).await?;
+            if tombstone.is_some_and(|content| content != ANNOUNCED) {
+                self.expired.insert(ancestor.timeline);
+            }
+        }
+        Ok(())
+    }
+
     /// Hides the expired timelines from restores.
     pub(crate) async fn write_tombstones(&self) -> Result<()> {
         for timeline in &self.expired {
             if !self.dry_run && !self.tombstones.contains(timeline) {
-                self.repository.put(&keys::removed(timeline), Bytes::from(timeline.clone())).await?;
+                let content = if self.repository.is_append_only() { Bytes::from_static(ANNOUNCED) } else { Bytes::from(timeline.clone()) };
+                self.repository.put(&keys::removed(timeline), content).await?;
                 log::info!(timeline, "a timeline of the archive is removed");
             }
         }
         Ok(())
     }
 
-    /// Returns the timelines whose records lead from one retained timeline to another.
+    /// Returns the timelines whose records lead from a retained timeline to one that keeps objects.
     async fn links(&self) -> Result<BTreeSet<String>> {
         let mut links = BTreeSet::new();
         for shelf in self.retained() {
             let parent = shelf.find().await?.and_then(|record| record.parent);
             if parent.is_some_and(|parent| self.expired.contains(&parent.timeline)) {
                 let ancestors = ancestors_of(&shelf).await?;
-                let between = ancestors.iter().position(|ancestor| !self.expired.contains(&ancestor.timeline)).unwrap_or(0);
+                let stays = |ancestor: &Shelf| !self.expired.contains(&ancestor.timeline) || self.needs.names(&ancestor.timeline);
+                let between = ancestors.iter().rposition(stays).unwrap_or(0);
                 links.extend(ancestors.into_iter().take(between).map(|ancestor| ancestor.timeline));
             }
         }
