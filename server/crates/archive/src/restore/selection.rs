@@ -85,7 +85,7 @@ impl<'a> Selection<'a> {
                     warnings.push(format!("timeline [{timeline}] has earlier deletions that match; name it as [timeline] to undo those"));
                 } else {
                     warnings.push(format!(
-                        "timeline [{}] ends at [{}]; if its cluster deleted more after that, give that time as [at]",
+                        "timeline [{}] ends at [{}]; if its cluster failed before archiving a later deletion, give that time as [at]",
                         former.shelf.timeline,
                         iso_time(former.until_millis)
                     ));

@@ -57,7 +57,10 @@ impl Deletions {
             }
             (Tone::Plain, cells)
         };
-        let (rows, mut page): (Vec<_>, _) = (found.events.iter().map(row).collect(), Page::default());
+        let mut sorted: Vec<&ArchiveEventJson> = found.events.iter().collect();
+        sorted.sort_by_key(|one| one.started_millis.unwrap_or(one.at_millis));
+        let rows: Vec<_> = sorted.into_iter().map(row).collect();
+        let mut page = Page::default();
         page.line(&format!("From {} to {}:", iso_time(found.from_millis), iso_time(found.to_millis)));
         let mut columns = vec!["TIME", "TYPE", "NAME", ">DOCUMENTS", "RESTORE AT"];
         if has_requests {
