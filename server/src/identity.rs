@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tandem_cluster::is_another_cluster;
 use tandem_cluster::transport::{CLUSTER_NAME_KEY, CLUSTER_UUID_KEY, MEMBER_KEY};
-use tandem_common::Subject;
 use tandem_common::env::rng;
+use tandem_common::{Error, Subject};
 use tandem_state::ClusterState;
 use tandem_state::security::SecurityDocument;
 use tandem_state::trust::trusted_clusters;
@@ -113,7 +113,7 @@ impl Peer {
     pub(crate) fn identify(&self, state: &ClusterState, headers: &HeaderMap) -> Identity {
         if state.revoked_clusters.contains(text(headers, CLUSTER_UUID_KEY)) {
             let here = &state.cluster_name;
-            return Identity::Stranger(format!("cluster [{here}] has revoked the caller, which was replaced or removed from its pair"));
+            return Identity::Stranger(Error::revocation_reason(here));
         }
         let claimed = || claimed(&state.membership_id(), headers);
         match &self.proof {

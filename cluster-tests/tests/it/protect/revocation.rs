@@ -57,6 +57,7 @@ fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
     put_role(200, "kept", "crud");
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
     east.must(200, "DELETE", &format!("{API}/internalusers/deleted"), None);
+    at(west, "dr status").ends_with(3).says(&["revoked at east can still sign in at west"]);
     east.must(200, "DELETE", &format!("{API}/apitokens/{}", token["id"].as_str().unwrap()), None);
     put_user(200, "changed", "Another-Otter-52-lamp");
     put_role(200, "demoted", "read");
@@ -77,6 +78,7 @@ fn outdated_users_and_replaced_clusters_do_not_reach_the_leader() {
     }
     old.restart();
     await_refusal(&clusters.east);
+    eventually(LIMIT, "the status says why", || at(&old, "dr status").printed.starts_with("Unprotected: east has revoked west"));
     old.kill();
 
     // As release 0.11 has left it.
@@ -103,6 +105,8 @@ fn a_revocation_holds_without_certificates_and_after_a_switchover() {
     assert!(status >= 400, "{answer}");
     clusters.east.must(404, "GET", "/orders/_doc/stale", None);
     old.must(404, "GET", "/orders/_doc/new?preference=_local", None);
+
+    eventually(LIMIT, "the new pair is protected beside it", || at(&clusters.east, "dr status").printed.starts_with("Protected"));
 
     let connection = json!({"alias": "successor", "seeds": [clusters.west.seed()]});
     eventually(LIMIT, "the new standby has adopted the revocation", || {

@@ -59,6 +59,16 @@ impl Error {
         self.type_name() == "security_exception"
     }
 
+    /// Returns the reason with which `cluster` refuses a revoked one.
+    pub fn revocation_reason(cluster: &str) -> String {
+        format!("cluster [{cluster}] has revoked the caller, which was replaced or removed from its pair")
+    }
+
+    /// Whether `cluster` has revoked the caller. This goes by the reason, because earlier releases pause only on a `security_exception`.
+    pub fn is_revocation_by(&self, cluster: &str) -> bool {
+        self.to_string().ends_with(&Self::revocation_reason(cluster))
+    }
+
     /// Whether time ran out, whether or not a retry is allowed.
     pub fn is_timeout(&self) -> bool {
         self.type_name() == "timeout_exception"

@@ -39,7 +39,8 @@ const TRANSIENT_KINDS: [&str; 14] = [
     "no_evidence",
 ];
 /// The kinds whose messages name no index, user, file or setting, so that anybody who may ask for the status may read them.
-const PUBLIC_KINDS: [&str; 18] = [
+const PUBLIC_KINDS: [&str; 19] = [
+    "revoked",
     "upgrade_pending",
     "users_unchecked",
     "no_standby",
@@ -75,6 +76,8 @@ pub(crate) enum PeerAnswer {
     Unreachable(String),
     /// It answers, but has no group with this cluster.
     NotPaired,
+    /// It has revoked this cluster.
+    Revoked,
     /// It answers, but gives no report.
     NoReport(String),
     /// It has nodes of a release that cannot report.
@@ -253,6 +256,14 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                     let advice = "Run `tandem protect` again to pair them, or `tandem dr remove` to end the pair here too.";
                     list.add(Critical, "not_paired", &format!("{other} is no longer in a pair with {here}"), advice);
                 }
+                PeerAnswer::Revoked => {
+                    let message = format!("{other} has revoked {here}, which was replaced or removed from the pair");
+                    let advice = format!(
+                        "Keep clients away from {here}, and do not fail over to it. Save any data that {other} lacks, then stop {here} and \
+                         wipe its disks. To keep it as a separate cluster, run `tandem dr remove` here."
+                    );
+                    list.add(Critical, "revoked", &message, &advice);
+                }
                 PeerAnswer::NotUpgraded => {
                     let message = format!("{other} cannot report its status, because it has nodes of an earlier release");
                     list.add(
@@ -308,6 +319,11 @@ fn add_split_brain(list: &mut ProblemList<'_>, state: &ClusterState, group: &Gro
 
 /// Returns the worst problems first, and among equals the likely cause.
 fn merge_problems(mut problems: Vec<Problem>, leader: &Member<'_>, standby: &Member<'_>) -> Vec<Problem> {
+    // The remedies of all other problems would repair a pair that has ended.
+    if problems.iter().any(|problem| problem.kind == "revoked") {
+        problems.retain(|problem| problem.kind == "revoked");
+        return problems;
+    }
     problems.extend([standby, leader].into_iter().filter_map(|member| member.report).flat_map(|report| report.problems.iter().cloned()));
     let has = |kind: &str| problems.iter().any(|problem| problem.kind == kind);
     let mut effects = Vec::new();

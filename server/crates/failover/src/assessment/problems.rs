@@ -289,7 +289,12 @@ impl Finder<'_> {
 
     fn paused(&mut self, kind: &str, message: &str, cause: PauseCause) {
         let resume = format!("replication resume --group {}", quoted(&self.group.name));
-        self.list.add(Critical, kind, message, cause.advice());
+        let mut advice = cause.advice().to_owned();
+        if self.group.is_paused() && self.group.options.standby && self.state.security.is_some() {
+            advice =
+                format!("{advice} Until then, users and tokens that were revoked at {} can still sign in at {}.", self.peer, self.here);
+        }
+        self.list.add(Critical, kind, message, &advice);
         if cause.needs_forced_resume() {
             let cost = format!("{} takes the state of {}. What only it has is set aside.", self.here, self.peer);
             self.list.command(self.here, &format!("{resume} --force"), Some(&cost));

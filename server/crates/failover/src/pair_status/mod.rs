@@ -134,9 +134,11 @@ async fn pending_lost_writes(services: &CcrServices, context: &Context, purpose:
 async fn ask_peer(services: &CcrServices, group: &Group, purpose: ReportPurpose) -> PeerAnswer {
     let remote = match peers::connection_to(services, &group.peer, CONNECT_TIMEOUT).await {
         Ok(remote) => remote,
+        Err(error) if error.is_revocation_by(&group.peer.name) => return PeerAnswer::Revoked,
         Err(error) => return PeerAnswer::Unreachable(error.to_string()),
     };
     match peers::identify_with_level(services, &remote, CONNECT_TIMEOUT).await {
+        Err(error) if error.is_revocation_by(&group.peer.name) => return PeerAnswer::Revoked,
         Err(error) => return PeerAnswer::Unreachable(error.to_string()),
         Ok((reached, _)) if reached.uuid != group.peer.uuid => {
             return PeerAnswer::Unreachable("another cluster answers at its address".into());

@@ -71,14 +71,17 @@ pub(crate) async fn connection_to(services: &CcrServices, peer: &Peer, limit: Du
     connections.0.lock().retain(|_, (remote, _)| remote.strong_count() > 0);
     let mut asked = FuturesUnordered::new();
     for remote in remotes {
-        asked.push(async move { identify(services, &remote, limit).await.is_ok_and(|found| found.uuid == peer.uuid).then_some(remote) });
+        asked.push(async move { (identify(services, &remote, limit).await, remote) });
     }
-    while let Some(found) = asked.next().await {
-        if let Some(remote) = found {
-            return Ok(remote);
+    let mut reason = format!("no connection of cluster [{}] reaches cluster [{}/{}]", state.cluster_name, peer.name, peer.uuid);
+    while let Some((answer, remote)) = asked.next().await {
+        match answer {
+            Ok(found) if found.uuid == peer.uuid => return Ok(remote),
+            Err(error) if error.is_revocation_by(&peer.name) => reason = error.to_string(),
+            Ok(_) | Err(_) => {}
         }
     }
-    Err(Error::unreachable(format!("no connection of cluster [{}] reaches cluster [{}/{}]", state.cluster_name, peer.name, peer.uuid)))
+    Err(Error::unreachable(reason))
 }
 
 /// Returns the connection to the other cluster of a group. A leader knows that cluster only by its UUID.
