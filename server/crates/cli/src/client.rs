@@ -165,7 +165,10 @@ fn not_connected(error: io::Error) -> Failure {
     let advice = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
         Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the CA certificate, which a node keeps in tls/ca.pem of its data",
         // Our own refusal, which is a sentence without the prefix of rustls.
-        Some(rustls::Error::Other(refusal)) => return Failure::Other(Error::unreachable(refusal.to_string())),
+        Some(rustls::Error::Other(refusal)) => {
+            let advice = "if the CA has changed, give the new tls/ca.pem with --cacert, also to `tandem context set`";
+            return Failure::Other(Error::unreachable(format!("{refusal}; {advice}")));
+        }
         Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",
         _ => "",
     };
@@ -206,7 +209,8 @@ mod tests {
     #[test]
     fn a_refused_certificate_is_told_in_our_words_alone() {
         let refusal = rustls::Error::Other(rustls::OtherError(std::sync::Arc::new(io::Error::other("it is not trusted"))));
-        assert_eq!(Error::from(not_connected(io::Error::new(io::ErrorKind::InvalidData, refusal))).to_string(), "it is not trusted");
+        let message = Error::from(not_connected(io::Error::new(io::ErrorKind::InvalidData, refusal))).to_string();
+        assert!(message.starts_with("it is not trusted; if the CA has changed"), "{message}");
     }
 
     /// Calls a server that reads the start of the request, sends `response` and closes the connection.
