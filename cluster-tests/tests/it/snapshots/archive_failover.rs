@@ -79,6 +79,26 @@ fn switchovers_upload_no_base_and_every_time_across_them_restores() {
 
 #[test]
 #[ignore = "ci"]
+fn removing_the_plain_timelines_oldest_first_leaves_none_of_their_bases() {
+    let store = Store::folder();
+    let [east, west] = pair(&store, &json!({}));
+    let first = timeline(&east);
+    west.must(200, "POST", &format!("{GROUP}/_switchover?wait_for_completion=true"), None);
+    await_standby(&west, &east);
+    let second = timeline(&west);
+    let plain_bases = bases(&store);
+    west.must(200, "PUT", ARCHIVE, Some(&json!({"encrypt": true})));
+    eventually(LIMIT, "the encrypted timeline has begun", || timeline(&west) != second);
+    archived(&west);
+    for id in [first, second] {
+        assert!(plain_bases.iter().any(|path| path.exists()));
+        west.must(200, "DELETE", &format!("{ARCHIVE}/_repository/r/_timeline/{}", id.as_str().unwrap()), None);
+    }
+    assert!(!plain_bases.iter().any(|path| path.exists()), "{:?}", bases(&store));
+}
+
+#[test]
+#[ignore = "ci"]
 fn a_failover_inherits_no_lost_write_and_a_rejoin_ends_the_old_timeline() {
     let store = Store::folder();
     let [mut east, mut west] = pair(&store, &json!({}));
