@@ -104,6 +104,15 @@ impl AnalyzerRegistry {
         budget::Step::new("the analysis").run(|| self.outcome(request))
     }
 
+    /// Returns an analyzer that consists of a built-in tokenizer.
+    ///
+    /// # Errors
+    /// There is no such tokenizer.
+    pub fn tokenizer_alone(name: &str) -> Result<Arc<Analyzer>> {
+        let request = AnalyzeRequest { tokenizer: Some(ComponentRef::Name(name.to_owned())), ..AnalyzeRequest::default() };
+        Ok(Self::built_in().resolve_analyzer(&request)?.1)
+    }
+
     fn outcome(&self, request: &AnalyzeRequest) -> Result<AnalyzeOutcome> {
         budget::grant(request.texts.iter().map(String::len).sum(), budget::Per::Byte);
         let (name, analyzer, gap) = self.resolve_analyzer(request)?;

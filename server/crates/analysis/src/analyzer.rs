@@ -2,11 +2,14 @@
 
 use super::chain::{Chain, Filter, Tokenizer};
 use super::char_filters::CharFilter;
+use super::initials::Initials;
 use super::token::{Token, Word};
+use super::{buffers, term_cache};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::budget;
-use tantivy::tokenizer::{BoxTokenStream, Token as IndexToken, TokenStream, Tokenizer as IndexTokenizerTrait};
+use tantivy::tokenizer::{Token as IndexToken, TokenStream, Tokenizer as IndexTokenizerTrait};
 
 /// Char filters, a tokenizer and token filters.
 #[derive(Clone, Debug)]
@@ -14,6 +17,8 @@ pub struct Analyzer {
     pub(crate) char_filters: Vec<Arc<dyn CharFilter>>,
     pub(crate) tokenizer: Arc<dyn Tokenizer>,
     pub(crate) filters: Vec<Filter>,
+    /// The same filters as they are run, with the term cache around the costly ones.
+    pub(crate) cached_filters: Vec<Filter>,
     /// The position gap between the values of a multi-valued field.
     pub(crate) position_increment_gap: usize,
     /// The offset gap between those values, in UTF-16 code units.
@@ -24,19 +29,20 @@ pub struct Analyzer {
 
 impl Analyzer {
     pub(crate) fn new(tokenizer: Arc<dyn Tokenizer>, filters: Vec<Filter>) -> Self {
-        Analyzer { char_filters: Vec::new(), tokenizer, filters, position_increment_gap: 0, offset_gap: 1, parts: None }
+        let cached_filters = term_cache::with_caches(&filters);
+        Analyzer { char_filters: Vec::new(), tokenizer, filters, cached_filters, position_increment_gap: 0, offset_gap: 1, parts: None }
     }
 
     /// Returns the tokens of `text`, with byte offsets.
     pub fn tokens(&self, text: &str) -> Vec<Token> {
         let mut chain = Chain::new(self, text, true);
         let mut bytes = ByteOffsets { text, byte: 0, unit: 0, is_plain: text.is_ascii() };
-        let (mut word, mut tokens, mut next_position) = (Word::default(), Vec::new(), 0);
+        let (mut word, mut tokens, mut next_position) = (Word::spare(), Vec::new(), 0);
         while chain.next(&mut word) {
             budget::spend(1 + word.text.len() / 64);
             next_position += word.increment;
             tokens.push(Token {
-                text: std::mem::take(&mut word.text),
+                text: word.text.clone(),
                 position: next_position.saturating_sub(1),
                 position_length: word.length,
                 start_offset: bytes.byte_of(word.start),
@@ -47,13 +53,32 @@ impl Analyzer {
                 morpheme: word.morpheme.take(),
             });
         }
+        buffers::recycle(word.text);
         tokens
+    }
+
+    /// Calls `visit` with the term, the position and the UTF-16 offsets of each token, without copying it. With `initials`, tokens that
+    /// cannot have one of their terms may be left out.
+    pub fn visit_tokens(&self, text: &str, initials: Option<&Initials>, visit: &mut dyn FnMut(&str, usize, Range<usize>)) {
+        let mut chain = match initials {
+            Some(initials) => Chain::sparse(self, text, initials),
+            None => Chain::new(self, text, true),
+        };
+        let mut word = Word::spare();
+        let mut next_position = 0_usize;
+        while chain.next(&mut word) {
+            budget::spend(1 + word.text.len() / 64);
+            next_position += word.increment;
+            visit(&word.text, next_position.saturating_sub(1), word.start..word.end);
+        }
+        buffers::recycle(word.text);
     }
 
     /// Returns the positions and position lengths of the tokens that filters such as `stop` have removed from the graph of `text`.
     pub fn removed_tokens(&self, text: &str) -> Vec<(usize, usize)> {
         let edges_after = |count: usize| -> BTreeSet<(usize, usize)> {
-            let analyzer = Analyzer { filters: self.filters[..count].to_vec(), ..self.clone() };
+            let filters = self.filters[..count].to_vec();
+            let analyzer = Analyzer { cached_filters: filters.clone(), filters, ..self.clone() };
             analyzer.tokens(text).iter().map(|token| (token.position, token.position_length)).collect()
         };
         let kept = edges_after(self.filters.len());
@@ -84,7 +109,8 @@ impl Analyzer {
     }
 
     fn stream<'a>(&'a self, text: &'a str) -> Stream<'a> {
-        Stream { chain: Chain::new(self, text, false), word: Word::default(), token: IndexToken::default(), next_position: 0 }
+        let token = IndexToken { text: buffers::take(), offset_from: 0, offset_to: 0, position: 0, position_length: 1 };
+        Stream { chain: Chain::new(self, text, false), word: Word::default(), token, next_position: 0 }
     }
 }
 
@@ -128,17 +154,17 @@ pub(crate) struct IndexTokenizer {
 }
 
 impl IndexTokenizerTrait for IndexTokenizer {
-    type TokenStream<'a> = BoxTokenStream<'a>;
+    type TokenStream<'a> = Stream<'a>;
 
-    fn token_stream<'a>(&'a mut self, text: &'a str) -> BoxTokenStream<'a> {
+    fn token_stream<'a>(&'a mut self, text: &'a str) -> Stream<'a> {
         if let Some(latest) = &self.latest {
             self.analyzer = latest();
         }
-        BoxTokenStream::new(self.analyzer.stream(text))
+        self.analyzer.stream(text)
     }
 }
 
-struct Stream<'a> {
+pub(crate) struct Stream<'a> {
     chain: Chain<'a>,
     word: Word,
     token: IndexToken,
@@ -151,6 +177,7 @@ impl TokenStream for Stream<'_> {
         // Swap the string buffers to avoid an allocation per token.
         std::mem::swap(&mut self.word.text, &mut self.token.text);
         if !self.chain.next(&mut self.word) {
+            buffers::recycle(std::mem::take(&mut self.word.text));
             return false;
         }
         std::mem::swap(&mut self.word.text, &mut self.token.text);

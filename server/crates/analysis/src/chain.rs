@@ -2,7 +2,9 @@
 //! in memory.
 
 use super::analyzer::Analyzer;
+use super::buffers;
 use super::char_filters::Corrections;
+use super::initials::Initials;
 use super::passes::{self, Passes};
 use super::token::Word;
 use std::borrow::Cow;
@@ -26,6 +28,11 @@ pub(crate) trait Tokenizer: Send + Sync + std::fmt::Debug {
     /// Starts tokenizing a text.
     fn start(&self) -> Box<dyn Cut + '_>;
 
+    /// As [`Self::start`], but may leave a position gap in place of each token that `initials` does not admit.
+    fn start_sparse<'t>(&'t self, _initials: &'t Initials) -> Box<dyn Cut + 't> {
+        self.start()
+    }
+
     /// An upper bound on the memory of the tokens of a text of this many bytes, as a multiple of that of one token per byte.
     fn growth(&self, _bytes: f64) -> f64 {
         1.0
@@ -37,6 +44,17 @@ pub(crate) enum FilterOutcome {
     Kept,
     /// The token is removed and leaves a position gap.
     Dropped,
+}
+
+/// Whether the results of a filter go into the term cache. Those for tokens with a morpheme never do.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Caching {
+    /// The filter reads or changes more of a token than its text and its keyword mark.
+    Never,
+    /// The filter is cheap, and is cached only with a costly one next to it.
+    Allowed,
+    /// The filter costs more than a lookup.
+    Wanted,
 }
 
 /// A stateless token filter.
@@ -51,6 +69,16 @@ pub(crate) trait WordFilter: Send + Sync + std::fmt::Debug {
 
     /// Whether the filter also applies to partial terms, such as a prefix in a query string.
     fn normalizes(&self) -> bool {
+        false
+    }
+
+    /// A filter that uses the type, position, offsets or frequency of a token must override this.
+    fn caching(&self) -> Caching {
+        Caching::Allowed
+    }
+
+    /// Whether a token that starts with an ASCII letter or digit still starts with it afterwards, in either case.
+    fn keeps_initial(&self) -> bool {
         false
     }
 }
@@ -178,7 +206,7 @@ impl Offsets {
 
 /// The length of a text in UTF-16 units.
 pub(crate) fn utf16_length(text: &str) -> usize {
-    if text.is_ascii() { text.len() } else { text.chars().map(char::len_utf16).sum() }
+    if text.is_ascii() { text.len() } else { text.chars().count() + text.bytes().filter(|byte| *byte >= 0xF0).count() }
 }
 
 impl<'t> Chain<'t> {
@@ -194,16 +222,29 @@ impl<'t> Chain<'t> {
             text = Cow::Owned(filtered.text);
             corrections.push(filtered.corrections);
         }
-        let stages = Stage::start(&analyzer.filters);
+        let stages = Stage::start(&analyzer.cached_filters);
         let wanted = with_offsets || stages.iter().any(|stage| matches!(stage, Stage::Expand { .. }));
         let counted = wanted && !(corrections.is_empty() && text.is_ascii());
         let offsets = counted.then_some(Offsets { corrections, byte: 0, unit: 0 });
         Chain { source: Source { text, cut: analyzer.tokenizer.start(), offsets }, stages, trailing: 0, passes }
     }
 
+    /// As [`Self::new`] with offsets, but may skip the tokens that `initials` does not admit.
+    pub(crate) fn sparse(analyzer: &'t Analyzer, text: &'t str, initials: &'t Initials) -> Chain<'t> {
+        let mut chain = Chain::new(analyzer, text, true);
+        if analyzer.filters.iter().all(|filter| matches!(filter, Filter::Word(filter) if filter.keeps_initial())) {
+            chain.source.cut = analyzer.tokenizer.start_sparse(initials);
+        }
+        chain
+    }
+
     /// Reads the next token. Returns false at the end.
+    #[inline]
     pub(crate) fn next(&mut self, word: &mut Word) -> bool {
-        self.passes.count(|| pull(&mut self.source, &mut self.stages, word, &mut self.trailing))
+        self.passes.count(|| match self.stages.as_mut_slice() {
+            [Stage::Word { filter, .. }] => pull_through(&mut self.source, *filter, word, &mut self.trailing),
+            stages => pull(&mut self.source, stages, word, &mut self.trailing),
+        })
     }
 
     /// Returns the trailing position gap and the final offset in UTF-16 units. Call it after the last token.
@@ -254,6 +295,7 @@ impl Feed for Source<'_> {
         offsets.as_mut().map_or(end, |offsets| offsets.unit_of(text, end))
     }
 
+    #[inline]
     fn next(&mut self, word: &mut Word) -> bool {
         let Source { text, cut, offsets } = self;
         if !cut.next(text, word) {
@@ -265,6 +307,23 @@ impl Feed for Source<'_> {
         }
         true
     }
+}
+
+/// As [`pull`], for the most common chain: one filter, or one cached run of them.
+#[inline]
+fn pull_through(source: &mut Source<'_>, filter: &dyn WordFilter, word: &mut Word, trailing: &mut usize) -> bool {
+    let mut skipped = 0;
+    while source.next(word) {
+        reserve_for_filter(word);
+        passes::take(word.text.len());
+        if matches!(filter.apply(word), FilterOutcome::Kept) {
+            word.increment += skipped;
+            return true;
+        }
+        skipped += word.increment;
+    }
+    *trailing += skipped;
+    false
 }
 
 fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trailing: &mut usize) -> bool {
@@ -291,7 +350,7 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
                 },
                 Some(Stage::Expand { expander, queue, finished }) => {
                     if is_found {
-                        expander.push(std::mem::take(word), queue);
+                        expander.push(std::mem::replace(word, Word::spare()), queue);
                     } else {
                         *finished = true;
                         let mut end = End { trailing: *trailing, offset: source.end() };
@@ -307,10 +366,18 @@ fn pull<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], word: &mut Word, trai
     }
 }
 
+/// Weighs a long token before a stateless filter sees it.
+#[inline]
+pub(crate) fn reserve_for_filter(word: &Word) {
+    if word.text.len() > LONG_TOKEN_BYTES {
+        budget::reserve(word.text.len() * FILTER_BYTES_PER_BYTE);
+    }
+}
+
 #[cold]
 fn reserve_for(stage: Option<&Stage<'_>>, word: &Word) {
     match stage {
-        Some(Stage::Word { .. }) => budget::reserve(word.text.len() * FILTER_BYTES_PER_BYTE),
+        Some(Stage::Word { .. }) => reserve_for_filter(word),
         Some(Stage::Expand { .. }) => budget::reserve(word.text.len() * EXPANDER_BYTES_PER_BYTE),
         None => {}
     }
@@ -324,7 +391,7 @@ fn supply<F: Feed>(source: &mut F, stages: &mut [Stage<'_>], at: &mut usize, wor
         if let Some(Stage::Expand { expander, queue, finished }) = stages.get_mut(before) {
             budget::tick();
             if let Some(ready) = queue.pop_front() {
-                *word = ready;
+                buffers::recycle(std::mem::replace(word, ready).text);
                 return true;
             }
             if *finished {

@@ -85,10 +85,41 @@ pub(crate) fn uppercase(letter: char) -> char {
 
 /// Lowercases a word in place, letter by letter.
 pub(crate) fn lowercase_word(word: &mut String) {
+    // Small letters and digits have the bit 0x20, which capitals lack.
+    let is_small = |bytes: u64| bytes & (EACH_BYTE * 0xA0) == EACH_BYTE * 0x20;
+    if covering_words(word.as_bytes()).is_some_and(|words| words.into_iter().all(is_small)) {
+        return;
+    }
     if word.is_ascii() {
         word.make_ascii_lowercase();
     } else if word.chars().any(|letter| lowercase(letter) != letter) {
-        *word = word.chars().map(lowercase).collect();
+        crate::buffers::rewrite(word, |text, out| out.extend(text.chars().map(lowercase)));
+    }
+}
+
+/// Multiplied by a byte, repeats it eight times.
+pub(crate) const EACH_BYTE: u64 = u64::MAX / 0xFF;
+pub(crate) const COVERED_BYTES_MAX: usize = 24;
+
+/// Loads a short text without a loop. The words overlap: they hold each byte at least once, and nothing else. With the length, they
+/// identify the text. Returns `None` if it is empty or too long.
+#[inline]
+pub(crate) fn covering_words(bytes: &[u8]) -> Option<[u64; 3]> {
+    match bytes.len() {
+        length @ 1..4 => {
+            let half = u64::from(u32::from_le_bytes([bytes[0], bytes[0], bytes[length / 2], bytes[length - 1]]));
+            Some([half | (half << 32); 3])
+        }
+        4..8 => {
+            let first = u64::from(u32::from_le_bytes(*bytes.first_chunk()?));
+            let last = u64::from(u32::from_le_bytes(*bytes.last_chunk()?));
+            Some([first | (last << 32); 3])
+        }
+        length @ 8..=COVERED_BYTES_MAX => {
+            let word_at = |start: usize| bytes[start..].first_chunk::<8>().copied().map(u64::from_le_bytes);
+            Some([word_at(0)?, word_at((length - 8) / 2)?, word_at(length - 8)?])
+        }
+        _ => None,
     }
 }
 

@@ -129,7 +129,7 @@ impl AnalyzerRegistry {
         Ok(())
     }
 
-    /// Whether the tokens of a single value are indexed without being put into a list first.
+    /// Whether the tokens of a single value are sure to be indexed without being put into a list first.
     fn streams(&self, leaf: &LeafField) -> bool {
         match leaf.field_type {
             FieldType::TokenCount | FieldType::Completion | FieldType::Shingle => false,

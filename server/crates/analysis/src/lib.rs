@@ -6,11 +6,12 @@
 //!   A removed token leaves a position gap. No text makes an analyzer fail, and time is linear in the text and its tokens.
 //!   Only the budget of a request stops one: see `cost` and `passes`.
 //! - *How it fails*: an unknown or invalid analyzer is an error when the settings are read.
-//! - *How it is tested*: tables of what OpenSearch's `_analyze` returns.
+//! - *How it is tested*: tables of what OpenSearch's `_analyze` returns, and a seeded comparison of the fast paths with the general one.
 #![warn(missing_docs)]
 
 mod analyze;
 mod analyzer;
+mod buffers;
 mod chain;
 mod char_filters;
 mod charset;
@@ -19,6 +20,7 @@ mod cost;
 mod factory;
 mod filters;
 mod frequencies;
+mod initials;
 mod languages;
 mod passes;
 mod plugins;
@@ -27,6 +29,7 @@ mod scoring;
 mod search_analyzers;
 mod section;
 mod similarity;
+mod term_cache;
 mod token;
 mod tokenizers;
 mod updateable;
@@ -35,6 +38,7 @@ mod word_files;
 pub use analyze::{AnalyzeDetail, AnalyzeOutcome, AnalyzeRequest, ComponentRef, FieldAnalysis, StageTokens};
 pub use analyzer::Analyzer;
 pub use char_filters::strip_html;
+pub use initials::Initials;
 pub use plugins::{Morpheme, is_plugin_usable, rule_for_new_index};
 pub use registry::AnalyzerRegistry;
 pub use scoring::{Model, WordStatistics};
@@ -45,5 +49,7 @@ pub use word_files::{
     FileCopy, config_file, has_word_file, read_copies, read_word_file, set_config_folder, set_file_copies, word_file_checksum,
 };
 
+#[cfg(test)]
+mod fast_path_tests;
 #[cfg(test)]
 mod recorded_tests;

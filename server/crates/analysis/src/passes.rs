@@ -42,7 +42,12 @@ impl Passes {
 /// Counts the pass of a token of `bytes`.
 #[inline]
 pub(crate) fn take(bytes: usize) {
-    let passes = 1 + bytes / BYTES_PER_PASS;
+    take_many(1 + bytes / BYTES_PER_PASS);
+}
+
+/// Counts this many passes.
+#[inline]
+pub(crate) fn take_many(passes: usize) {
     budget::spend(passes);
     LEFT.set(LEFT.get().checked_sub(passes).unwrap_or_else(exceeded));
 }

@@ -216,7 +216,7 @@ impl AnalyzerRegistry {
 
     /// Returns the tantivy tokenizer name of an analyzer.
     pub fn tokenizer_name(analyzer: &str) -> String {
-        format!("analyzer/{analyzer}")
+        ["analyzer/", analyzer].concat()
     }
 
     /// Returns the tantivy tokenizer name of a normalizer.
@@ -359,7 +359,9 @@ fn fixed(analyzer: Arc<Analyzer>) -> TextAnalyzer {
 
 fn with_shingles(base: &Analyzer, shingles: SearchAsYouTypeShingles) -> Analyzer {
     let mut analyzer = base.clone();
-    analyzer.filters.push(Filter::expand(shingles));
+    let filter = Filter::expand(shingles);
+    analyzer.filters.push(filter.clone());
+    analyzer.cached_filters.push(filter);
     analyzer
 }
 

@@ -1,5 +1,6 @@
 //! Tokens, as they pass through the filters and as an analyzer returns them.
 
+use super::buffers;
 use super::plugins::Morpheme;
 use std::sync::Arc;
 use tandem_common::budget;
@@ -133,6 +134,18 @@ impl Word {
     pub(crate) fn with_text(&self, text: impl Into<String>) -> Word {
         budget::tick();
         Word { text: text.into(), ..self.clone_without_text() }
+    }
+
+    /// The same token with a copy of another text, in a spare buffer.
+    #[inline]
+    pub(crate) fn with_copy(&self, text: &str) -> Word {
+        self.with_text(buffers::copy(text))
+    }
+
+    /// An empty token with a spare buffer.
+    #[inline]
+    pub(crate) fn spare() -> Word {
+        Word { text: buffers::take(), ..Word::default() }
     }
 
     fn clone_without_text(&self) -> Word {

@@ -1,8 +1,9 @@
 //! `asciifolding`: replaces characters with their ASCII equivalents.
 
+use crate::buffers;
 use crate::chain::{Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
 use crate::token::Word;
-use std::collections::HashMap;
+use foldhash::HashMap;
 use std::sync::LazyLock;
 
 /// The ASCII replacement of each character. Each line of the file has a replacement and the characters that fold to it.
@@ -20,7 +21,8 @@ pub(crate) fn folded(text: &str) -> Option<String> {
     if text.is_ascii() || !text.chars().any(|letter| !letter.is_ascii() && TABLE.contains_key(&letter)) {
         return None;
     }
-    let mut out = String::with_capacity(text.len());
+    let mut out = buffers::take();
+    out.reserve(text.len());
     for letter in text.chars() {
         match TABLE.get(&letter) {
             Some(plain) if !letter.is_ascii() => out.push_str(plain),
@@ -31,13 +33,17 @@ pub(crate) fn folded(text: &str) -> Option<String> {
 }
 
 impl WordFilter for AsciiFolding {
+    fn keeps_initial(&self) -> bool {
+        true
+    }
+
     fn normalizes(&self) -> bool {
         true
     }
 
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if let Some(text) = folded(&word.text) {
-            word.text = text;
+            buffers::recycle(std::mem::replace(&mut word.text, text));
         }
         FilterOutcome::Kept
     }

@@ -1,9 +1,10 @@
 //! Token filters that split tokens into n-grams: `ngram`, `edge_ngram`.
 
+use crate::buffers;
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::cost::growth_by;
 use crate::token::Word;
-use tandem_common::budget;
+use smallvec::SmallVec;
 
 /// Emits n-grams of `min` to `max` characters.
 #[derive(Clone, Copy, Debug)]
@@ -37,25 +38,28 @@ impl Expander for GramsExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         let Grams { min, max, only_edges, preserve_original } = self.grams;
         self.increment += word.increment;
-        let mut bounds: Vec<usize> = word.text.char_indices().map(|(byte, _)| byte).collect();
+        let mut bounds: SmallVec<[usize; 32]> = word.text.char_indices().map(|(byte, _)| byte).collect();
         bounds.push(word.text.len());
         let length = bounds.len() - 1;
         if length < min {
             if preserve_original {
                 out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+            } else {
+                buffers::recycle(word.text);
             }
             return;
         }
         let starts = if only_edges { 1 } else { length + 1 - min };
         for (number, start) in bounds.iter().take(starts).enumerate() {
             for end in bounds.iter().skip(number + min).take(max + 1 - min) {
-                budget::tick();
                 let piece = word.text.get(*start..*end).unwrap_or_default();
-                out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word.with_text(piece) });
+                out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word.with_copy(piece) });
             }
         }
         if preserve_original && length > max {
             out.push_back(Word { increment: std::mem::take(&mut self.increment), ..word });
+        } else {
+            buffers::recycle(word.text);
         }
     }
 

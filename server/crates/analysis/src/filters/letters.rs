@@ -1,7 +1,8 @@
 //! Filters that change the characters of a token: `lowercase`, `uppercase`, `trim`, `reverse`, `truncate`, `length`, `decimal_digit`,
 //! `apostrophe`, `classic`, `elision`, `cjk_width`.
 
-use crate::chain::{FilterOutcome, WordFilter, utf16_length};
+use crate::buffers;
+use crate::chain::{Caching, FilterOutcome, WordFilter, utf16_length};
 use crate::charset::{lowercase, lowercase_word, uppercase};
 use crate::token::{TokenKind, Word};
 use std::collections::HashSet;
@@ -17,6 +18,14 @@ pub(crate) enum Lowercase {
 }
 
 impl WordFilter for Lowercase {
+    fn caching(&self) -> Caching {
+        if *self == Lowercase::Plain { Caching::Allowed } else { Caching::Wanted }
+    }
+
+    fn keeps_initial(&self) -> bool {
+        *self == Lowercase::Plain
+    }
+
     fn normalizes(&self) -> bool {
         true
     }
@@ -119,6 +128,10 @@ impl WordFilter for Uppercase {
 pub(crate) struct Trim;
 
 impl WordFilter for Trim {
+    fn keeps_initial(&self) -> bool {
+        true
+    }
+
     fn normalizes(&self) -> bool {
         true
     }
@@ -138,7 +151,7 @@ pub(crate) struct Reverse;
 
 impl WordFilter for Reverse {
     fn apply(&self, word: &mut Word) -> FilterOutcome {
-        word.text = word.text.chars().rev().collect();
+        buffers::rewrite(&mut word.text, |text, out| out.extend(text.chars().rev()));
         FilterOutcome::Kept
     }
 }
@@ -171,6 +184,10 @@ pub(crate) struct Length {
 }
 
 impl WordFilter for Length {
+    fn keeps_initial(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if (self.min..=self.max).contains(&utf16_length(&word.text)) { FilterOutcome::Kept } else { FilterOutcome::Dropped }
     }
@@ -181,6 +198,10 @@ impl WordFilter for Length {
 pub(crate) struct DecimalDigit;
 
 impl WordFilter for DecimalDigit {
+    fn keeps_initial(&self) -> bool {
+        true
+    }
+
     fn normalizes(&self) -> bool {
         true
     }
@@ -223,6 +244,10 @@ impl WordFilter for Apostrophe {
 pub(crate) struct Classic;
 
 impl WordFilter for Classic {
+    fn caching(&self) -> Caching {
+        Caching::Never
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if word.kind == TokenKind::APOSTROPHE && (word.text.ends_with("'s") || word.text.ends_with("'S")) {
             word.text.truncate(word.text.len() - 2);
@@ -241,6 +266,10 @@ pub(crate) struct Elision {
 }
 
 impl WordFilter for Elision {
+    fn caching(&self) -> Caching {
+        Caching::Wanted
+    }
+
     fn normalizes(&self) -> bool {
         true
     }

@@ -1,6 +1,6 @@
 //! Language-specific normalization: the `*_normalization` filters and `scandinavian_folding`.
 
-use crate::chain::{FilterOutcome, WordFilter};
+use crate::chain::{Caching, FilterOutcome, WordFilter};
 use crate::token::Word;
 
 /// The language whose spelling is normalized.
@@ -38,6 +38,10 @@ impl Normalization {
 }
 
 impl WordFilter for Normalization {
+    fn caching(&self) -> Caching {
+        Caching::Wanted
+    }
+
     fn normalizes(&self) -> bool {
         true
     }

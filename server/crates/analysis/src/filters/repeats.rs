@@ -1,5 +1,6 @@
 //! Token filters that repeat, deduplicate or limit tokens: `unique`, `remove_duplicates`, `keyword_repeat`, `limit`, `fingerprint`.
 
+use crate::buffers;
 use crate::chain::{End, Expander, ExpanderFactory, Queue, utf16_length};
 use crate::token::{TokenKind, Word};
 use std::cmp::Ordering;
@@ -13,12 +14,12 @@ pub(crate) struct Unique {
 
 struct UniqueExpander {
     only_on_same_position: bool,
-    seen: HashSet<String>,
+    seen: foldhash::HashSet<String>,
 }
 
 impl ExpanderFactory for Unique {
     fn start(&self) -> Box<dyn Expander + '_> {
-        Box::new(UniqueExpander { only_on_same_position: self.only_on_same_position, seen: HashSet::new() })
+        Box::new(UniqueExpander { only_on_same_position: self.only_on_same_position, seen: foldhash::HashSet::default() })
     }
 }
 
@@ -26,11 +27,11 @@ impl Expander for UniqueExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
         if self.only_on_same_position {
             if word.increment > 0 {
-                self.seen.clear();
+                self.seen.drain().for_each(buffers::recycle);
             } else if self.seen.contains(&word.text) {
-                return;
+                return buffers::recycle(word.text);
             }
-            self.seen.insert(word.text.clone());
+            self.seen.insert(buffers::copy(&word.text));
             out.push_back(word);
         } else if self.seen.insert(word.text.clone()) {
             out.push_back(word);
@@ -52,7 +53,7 @@ impl ExpanderFactory for KeywordRepeat {
 
 impl Expander for KeywordRepeatExpander {
     fn push(&mut self, word: Word, out: &mut Queue) {
-        out.push_back(Word { keyword: true, ..word.clone() });
+        out.push_back(Word { keyword: true, ..word.with_copy(&word.text) });
         out.push_back(Word { keyword: false, increment: 0, ..word });
     }
 }

@@ -1,5 +1,6 @@
 //! The shingles and edge n-grams that `search_as_you_type` indexes in its sub-fields.
 
+use crate::buffers;
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::token::Word;
 use std::collections::VecDeque;
@@ -37,7 +38,7 @@ impl TypedRunsExpander {
 
     /// Emits the shingle that starts with the first token, and removes that token.
     fn emit(&mut self, out: &mut Queue) {
-        let mut run = String::new();
+        let mut run = buffers::take();
         for position in 0..self.runs.size {
             if position > 0 {
                 run.push(' ');
@@ -45,7 +46,8 @@ impl TypedRunsExpander {
             run.push_str(self.words.get(position).and_then(Option::as_ref).map_or("", |word| word.text.as_str()));
         }
         self.increment += 1;
-        let Some(mut first) = self.words.pop_front().flatten() else { return };
+        let Some(mut first) = self.words.pop_front().flatten() else { return buffers::recycle(run) };
+        buffers::recycle(std::mem::take(&mut first.text));
         first.end = self.words.iter().flatten().next_back().map_or(first.end, |last| last.end);
         if !self.runs.beginnings {
             out.push_back(Word { increment: std::mem::take(&mut self.increment), ..first.with_text(run) });
@@ -53,8 +55,9 @@ impl TypedRunsExpander {
         }
         for (at, letter) in run.char_indices().take(TYPED_LENGTH_MAX) {
             let beginning = run.get(..at + letter.len_utf8()).unwrap_or_default();
-            out.push_back(Word { increment: std::mem::take(&mut self.increment), ..first.with_text(beginning) });
+            out.push_back(Word { increment: std::mem::take(&mut self.increment), ..first.with_copy(beginning) });
         }
+        buffers::recycle(run);
     }
 }
 

@@ -1,6 +1,7 @@
 //! Token filters that join adjacent tokens: `shingle`, `common_grams`.
 
 use super::words::WordSet;
+use crate::buffers;
 use crate::chain::{End, Expander, ExpanderFactory, Queue};
 use crate::cost::growth_by;
 use crate::token::{TokenKind, Word};
@@ -49,15 +50,16 @@ impl ShinglesExpander<'_> {
     fn emit(&mut self, out: &mut Queue, unigrams: bool) {
         let Some((first, first_is_filler)) = self.window.front() else { return };
         let mut given = 0;
-        let mut one = |text: String, end: usize, kind: TokenKind, length: usize| {
+        let mut one = |text: &str, end: usize, kind: TokenKind, length: usize| {
             let increment = usize::from(given == 0);
             given += 1;
-            out.push_back(Word { increment, length, end, kind, ..first.with_text(text) });
+            out.push_back(Word { increment, length, end, kind, ..first.with_copy(text) });
         };
         if (self.settings.unigrams || unigrams) && !first_is_filler {
-            one(first.text.clone(), first.end, first.kind, 1);
+            one(&first.text, first.end, first.kind, 1);
         }
-        let (mut text, mut all_fillers) = (String::new(), true);
+        let mut text = buffers::take();
+        let mut all_fillers = true;
         for (number, (word, is_filler)) in self.window.iter().enumerate().take(self.settings.max) {
             budget::spend(1 + text.len() / 64);
             if number > 0 {
@@ -68,16 +70,19 @@ impl ShinglesExpander<'_> {
             let size = number + 1;
             if size >= self.settings.min && size > 1 && !all_fillers {
                 let length = if self.settings.unigrams { size } else { (size + 1).saturating_sub(self.settings.min).max(1) };
-                one(text.clone(), word.end, TokenKind::SHINGLE, length);
+                one(&text, word.end, TokenKind::SHINGLE, length);
                 self.any_shingle = true;
             }
         }
-        self.window.pop_front();
+        buffers::recycle(text);
+        if let Some((first, _)) = self.window.pop_front() {
+            buffers::recycle(first.text);
+        }
     }
 
     fn fillers(&mut self, empty: usize, offset: usize, like: &Word, out: &mut Queue) {
         for _ in 0..empty.min(self.settings.max.saturating_sub(1)) {
-            let filler = Word { start: offset, end: offset, ..like.with_text(self.settings.filler.clone()) };
+            let filler = Word { start: offset, end: offset, ..like.with_copy(&self.settings.filler) };
             self.add(filler, true, out);
         }
     }

@@ -1,6 +1,7 @@
 //! Finds the subwords of a token for the word delimiter filters.
 
 use crate::charset::is_letter;
+use smallvec::SmallVec;
 use std::collections::HashMap;
 use tandem_common::{Error, Result};
 
@@ -132,9 +133,9 @@ fn unescaped(text: &str) -> String {
 /// Iterates over the subwords of a token. Indices count characters.
 pub(super) struct Subwords<'a> {
     types: &'a Types,
-    letters: Vec<(char, u8)>,
+    letters: SmallVec<[(char, u8); 16]>,
     /// The UTF-16 offset of each character, followed by the end offset.
-    units: Vec<usize>,
+    units: SmallVec<[usize; 16]>,
     /// The bounds of the token without leading and trailing delimiters.
     first: usize,
     last: usize,
@@ -146,8 +147,8 @@ pub(super) struct Subwords<'a> {
 impl<'a> Subwords<'a> {
     /// Starts at the first subword.
     pub(super) fn new(text: &str, types: &'a Types) -> Subwords<'a> {
-        let letters: Vec<(char, u8)> = text.chars().map(|letter| (letter, types.of(letter))).collect();
-        let mut units = Vec::with_capacity(letters.len() + 1);
+        let letters: SmallVec<[(char, u8); 16]> = text.chars().map(|letter| (letter, types.of(letter))).collect();
+        let mut units = SmallVec::with_capacity(letters.len() + 1);
         let mut unit = 0;
         for (letter, _) in &letters {
             units.push(unit);

@@ -1,8 +1,8 @@
 //! The map from token sequences to their synonyms.
 
 use crate::cost::growth_by;
+use foldhash::HashMap;
 use indexmap::IndexSet;
-use std::collections::HashMap;
 use tandem_common::budget;
 
 /// The synonyms of one token sequence.

@@ -1,7 +1,8 @@
 //! `synonym`, `synonym_graph` and `flatten_graph`.
 
-use super::synonym_map::{SynonymMap, Synonyms};
+use super::synonym_map::SynonymMap;
 use super::synonym_rules::{read_solr, read_wordnet};
+use crate::buffers;
 use crate::chain::{End, Expander, ExpanderFactory, Filter, Queue};
 use crate::section::Section;
 use crate::token::{TokenKind, Word};
@@ -115,7 +116,7 @@ impl FlatExpander<'_> {
                     }
                     let spans = if is_single && synonyms.keeps_original { length } else { 1 };
                     if let Some(there) = self.future.get_mut(position) {
-                        there.push(PendingSynonym { text: text.clone(), end: is_single.then_some(end), length: spans });
+                        there.push(PendingSynonym { text: buffers::copy(text), end: is_single.then_some(end), length: spans });
                     }
                 }
             }
@@ -126,14 +127,15 @@ impl FlatExpander<'_> {
         self.skip = self.skip.saturating_sub(1);
         self.last = (word.start, word.end);
         let mut increment = 1;
-        let like = word.clone();
         if stays {
             out.push_back(word);
             increment = 0;
+        } else {
+            buffers::recycle(word.text);
         }
         for future in self.future.pop_front().unwrap_or_default() {
-            let end = future.end.unwrap_or(like.end);
-            out.push_back(synonym(future.text, increment, future.length, like.start, end));
+            let end = future.end.unwrap_or(self.last.1);
+            out.push_back(synonym(future.text, increment, future.length, self.last.0, end));
             increment = 0;
         }
     }
@@ -208,11 +210,13 @@ impl GraphExpander<'_> {
             }
             return;
         };
-        let synonyms: Synonyms = synonyms.clone();
         let words: Vec<Word> = self.ahead.drain(..length).collect();
         let (start, end) = (words.first().map_or(0, |word| word.start), words.last().map_or(0, |word| word.end));
-        let mut paths: Vec<Vec<Word>> =
-            synonyms.outputs.iter().map(|output| output.iter().map(|text| synonym(text.clone(), 1, 1, start, end)).collect()).collect();
+        let mut paths: Vec<Vec<Word>> = synonyms
+            .outputs
+            .iter()
+            .map(|output| output.iter().map(|text| synonym(buffers::copy(text), 1, 1, start, end)).collect())
+            .collect();
         if synonyms.keeps_original {
             // The original tokens come last, or offsets would go backwards.
             paths.push(words);
@@ -283,6 +287,15 @@ struct FlattenExpander {
 
 impl FlattenExpander {
     fn flush(&mut self, out: &mut Queue) {
+        // A token outside any side path takes the next position.
+        if matches!(self.held[..], [(from, to, _)] if from < to && to == self.reaches)
+            && let Some((_, _, word)) = self.held.pop()
+        {
+            self.base += 1;
+            out.push_back(Word { increment: self.base.saturating_sub(self.last), length: 1, end: word.end.max(word.start), ..word });
+            self.last = self.base;
+            return;
+        }
         let held = std::mem::take(&mut self.held);
         let Some(first) = held.iter().map(|(from, ..)| *from).min() else { return };
         let mut flat: BTreeMap<usize, usize> = BTreeMap::from([(first, self.base)]);

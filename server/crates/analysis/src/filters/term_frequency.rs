@@ -1,6 +1,6 @@
 //! `delimited_term_freq`: reads the frequency of a token such as `fox|3`.
 
-use crate::chain::{FilterOutcome, WordFilter};
+use crate::chain::{Caching, FilterOutcome, WordFilter};
 use crate::token::{Token, Word};
 
 /// Cuts the first delimiter and the frequency off a token.
@@ -8,6 +8,10 @@ use crate::token::{Token, Word};
 pub(super) struct DelimitedTermFrequency(pub(super) char);
 
 impl WordFilter for DelimitedTermFrequency {
+    fn caching(&self) -> Caching {
+        Caching::Never
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if let Some((term, number)) = word.text.split_once(self.0) {
             word.frequency = number.parse().ok().filter(|_| !number.starts_with('+')).unwrap_or(Token::UNREADABLE_FREQUENCY);

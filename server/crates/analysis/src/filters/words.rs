@@ -1,6 +1,6 @@
 //! Token filters that use a list of words or token types: `stop`, `keep`, `keep_types`, `keyword_marker`, `stemmer_override`.
 
-use crate::chain::{End, Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
+use crate::chain::{Caching, End, Expander, ExpanderFactory, FilterOutcome, Queue, WordFilter};
 use crate::charset::lowercase;
 use crate::token::Word;
 use std::collections::{HashMap, HashSet};
@@ -38,6 +38,14 @@ impl WordSet {
 pub(crate) struct Stop(pub(crate) WordSet);
 
 impl WordFilter for Stop {
+    fn caching(&self) -> Caching {
+        if self.0.ignore_case { Caching::Wanted } else { Caching::Allowed }
+    }
+
+    fn keeps_initial(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if self.0.contains(&word.text) { FilterOutcome::Dropped } else { FilterOutcome::Kept }
     }
@@ -95,6 +103,10 @@ pub(crate) struct KeepTypes {
 }
 
 impl WordFilter for KeepTypes {
+    fn caching(&self) -> Caching {
+        Caching::Never
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if self.types.contains(word.kind.name()) == self.include { FilterOutcome::Kept } else { FilterOutcome::Dropped }
     }
@@ -109,6 +121,10 @@ pub(crate) enum KeywordMarker {
 }
 
 impl WordFilter for KeywordMarker {
+    fn keeps_initial(&self) -> bool {
+        true
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         word.keyword |= match self {
             KeywordMarker::Words(words) => words.contains(&word.text),

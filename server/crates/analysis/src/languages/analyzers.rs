@@ -63,7 +63,7 @@ pub(crate) fn analyzer(language: &str, section: &Section<'_>) -> Result<Option<A
             filters.extend([Some(lower()), Some(stop), marker, Some(Filter::word(irregular)), stemmer("dutch")]);
         }
         "english" => filters.extend([
-            Some(stemming(Stemmer::Text(super::stemmers::possessive_english))),
+            Some(stemming(Stemmer::Suffix(super::stemmers::possessive_english))),
             Some(lower()),
             Some(stop),
             marker,

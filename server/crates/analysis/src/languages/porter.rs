@@ -1,9 +1,17 @@
 //! Porter's stemmer for English, in its first published form, which is what the `english` analyzer uses.
 
+use smallvec::SmallVec;
+
+type Letters = SmallVec<[char; 32]>;
+
 /// Stems a lowercase word in place. Words shorter than three letters stay as they are; every character that is not a vowel counts as a
 /// consonant.
 pub(super) fn stem(word: &mut String) {
-    let letters: Vec<char> = word.chars().collect();
+    // Every suffix of the rules ends in one of these.
+    if !matches!(word.as_bytes().last(), Some(b'c' | b'd' | b'e' | b'g' | b'i' | b'l' | b'm' | b'n' | b'r' | b's' | b't' | b'u' | b'y')) {
+        return;
+    }
+    let letters: Letters = word.chars().collect();
     if letters.len() < 3 {
         return;
     }
@@ -16,7 +24,7 @@ pub(super) fn stem(word: &mut String) {
     stemmer.step_4();
     stemmer.step_5();
     word.clear();
-    word.extend(stemmer.word);
+    word.extend(stemmer.word.iter());
 }
 
 const STEP_2: &[(&str, &str)] = &[
@@ -51,7 +59,7 @@ const STEP_4: &[&str] = &[
 ];
 
 struct Stemmer {
-    word: Vec<char>,
+    word: Letters,
 }
 
 impl Stemmer {
@@ -76,7 +84,7 @@ impl Stemmer {
     fn without(&self, suffix: &str) -> Option<usize> {
         let length = self.word.len().checked_sub(suffix.len())?;
         let end = self.word.get(length..)?;
-        end.iter().copied().eq(suffix.chars()).then_some(length)
+        end.iter().rev().zip(suffix.bytes().rev()).all(|(letter, byte)| *letter == char::from(byte)).then_some(length)
     }
 
     fn set_end(&mut self, length: usize, ending: &str) {

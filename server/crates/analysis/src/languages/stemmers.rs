@@ -3,7 +3,7 @@
 use super::{
     arabic, brazilian, greek, indic, krovetz, kstem, light, light_romance, minimal, miscellaneous, nordic, porter, rslp, snowball,
 };
-use crate::chain::{Filter, FilterOutcome, WordFilter};
+use crate::chain::{Caching, Filter, FilterOutcome, WordFilter};
 use crate::section::Section;
 use crate::token::Word;
 use tandem_common::settings::token_rule::TokenRule;
@@ -19,12 +19,22 @@ pub(super) enum Stemmer {
     Letters(fn(&mut Vec<char>)),
     /// A function that edits the word as a string.
     Text(fn(&mut String)),
+    /// As `Text`, for a function that never changes or removes the first letter.
+    Suffix(fn(&mut String)),
 }
 
 /// The longest token that is stemmed, in bytes. Longer ones are not natural words.
 const STEMMED_BYTES_MAX: usize = 1_024;
 
 impl WordFilter for Stemmer {
+    fn caching(&self) -> Caching {
+        Caching::Wanted
+    }
+
+    fn keeps_initial(&self) -> bool {
+        matches!(self, Stemmer::Suffix(_))
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         if word.keyword || word.text.len() > STEMMED_BYTES_MAX {
             return FilterOutcome::Kept;
@@ -37,12 +47,13 @@ impl WordFilter for Stemmer {
                 }
             }
             Stemmer::Letters(stem) => {
-                let mut letters: Vec<char> = word.text.chars().collect();
+                let mut letters = Vec::with_capacity(word.text.len());
+                letters.extend(word.text.chars());
                 stem(&mut letters);
                 word.text.clear();
                 word.text.extend(letters);
             }
-            Stemmer::Text(stem) => stem(&mut word.text),
+            Stemmer::Text(stem) | Stemmer::Suffix(stem) => stem(&mut word.text),
         }
         FilterOutcome::Kept
     }
@@ -60,18 +71,18 @@ pub(super) fn possessive_english(text: &mut String) {
 
 /// Returns the stemmer for a lowercase language name of the `stemmer` filter.
 pub(super) fn named(name: &str) -> Option<Stemmer> {
-    use Stemmer::{Letters, Text};
+    use Stemmer::{Letters, Suffix};
     Some(match name {
         "arabic" => Letters(arabic::arabic),
         "bengali" => Letters(indic::bengali),
         "brazilian" => Letters(brazilian::brazilian),
         "bulgarian" => Letters(light::bulgarian),
         "czech" => Letters(light::czech),
-        "english" | "porter" => Text(porter::stem),
+        "english" | "porter" => Suffix(porter::stem),
         "porter2" => return snowball::class("english"),
         "minimal_english" | "minimalenglish" => Letters(minimal::english),
         "plural_english" | "pluralenglish" => Letters(minimal::plural_english),
-        "possessive_english" | "possessiveenglish" => Text(possessive_english),
+        "possessive_english" | "possessiveenglish" => Suffix(possessive_english),
         "light_finnish" | "lightfinnish" | "light_finish" | "lightfinish" => Letters(nordic::light_finnish),
         "light_french" | "lightfrench" => Letters(light_romance::french),
         "minimal_french" | "minimalfrench" => Letters(minimal::french),
@@ -138,7 +149,7 @@ pub(crate) fn filter(type_name: &str, section: &Section<'_>) -> Result<Option<Fi
             let name = section.text("language").or_else(|| section.text("name")).unwrap_or("English");
             snowball::class(name).ok_or_else(|| unknown(name))?
         }
-        "porter_stem" => Stemmer::Text(porter::stem),
+        "porter_stem" => Stemmer::Suffix(porter::stem),
         "kstem" => light_english(section),
         "arabic_stem" => Stemmer::Letters(arabic::arabic),
         "brazilian_stem" => Stemmer::Letters(brazilian::brazilian),

@@ -5,6 +5,8 @@
 
 use super::unicode_classes::{Class, class_of, joins_nothing};
 use crate::chain::{Cut, Tokenizer};
+use crate::charset::EACH_BYTE;
+use crate::initials::Initials;
 use crate::token::{TokenKind, Word};
 use tandem_common::budget;
 
@@ -21,6 +23,34 @@ pub(crate) struct Standard {
 impl Tokenizer for Standard {
     fn start(&self) -> Box<dyn Cut + '_> {
         Box::new(StandardCut { length_max: self.token_length_max, at: 0 })
+    }
+
+    fn start_sparse<'t>(&'t self, initials: &'t Initials) -> Box<dyn Cut + 't> {
+        Box::new(SparseCut { length_max: self.token_length_max, at: 0, initials })
+    }
+}
+
+/// Only counts the tokens that `initials` does not admit.
+struct SparseCut<'t> {
+    length_max: usize,
+    at: usize,
+    initials: &'t Initials,
+}
+
+impl Cut for SparseCut<'_> {
+    fn next(&mut self, text: &str, word: &mut Word) -> bool {
+        let mut increment = 1;
+        while let Some((start, end, kind)) = next_word(text, self.at, self.length_max) {
+            self.at = end;
+            if self.initials.admits(text.as_bytes()[start]) {
+                word.set(text.get(start..end).unwrap_or_default(), start, end, kind);
+                word.increment = increment;
+                return true;
+            }
+            budget::tick();
+            increment += 1;
+        }
+        false
     }
 }
 
@@ -55,7 +85,35 @@ pub(super) fn unit_boundary(text: &str, units_max: usize) -> Option<usize> {
 
 /// Returns the start, end and type of the next token from byte `at` on. Only `length_max` UTF-16 units are scanned, so the rest of a longer
 /// token is scanned as if it started there.
+#[inline(always)]
 pub(crate) fn next_word(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
+    let bytes = text.as_bytes();
+    while joins_nothing(*bytes.get(at)?) {
+        at += 1;
+    }
+    // Most tokens are a few ASCII letters before a space, or before punctuation and a space.
+    if let Some(near) = bytes[at..].first_chunk::<18>() {
+        let halves = near.as_chunks::<8>().0;
+        let length = (u128::from(non_letters(halves[0])) | (u128::from(non_letters(halves[1])) << 64)).trailing_zeros() as usize / 8;
+        let next = ASCII[usize::from(near[length])];
+        if (1..=length_max).contains(&length) && (next == 0 || next == JOINER && ASCII[usize::from(near[length + 1])] == 0) {
+            return Some((at, at + length, TokenKind::ALPHANUM));
+        }
+    }
+    next_word_by_rules(text, at, length_max)
+}
+
+/// Returns a word with the high bit of each byte that is no ASCII letter.
+#[inline]
+fn non_letters(bytes: [u8; 8]) -> u64 {
+    let word = u64::from_le_bytes(bytes);
+    let small = (word | (EACH_BYTE * 0x20)) & (EACH_BYTE * 0x7F);
+    let from_a = small.wrapping_add(EACH_BYTE * u64::from(0x80 - b'a'));
+    let after_z = small.wrapping_add(EACH_BYTE * u64::from(0x7F - b'z'));
+    (!from_a | after_z | word) & (EACH_BYTE * 0x80)
+}
+
+fn next_word_by_rules(text: &str, mut at: usize, length_max: usize) -> Option<(usize, usize, TokenKind)> {
     let bytes = text.as_bytes();
     loop {
         // ASCII that cannot start a token is skipped byte by byte.
@@ -380,6 +438,13 @@ mod tests {
     }
 
     proptest::proptest! {
+        #[test]
+        fn the_fast_path_for_letters_agrees_with_the_rules(text in "([azAZ]{0,18}[ -~é\u{301}][ .,']?){0,6}", length_max in 1..30_usize) {
+            for (start, _) in text.char_indices() {
+                proptest::prop_assert_eq!(next_word(&text, start, length_max), next_word_by_rules(&text, start, length_max));
+            }
+        }
+
         #[test]
         fn the_ascii_fast_path_agrees_with_the_full_rules(text in "[a-cA-C0-2_.,:;' \"\\-\r\n@é\u{301}]{0,40}") {
             for (start, _) in text.char_indices() {

@@ -1,7 +1,7 @@
 //! `icu_normalizer` and `icu_folding`: the normalization forms of Unicode.
 
 use super::{UnicodeSet, folding, is_mark, leading_set, with_ranges, within};
-use crate::chain::{FilterOutcome, WordFilter};
+use crate::chain::{Caching, FilterOutcome, WordFilter};
 use crate::char_filters::{CharFilter, Filtered, Rewritten};
 use crate::section::Section;
 use crate::token::Word;
@@ -111,6 +111,10 @@ pub(super) fn joins_previous(letter: char) -> bool {
 }
 
 impl WordFilter for Normalizer {
+    fn caching(&self) -> Caching {
+        Caching::Wanted
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         word.text = self.normalized(&word.text);
         FilterOutcome::Kept

@@ -2,7 +2,7 @@
 
 use super::transform_ids::{self, between_scripts, script_tag};
 use super::{UnicodeSet, script_of, south_east_asian, within};
-use crate::chain::{FilterOutcome, WordFilter};
+use crate::chain::{Caching, FilterOutcome, WordFilter};
 use crate::plugins::unless_it_panics;
 use crate::section::Section;
 use crate::token::Word;
@@ -52,6 +52,10 @@ impl Transform {
 }
 
 impl WordFilter for Transform {
+    fn caching(&self) -> Caching {
+        Caching::Wanted
+    }
+
     fn apply(&self, word: &mut Word) -> FilterOutcome {
         word.text = within(self.only.as_ref(), &word.text, |run| {
             self.steps.iter().fold(run.to_owned(), |text, (only, step)| within(only.as_ref(), &text, |run| step.apply(run)))
