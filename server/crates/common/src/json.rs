@@ -13,6 +13,7 @@ pub use reader::parse_with_breaks;
 pub use reader::{parse as parse_tree, parse_partial};
 pub use request::*;
 pub use tree::{Fields, Location, Node, NodeValue, is_whole, java_double, java_parse_double, line_column, location, location_text};
+pub use verbatim::needs_escapes;
 
 use crate::error::{Error, Result};
 use bytes::Bytes;

@@ -118,8 +118,13 @@ impl Inner {
             if version.seq_no <= self.searcher.load().checkpoint {
                 return Ok(Latest::Refreshed);
             }
-            let owned = self.clone();
-            let operations = blocking::run(move || owned.log.read(version.seq_no, version.seq_no, 1)).await?;
+            let operations = match self.log.read_memory(version.seq_no, 1) {
+                Some(operations) => operations,
+                None => {
+                    let owned = self.clone();
+                    blocking::run(move || owned.log.read(version.seq_no, version.seq_no, 1)).await?
+                }
+            };
             let operation = operations.into_iter().next();
             if let Some((operation, LoggedKind::Index { source })) = operation.as_ref().map(|operation| (operation, &operation.kind)) {
                 return Ok(Latest::Logged(Some(GetResult {

@@ -1,15 +1,18 @@
 //! Writing documents: one path for bulk, single documents and updates.
 
 pub mod bulk;
+mod chains;
 pub(crate) mod failures;
 pub(crate) mod followers;
 pub mod forward;
+mod parsing;
 mod partial_document;
 mod permissions;
 mod pipelines;
 pub(crate) mod refresh;
 pub mod replay;
 pub mod route;
+mod runs;
 mod shard_bulk;
 pub mod single;
 mod update;

@@ -3,12 +3,20 @@
 use std::collections::HashMap;
 use tandem_common::json::{Fields, Node, NodeValue, is_whole};
 
+/// Up to this many changes, searching the keys for each is quicker than hashing them.
+const SEARCHED_CHANGES_MAX: usize = 16;
+
 /// Merges `changes` into `document`: objects are merged, and everything else is replaced. Returns whether anything changed.
 pub(super) fn merge<'a>(document: &mut Fields<'a>, changes: Fields<'a>) -> bool {
-    let positions: HashMap<_, _> = document.iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect();
+    let positions: Option<HashMap<_, _>> =
+        (changes.len() > SEARCHED_CHANGES_MAX).then(|| document.iter().enumerate().map(|(at, (key, _))| (key.clone(), at)).collect());
     let mut changed = false;
     for (key, change) in changes {
-        let Some((_, present)) = positions.get(&key).and_then(|at| document.get_mut(*at)) else {
+        let position = match &positions {
+            Some(positions) => positions.get(&key).copied(),
+            None => document.iter().position(|(known, _)| *known == key),
+        };
+        let Some((_, present)) = position.and_then(|at| document.get_mut(at)) else {
             document.push((key, change));
             changed = true;
             continue;

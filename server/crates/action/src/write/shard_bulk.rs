@@ -1,44 +1,30 @@
 //! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for durability and
 //! for followers, refresh.
 //!
-//! Items apply in order, in batches called runs. A run is sequenced together and waits for one translog sync. An update reads its document
-//! first, so it starts a new run if the current run already writes that document.
+//! The items of a document apply in order. They are written in [runs](super::runs), and most bulks are a single run.
 
+use super::chains::{ChainPlanner, Link};
 use super::failures::FailureLimit;
 use super::followers::FollowerWait;
-use super::update::{Planned, Planner};
+use super::parsing::{map_fields, parse_all};
+use super::runs::{PendingItem, Run, RunQueue};
+use super::update::Planned;
 use super::update_script::UpdateScripts;
 use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult, permissions, pipelines, refresh};
 use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
-use futures::StreamExt as _;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicUsize;
 use tandem_cluster::ClusterService;
-use tandem_common::budget::{self, Budget, Limits};
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, blocking, log, planted, units};
-use tandem_index::stored_document::GetResult;
-use tandem_mapping::FieldType;
+use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, budget, log, planted, units};
 use tandem_query::SourceFilter;
-use tandem_query::query::StoredQueryCheck;
-use tandem_shard::{Condition, IndexShard, ParsedOperation, WriteKind, WriteOperation, WriteOutcome};
+use tandem_shard::{Condition, IndexShard, Predecessor, WriteKind, WriteOperation, WriteOutcome};
 use tandem_state::{ClusterState, IndexMetadata, resolve};
-
-/// Runs with more documents than this are parsed on the blocking pool.
-const PARSE_INLINE_MAX: usize = 8;
-/// So are runs with a document of more bytes than this.
-const PARSE_INLINE_BYTES_MAX: usize = 256 << 10;
-/// The maximum rounds of dynamic mapping updates before a document fails. Concurrent mapping changes can require several.
-const MAPPING_ROUNDS_MAX: usize = 8;
-/// The documents of this many updates are read in one job of the blocking pool. A change of threads costs as much as a read.
-const GETS_PER_BATCH: usize = 32;
-/// How many of those batches are under way at a time.
-const BATCHES_MAX: usize = 4;
 
 /// The documents of one shard.
 #[derive(Clone)]
@@ -66,6 +52,20 @@ pub(super) struct ShardItem {
     pub(super) action: DocumentAction,
     pub(super) routing: Option<String>,
     pub(super) condition: Condition,
+}
+
+impl ShardItem {
+    /// Converts an item that is no update.
+    pub(super) fn into_operation(self, operation_id: u64) -> Result<WriteOperation> {
+        let kind = match self.action {
+            DocumentAction::Index { source } | DocumentAction::Create { source } if self.generated => WriteKind::IndexNew { source },
+            DocumentAction::Index { source } => WriteKind::Index { source },
+            DocumentAction::Create { source } => WriteKind::Create { source },
+            DocumentAction::Delete => WriteKind::Delete,
+            DocumentAction::Update(_) => return Err(Error::internal("an update was not planned")),
+        };
+        Ok(WriteOperation { id: self.id, routing: self.routing, kind, condition: self.condition, operation_id })
+    }
 }
 
 pub(super) type Outcome = (usize, Result<WriteResponse>);
@@ -119,28 +119,19 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         fixed_mapping: bulk.fixed_mapping,
         pipes_updates: bulk.pipes_updates,
         shard_bulks: bulk.shard_bulks,
-        scripts: UpdateScripts::new(services.cluster.state(), context.deadline),
         highest: SeqNo::NONE,
         rests_on: SeqNo::NONE,
-        shown_bytes: AtomicU64::new(0),
+        shown_bytes: 0,
         done: Vec::with_capacity(bulk.items.len()),
     };
-    let is_update = |item: &ShardItem| matches!(item.action, DocumentAction::Update(_));
-    let has_updates = bulk.items.iter().any(|(_, item)| is_update(item));
-    let mut run = Vec::with_capacity(bulk.items.len());
-    let mut written: BTreeSet<String> = BTreeSet::new();
-    for (position, item) in bulk.items {
-        if is_update(&item) && written.contains(&item.id) {
-            writer.run(std::mem::take(&mut run)).await;
-            written.clear();
-        }
-        // Only updates need to know which ids the run has written.
-        if has_updates {
-            written.insert(item.id.clone());
-        }
-        run.push((position, item));
+    let mut queue = RunQueue::new(bulk.items);
+    if bulk.pipes_updates {
+        queue.forbid_repeats();
     }
-    writer.run(run).await;
+    while let Some(run) = queue.next_run() {
+        let unsettled = writer.run(run).await;
+        queue.end_run(unsettled);
+    }
     let mut outcomes = writer.finish(bulk.refresh, followers).await;
     let failures = FailureLimit::share(services, bulk.shard_bulks);
     outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().err()).for_each(|error| failures.admit_error(error));
@@ -210,107 +201,147 @@ struct Writer<'a> {
     fixed_mapping: bool,
     pipes_updates: bool,
     shard_bulks: u32,
-    scripts: UpdateScripts,
     highest: SeqNo,
     /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
     /// caused a conflict or a noop.
     rests_on: SeqNo,
     /// The sources that updates return. The response holds them a second time.
-    shown_bytes: AtomicU64,
+    shown_bytes: u64,
     done: Vec<Outcome>,
 }
-
-/// An item with its position, and how often it has met a version conflict.
-type Waiting = (usize, ShardItem, u32);
 
 /// An item that is ready to be sequenced.
 struct Ready {
     position: usize,
     operation: WriteOperation,
-    update: Option<Box<PlannedUpdate>>,
+    chained: Option<Box<ChainedWrite>>,
 }
 
-/// The state kept for an update while its write is in flight.
-struct PlannedUpdate {
+/// The state kept for an item of a chain while its write is in flight.
+struct ChainedWrite {
+    pending: PendingItem,
+    predecessor: Option<Predecessor>,
     /// The filter and new source for the `get` section of the response.
     shown: Option<(SourceFilter, bytes::Bytes)>,
-    /// The item and its attempt count, if it may be retried after a conflict.
-    again: Option<(ShardItem, u32)>,
+}
+
+/// What the write of a run means for its chains.
+#[derive(Default)]
+struct RunResults {
+    /// The accepted writes of chains, by operation id.
+    accepted: BTreeMap<u64, tandem_shard::WriteResult>,
+    /// The error of the whole write.
+    failure: Option<Error>,
+    /// The items for the next run.
+    unsettled: Vec<PendingItem>,
+}
+
+impl RunResults {
+    /// Returns the result of a predecessor if it is the expected one.
+    fn confirmed(&self, predecessor: Predecessor) -> Option<tandem_shard::WriteResult> {
+        self.accepted.get(&predecessor.operation_id).copied().filter(|result| result.version == predecessor.version)
+    }
 }
 
 impl Writer<'_> {
-    /// Writes one run. Updates that hit a version conflict are retried in a run of their own.
-    async fn run(&mut self, items: Vec<(usize, ShardItem)>) {
-        let mut waiting: Vec<Waiting> = items.into_iter().map(|(position, item)| (position, item, 0)).collect();
-        while !waiting.is_empty() {
-            let mut ready = Vec::with_capacity(waiting.len());
-            let (mut updates, mut done) = (Vec::new(), Vec::new());
-            for (position, item, tried) in waiting.drain(..) {
-                match plan(position, item) {
-                    Ok(planned) => ready.push(planned),
-                    Err(update) => updates.push((position, *update, tried)),
-                }
+    /// Writes one run. Returns the updates to retry after a version conflict, and the items whose chain broke.
+    async fn run(&mut self, run: Run) -> Vec<PendingItem> {
+        let mut ready = Vec::with_capacity(run.plain.len() + run.chains.len());
+        for PendingItem { position, item, .. } in run.plain {
+            match item.into_operation(self.operation_id(position)) {
+                Ok(operation) => ready.push(Ready { position, operation, chained: None }),
+                Err(error) => self.done.push((position, Err(error))),
             }
-            for planned in self.plan_updates(updates).await {
-                match planned {
-                    Ok(planned) => ready.push(planned),
-                    Err(outcome) => done.push(*outcome),
-                }
-            }
-            if !done.is_empty() {
-                self.rests_on = self.rests_on.max(self.shard.max_seq_no());
-            }
-            self.done.append(&mut done);
-            // Sequenced in the order of the request.
-            ready.sort_by_key(|ready| ready.position);
-            waiting = self.write(ready).await;
         }
+        let unwritten = if run.chains.is_empty() { Vec::new() } else { Box::pin(self.plan_chains(run.chains, &mut ready)).await };
+        // Sequenced in the order of the request.
+        ready.sort_by_key(|ready| ready.position);
+        let mut results = self.write(ready).await;
+        for link in unwritten {
+            self.settle_unwritten(link, &mut results);
+        }
+        results.unsettled
     }
 
-    /// Reads the documents of the updates in batches, and plans each write. The results are in any order.
-    async fn plan_updates(&self, updates: Vec<Waiting>) -> Vec<Result<Ready, Box<Outcome>>> {
-        if updates.is_empty() {
-            return Vec::new();
-        }
-        let batches = futures::stream::iter(updates).chunks(GETS_PER_BATCH).map(|batch| async move {
-            let found = self.shard.get_many(batch.iter().map(|(_, item, _)| item.id.clone()).collect(), self.context.deadline).await;
-            tandem_common::join_all(batch.into_iter().zip(found).map(|(update, found)| self.plan_update(update, found))).await
-        });
-        batches.buffer_unordered(BATCHES_MAX).boxed().concat().await
+    /// An item keeps its operation id in a later run, because its earlier attempts were rejected.
+    fn operation_id(&self, position: usize) -> u64 {
+        self.first_operation_id.saturating_add(position as u64)
     }
 
-    async fn plan_update(&self, (position, item, tried): Waiting, found: Result<Option<GetResult>>) -> Result<Ready, Box<Outcome>> {
-        let DocumentAction::Update(body) = &item.action else {
-            return Err(Box::new((position, Err(Error::internal("what is no update was planned as one")))));
+    /// Adds the writes of the chains to `ready`, and returns their other items.
+    async fn plan_chains(&mut self, chains: Vec<Vec<PendingItem>>, ready: &mut Vec<Ready>) -> Vec<Link> {
+        let planner = ChainPlanner {
+            index: Arc::clone(&self.index),
+            shard: self.number,
+            scripts: UpdateScripts::new(self.services.cluster.state(), self.context.deadline),
+            first_operation_id: self.first_operation_id,
+            chained_bytes: AtomicUsize::new(0),
         };
-        let failed = |error| Box::new((position, Err(error)));
-        let found = found.map_err(failed)?;
-        let planner = Planner { index: &self.index, shard: self.number, item: &item, scripts: &self.scripts };
-        let planned = budget::guard(Box::pin(planner.plan(body, found))).await;
-        match planned.and_then(|planned| self.require_room_to_show(&planned).map(|()| planned)).map_err(failed)? {
-            Planned::Noop { found, shown } => Err(Box::new((position, Ok(self.noop(&item, found, shown))))),
-            Planned::Write { mut kind, condition, routing, shown } => {
-                if let (true, WriteKind::Index { source } | WriteKind::Create { source }) = (self.pipes_updates, &mut kind) {
-                    let piped = pipelines::of_update(self.services, &self.index, &item.id, routing.clone(), source.clone()).await;
-                    let dropped = || Box::new((position, Ok(WriteResponse::dropped(&self.index.name, Some(&item.id), ANY_VERSION))));
-                    *source = piped.map_err(failed)?.ok_or_else(dropped)?;
+        let links = planner.plan(&self.shard, chains, self.context.deadline).await;
+        let settled_before = self.done.len();
+        let mut unwritten = Vec::new();
+        for Link { pending, predecessor, planned } in links {
+            let planned = planned.map(|planned| planned.and_then(|planned| self.require_room_to_show(&planned).map(|()| planned)));
+            let Some(Ok(Planned::Write { mut kind, condition, routing, shown })) = planned else {
+                unwritten.push(Link { pending, predecessor, planned });
+                continue;
+            };
+            let position = pending.position;
+            let id = pending.item.id.clone();
+            let is_piped = self.pipes_updates && matches!(pending.item.action, DocumentAction::Update(_));
+            if is_piped && let WriteKind::Index { source } | WriteKind::Create { source } = &mut kind {
+                match pipelines::of_update(self.services, &self.index, &id, routing.clone(), source.clone()).await {
+                    Ok(Some(piped)) => *source = piped,
+                    other => {
+                        let outcome = other.map(|_| WriteResponse::dropped(&self.index.name, Some(&id), ANY_VERSION));
+                        self.done.push((position, outcome));
+                        continue;
+                    }
                 }
-                let operation = WriteOperation { id: item.id.clone(), routing, kind, condition, operation_id: 0 };
-                let again = (tried < body.retry_on_conflict).then_some((item, tried + 1));
-                Ok(Ready { position, operation, update: Some(Box::new(PlannedUpdate { shown, again })) })
             }
+            let operation = WriteOperation { id, routing, kind, condition, operation_id: self.operation_id(position) };
+            ready.push(Ready { position, operation, chained: Some(Box::new(ChainedWrite { pending, predecessor, shown })) });
         }
+        if !unwritten.is_empty() || self.done.len() > settled_before {
+            self.rests_on = self.rests_on.max(self.shard.max_seq_no());
+        }
+        unwritten
+    }
+
+    /// Records the noop or the error of an item of a chain, unless the chain broke before it.
+    fn settle_unwritten(&mut self, Link { pending, predecessor, planned }: Link, results: &mut RunResults) {
+        let confirmed = predecessor.and_then(|predecessor| results.confirmed(predecessor));
+        let is_valid = predecessor.is_none() || confirmed.is_some();
+        let outcome = match (planned, &results.failure) {
+            (Some(Ok(Planned::Noop { mut found, shown })), _) if is_valid => {
+                if let Some(written) = confirmed.filter(|written| written.version == found.version) {
+                    found.seq_no = written.seq_no;
+                    found.primary_term = written.op_term;
+                }
+                Ok(self.noop(&pending.item, found, shown))
+            }
+            (Some(Err(error)), _) if is_valid => Err(error),
+            // Later items of the chain may have been written, so this one cannot be applied after them.
+            (_, Some(error)) => Err(error.clone()),
+            (planned, None) => {
+                if let Some(Ok(Planned::Noop { shown: Some(source), .. })) = planned {
+                    self.shown_bytes -= source.len() as u64;
+                }
+                results.unsettled.push(pending);
+                return;
+            }
+        };
+        self.done.push((pending.position, outcome));
     }
 
     /// Refuses an update whose source would not fit into the response, while that is still possible.
-    fn require_room_to_show(&self, planned: &Planned) -> Result<()> {
+    fn require_room_to_show(&mut self, planned: &Planned) -> Result<()> {
         let (Planned::Noop { shown: Some(source), .. } | Planned::Write { shown: Some((_, source)), .. }) = planned else { return Ok(()) };
-        let bytes = source.len() as u64;
-        let before = self.shown_bytes.load(Ordering::Relaxed);
+        let bytes = self.shown_bytes + source.len() as u64;
         // The other shard bulks may return as much, and the response copies it all. Only this one's sources are on this account for sure.
-        let copies = if before == 0 { 1 } else { 2 * u64::from(self.shard_bulks) - 1 };
-        budget::require(copies.saturating_mul(before + bytes))?;
-        self.shown_bytes.fetch_add(bytes, Ordering::Relaxed);
+        let copies = if self.shown_bytes == 0 { 1 } else { 2 * u64::from(self.shard_bulks) - 1 };
+        budget::require(copies.saturating_mul(bytes))?;
+        self.shown_bytes = bytes;
         Ok(())
     }
 
@@ -346,76 +377,105 @@ impl Writer<'_> {
         })
     }
 
-    /// Writes the items and records their outcomes. Returns the updates to retry.
-    async fn write(&mut self, ready: Vec<Ready>) -> Vec<Waiting> {
-        let (mut rest, mut operations) = (Vec::with_capacity(ready.len()), Vec::with_capacity(ready.len()));
-        for item in ready {
-            // A retried update can reuse its operation id, because the earlier attempt was rejected.
-            let operation_id = self.first_operation_id.saturating_add(item.position as u64);
-            operations.push(WriteOperation { operation_id, ..item.operation });
-            rest.push((item.position, item.update));
+    /// Writes the items and records their outcomes.
+    async fn write(&mut self, ready: Vec<Ready>) -> RunResults {
+        let mut rest = Vec::with_capacity(ready.len());
+        let mut operations = Vec::with_capacity(ready.len());
+        let mut predecessors = BTreeMap::new();
+        for Ready { position, operation, chained } in ready {
+            if let Some(predecessor) = chained.as_ref().and_then(|chained| chained.predecessor) {
+                predecessors.insert(operation.operation_id, predecessor.operation_id);
+            }
+            operations.push(operation);
+            rest.push((position, chained));
         }
         let slow = SlowWrites::begin(&self.index, self.number, &operations);
         let _running = self.shard.running_writes(&operations);
         put_mapping::apply_to_shard(&self.services.cluster.state(), &self.shard);
-        let mut parsed = parse_all(&self.shard, operations, self.services.background_limits()).await;
+        let mut parsed = parse_all(&self.shard, operations, predecessors, self.services.background_limits()).await;
         if self.fixed_mapping {
             for outcome in parsed.iter_mut().filter(|outcome| outcome.as_ref().is_ok_and(|parsed| parsed.dynamic_update().is_some())) {
                 *outcome = Err(permissions::mapping_refusal());
             }
         }
         let parsed = map_fields(self.services, self.context, &self.shard, &self.index, parsed).await;
-        let (mut sequenced, mut waiting) = (Vec::with_capacity(parsed.len()), Vec::with_capacity(parsed.len()));
-        for (parsed, rest) in parsed.into_iter().zip(rest) {
+        let mut sequenced = Vec::with_capacity(parsed.len());
+        let mut waiting = Vec::with_capacity(parsed.len());
+        let mut refused = Vec::new();
+        for (parsed, (position, chained)) in parsed.into_iter().zip(rest) {
             match parsed {
                 Ok(parsed) => {
-                    waiting.push((parsed.id().to_owned(), rest));
+                    let parsed = parsed.after(chained.as_ref().and_then(|chained| chained.predecessor));
+                    waiting.push((parsed.id().to_owned(), position, chained));
                     sequenced.push(parsed);
                 }
-                Err(error) => self.done.push((rest.0, Err(error))),
+                Err(error) => refused.push((position, chained, error)),
             }
         }
-        if sequenced.is_empty() {
-            return Vec::new();
-        }
-        // Check the node lease and the in-sync copies again after the write, before acknowledging it.
-        let mut forgotten = SeqNo::NONE;
-        planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
-        let written = self.shard.write(sequenced, self.context.deadline).await;
-        if let Some(slow) = slow {
-            slow.end();
-        }
-        let outcomes = match written.and_then(|outcomes| self.may_acknowledge().map(|()| outcomes)) {
-            Ok(outcomes) => outcomes,
-            Err(error) => {
-                self.done.extend(waiting.into_iter().map(|(_, (position, _))| (position, Err(error.clone()))));
-                return Vec::new();
+        let mut results = RunResults::default();
+        if !sequenced.is_empty() {
+            let mut forgotten = SeqNo::NONE;
+            planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
+            let written = self.shard.write(sequenced, self.context.deadline).await;
+            if let Some(slow) = slow {
+                slow.end();
             }
-        };
-        let mut again = Vec::new();
-        for ((id, (position, update)), outcome) in waiting.into_iter().zip(outcomes) {
-            let (shown, retry) = update.map_or((None, None), |update| (update.shown, update.again));
-            match (outcome, retry) {
-                (Err(Error::VersionConflict { .. }), Some((item, tried))) => again.push((position, item, tried)),
-                (Err(error), _) => {
-                    let mut must_be_confirmed = reveals_documents(&error);
-                    planted!(ConflictNotConfirmed, must_be_confirmed = false);
-                    if must_be_confirmed {
-                        self.rests_on = self.rests_on.max(self.shard.max_seq_no());
+            // Check the node lease and the in-sync copies again after the write, before acknowledging it.
+            match written.and_then(|outcomes| self.may_acknowledge().map(|()| outcomes)) {
+                Ok(outcomes) => {
+                    for ((id, position, chained), outcome) in waiting.into_iter().zip(outcomes) {
+                        match outcome {
+                            Ok(result) => {
+                                self.highest = self.highest.max(result.seq_no);
+                                if result.seq_no > forgotten {
+                                    self.rests_on = self.rests_on.max(result.seq_no);
+                                }
+                                if chained.is_some() {
+                                    results.accepted.insert(self.operation_id(position), result);
+                                }
+                                let response = self.written(id, result, chained.and_then(|chained| chained.shown));
+                                self.done.push((position, response));
+                            }
+                            Err(error) => refused.push((position, chained, error)),
+                        }
                     }
-                    self.done.push((position, Err(error)));
                 }
-                (Ok(result), _) => {
-                    self.highest = self.highest.max(result.seq_no);
-                    if result.seq_no > forgotten {
-                        self.rests_on = self.rests_on.max(result.seq_no);
-                    }
-                    let response = self.written(id, result, shown);
-                    self.done.push((position, response));
+                Err(error) => {
+                    self.done.extend(waiting.into_iter().map(|(_, position, _)| (position, Err(error.clone()))));
+                    results.failure = Some(error);
                 }
             }
         }
-        again
+        for (position, chained, error) in refused {
+            self.settle_refused(position, chained, error, &mut results);
+        }
+        results
+    }
+
+    /// Records the error of a write, unless it gets another attempt.
+    fn settle_refused(&mut self, position: usize, chained: Option<Box<ChainedWrite>>, error: Error, results: &mut RunResults) {
+        if let Some(chained) = chained {
+            let ChainedWrite { mut pending, predecessor, shown } = *chained;
+            self.shown_bytes -= shown.map_or(0, |(_, source)| source.len() as u64);
+            let is_conflict = matches!(error, Error::VersionConflict { .. });
+            if predecessor.is_some() {
+                // A conflict may only mean that the chain broke. A real one recurs when the item is the first of its chain.
+                let planned = if is_conflict { None } else { Some(Err(error)) };
+                self.settle_unwritten(Link { pending, predecessor, planned }, results);
+                return;
+            }
+            if is_conflict && pending.may_retry() {
+                pending.conflicts += 1;
+                results.unsettled.push(pending);
+                return;
+            }
+        }
+        let mut must_be_confirmed = reveals_documents(&error);
+        planted!(ConflictNotConfirmed, must_be_confirmed = false);
+        if must_be_confirmed {
+            self.rests_on = self.rests_on.max(self.shard.max_seq_no());
+        }
+        self.done.push((position, Err(error)));
     }
 
     fn written(&self, id: String, result: tandem_shard::WriteResult, shown: Option<(SourceFilter, bytes::Bytes)>) -> Result<WriteResponse> {
@@ -505,131 +565,4 @@ impl Writer<'_> {
 /// Whether an error reveals the state of stored documents. That state must then be as durable as an acknowledged write.
 fn reveals_documents(error: &Error) -> bool {
     matches!(error, Error::VersionConflict { .. } | Error::DocumentMissing { .. })
-}
-
-/// Plans an item that does not need the current document. Returns an update unchanged as `Err`.
-fn plan(position: usize, item: ShardItem) -> Result<Ready, Box<ShardItem>> {
-    let kind = match item.action {
-        DocumentAction::Index { source } | DocumentAction::Create { source } if item.generated => WriteKind::IndexNew { source },
-        DocumentAction::Index { source } => WriteKind::Index { source },
-        DocumentAction::Create { source } => WriteKind::Create { source },
-        DocumentAction::Delete => WriteKind::Delete,
-        update @ DocumentAction::Update(_) => return Err(Box::new(ShardItem { action: update, ..item })),
-    };
-    let operation = WriteOperation { id: item.id, routing: item.routing, kind, condition: item.condition, operation_id: 0 };
-    Ok(Ready { position, operation, update: None })
-}
-
-/// For each document that has new fields, commits a dynamic mapping update and parses the document again.
-async fn map_fields(
-    services: &Services,
-    context: &Context,
-    shard: &Arc<IndexShard>,
-    index: &IndexMetadata,
-    mut parsed: Vec<Result<ParsedOperation>>,
-) -> Vec<Result<ParsedOperation>> {
-    for _ in 0..MAPPING_ROUNDS_MAX {
-        let mut again = Vec::new();
-        let mut bodies: Vec<serde_json::Value> = Vec::new();
-        for (position, outcome) in parsed.iter().enumerate() {
-            if let Some(update) = outcome.as_ref().ok().and_then(ParsedOperation::dynamic_update) {
-                again.push(position);
-                if !bodies.contains(update) {
-                    bodies.push(update.clone());
-                }
-            }
-        }
-        if again.is_empty() {
-            break;
-        }
-        let added = add_fields(services, context, shard, index, bodies).await;
-        for position in again {
-            let slot = &mut parsed[position];
-            let Ok(operation) = std::mem::replace(slot, Err(Error::internal("taken"))) else { continue };
-            let refused = operation.dynamic_update().and_then(|update| added.iter().find(|(body, _)| body == update));
-            let parsed_again = parse(shard, operation.into_operation(), services.background_limits());
-            *slot = match (refused, parsed_again) {
-                // If another document has mapped some of the fields meanwhile, the rest is a new update, which may succeed.
-                (Some((body, error)), Ok(still)) if still.dynamic_update() == Some(body) => Err(error.clone()),
-                (_, parsed_again) => parsed_again,
-            };
-        }
-    }
-    check_percolator_fields(&services.cluster, shard, index, parsed)
-        .await
-        .into_iter()
-        .map(|outcome| match outcome {
-            Ok(operation) if operation.dynamic_update().is_some() => {
-                Err(Error::Timeout { reason: "the mapping was changed too often while the document was parsed".into() })
-            }
-            other => other,
-        })
-        .collect()
-}
-
-/// Fails the operations whose stored queries are invalid.
-async fn check_percolator_fields(
-    cluster: &ClusterService,
-    shard: &Arc<IndexShard>,
-    index: &IndexMetadata,
-    mut parsed: Vec<Result<ParsedOperation>>,
-) -> Vec<Result<ParsedOperation>> {
-    if shard.mapping().leaves().iter().all(|leaf| leaf.field_type != FieldType::Percolator) {
-        return parsed;
-    }
-    let (count, shard, settings) = (parsed.len(), Arc::clone(shard), index.settings.clone());
-    let scripts = Arc::clone(&cluster.state().scripts);
-    let check = move || {
-        let queries = StoredQueryCheck::new(&shard.searcher(), shard.mapping(), &settings, &scripts)?;
-        for operation in &mut parsed {
-            if let Some(Err(error)) = operation.as_ref().ok().and_then(ParsedOperation::document).map(|document| queries.check(document)) {
-                *operation = Err(error);
-            }
-        }
-        Ok(parsed)
-    };
-    let checked = blocking::run_stoppable(blocking::Lane::Short, check).await;
-    checked.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
-}
-
-/// Parses a document within the budget of its request, or within `limits` if it comes from a background task. This is the last step at which
-/// a write can be refused for its memory: no copy has it yet.
-fn parse(shard: &IndexShard, operation: WriteOperation, limits: Limits) -> Result<ParsedOperation> {
-    let guarded = || budget::guarded(|| shard.parse(operation));
-    if budget::limits().is_some() { guarded() } else { Budget::new(limits).enter(guarded) }
-}
-
-async fn parse_all(shard: &Arc<IndexShard>, operations: Vec<WriteOperation>, limits: Limits) -> Vec<Result<ParsedOperation>> {
-    let is_small = |operation: &WriteOperation| match &operation.kind {
-        WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
-            source.len() <= PARSE_INLINE_BYTES_MAX
-        }
-        WriteKind::Delete => true,
-    };
-    if operations.len() <= PARSE_INLINE_MAX && operations.iter().all(is_small) {
-        return operations.into_iter().map(|operation| parse(shard, operation, limits)).collect();
-    }
-    let count = operations.len();
-    let worker = Arc::clone(shard);
-    let parse_each = move || Ok(operations.into_iter().map(|operation| parse(&worker, operation, limits)).collect::<Vec<_>>());
-    let parsed = blocking::run(parse_each).await;
-    parsed.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
-}
-
-/// Submits dynamic mapping updates. Returns the rejected ones with their errors.
-async fn add_fields(
-    services: &Services,
-    context: &Context,
-    shard: &IndexShard,
-    index: &IndexMetadata,
-    bodies: Vec<serde_json::Value>,
-) -> Vec<(serde_json::Value, Error)> {
-    let mut refused = Vec::new();
-    for body in bodies {
-        if let Err(error) = put_mapping::add_fields(services, context, index, &body).await {
-            refused.push((body, error));
-        }
-    }
-    put_mapping::apply_to_shard(&services.cluster.state(), shard);
-    refused
 }

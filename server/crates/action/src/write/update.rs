@@ -1,22 +1,17 @@
 //! `indices:data/write/update`: reads a document, changes it, and writes it back if it has not changed since the read.
 
-use super::UpdateBody;
 use super::partial_document::merge;
 use super::shard_bulk::ShardItem;
-use super::update_body::{self, Update};
+use super::update_body::Update;
 use super::update_script::{Decision, UpdateScripts};
 use crate::read::get::FoundDocument;
 use bytes::Bytes;
-use tandem_common::blocking::{self, Lane};
-use tandem_common::json::{self, Fields, Node, NodeValue, to_bytes};
+use tandem_common::json::{self, Fields, Node, NodeValue};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo};
 use tandem_index::stored_document::GetResult;
 use tandem_query::SourceFilter;
 use tandem_shard::{Condition, WriteKind};
 use tandem_state::IndexMetadata;
-
-/// A larger document is merged on the blocking pool. On a network thread, a bulk of them would make the node miss its checks.
-const INLINE_BYTES_MAX: usize = 32 << 10;
 
 /// What a noop reports if there is no document.
 const ABSENT: FoundDocument =
@@ -53,23 +48,21 @@ pub(super) struct Planner<'a> {
 }
 
 impl Planner<'_> {
-    /// Plans the write, given the current document.
-    pub(super) async fn plan(&self, body: &UpdateBody, found: Option<GetResult>) -> Result<Planned> {
-        let mut update = update_body::parse(&body.body, self.item.condition != Condition::None)?;
-        update.source_filter = body.source_filter.clone().or(update.source_filter).filter(|filter| !filter.is_off());
+    /// Plans the write, given the current document. Blocks if the update has a script.
+    pub(super) fn plan(&self, update: Update<'_>, found: Option<GetResult>) -> Result<Planned> {
         match found {
-            Some(found) => self.change(&body.body, update, found).await,
-            None => self.create(update).await,
+            Some(found) => self.change(update, found),
+            None => self.create(update),
         }
     }
 
-    async fn create(&self, update: Update<'_>) -> Result<Planned> {
+    fn create(&self, update: Update<'_>) -> Result<Planned> {
         let Self { index, shard, item, scripts } = *self;
         let document = if update.doc_as_upsert { Some(update.doc) } else { update.upsert };
         let missing = || Error::DocumentMissing { id: item.id.clone(), index: index.name.clone(), uuid: index.uuid.clone(), shard };
         let mut source = source_of(document.ok_or_else(missing)?)?;
         if let Some(script) = update.script.filter(|_| update.scripted_upsert) {
-            source = match scripts.upsert(script, source).await? {
+            source = match scripts.upsert(&script, &source)? {
                 Decision::Write(source) => source,
                 Decision::Delete | Decision::Noop => return Ok(Planned::Noop { found: ABSENT, shown: None }),
             };
@@ -78,18 +71,11 @@ impl Planner<'_> {
         Ok(Planned::Write { kind: WriteKind::Create { source }, condition: Condition::None, routing: item.routing.clone(), shown })
     }
 
-    async fn change(&self, body: &Bytes, update: Update<'_>, found: GetResult) -> Result<Planned> {
+    fn change(&self, update: Update<'_>, found: GetResult) -> Result<Planned> {
         self.check(update.condition.unwrap_or(self.item.condition), &found)?;
         let decision = match update.script {
-            Some(script) => self.scripts.update(script, &self.index.name, &self.item.id, &found).await?,
-            None if found.source.len() <= INLINE_BYTES_MAX => merged(&found.source, update.doc, update.detect_noop)?,
-            None => {
-                let (source, body, has_condition) = (found.source.clone(), body.clone(), self.item.condition != Condition::None);
-                // The parsed body borrows, so it cannot move to the pool.
-                let merge =
-                    move || update_body::parse(&body, has_condition).and_then(|update| merged(&source, update.doc, update.detect_noop));
-                blocking::run_stoppable(Lane::Short, merge).await?
-            }
+            Some(script) => self.scripts.update(&script, &self.index.name, &self.item.id, &found)?,
+            None => merged(&found.source, update.doc, update.detect_noop)?,
         };
         let GetResult { version, seq_no, op_term: primary_term, routing, source, .. } = found;
         let (kind, source) = match decision {
@@ -137,5 +123,5 @@ fn merged<'a>(source: &'a [u8], changes: Fields<'a>, detect_noop: bool) -> Resul
 }
 
 fn source_of(document: Fields<'_>) -> Result<Bytes> {
-    to_bytes(&Node::from(NodeValue::Object(document)))
+    Node::from(NodeValue::Object(document)).to_bytes()
 }

@@ -107,7 +107,8 @@ pub(super) fn parse(body: &[u8], conditional: bool) -> Result<Update<'_>> {
 
 /// Returns the locations of a top-level key and its value, as if the body had a single line.
 fn locations_of(body: &[u8], key: &str) -> (Location, Location) {
-    let (text, quoted) = (String::from_utf8_lossy(body), format!("\"{key}\""));
+    let text = std::str::from_utf8(body).unwrap_or_default();
+    let quoted = ["\"", key, "\""].concat();
     let Some(at) = text.find(&quoted) else { return ((1, 1), (1, 1)) };
     let value = text[at + quoted.len()..].trim_start_matches([' ', '\t', ':', '\n', '\r']);
     let location = |offset: usize| (1, u32::try_from(offset + 1).unwrap_or(u32::MAX));

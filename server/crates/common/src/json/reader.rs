@@ -465,6 +465,16 @@ impl<'a> Reader<'a> {
 
     fn digits(&mut self) -> usize {
         let start = self.at;
+        // Eight bytes at a time, because a vector has hundreds of long numbers.
+        while let Some(bytes) = self.bytes.get(self.at..).and_then(<[u8]>::first_chunk::<8>) {
+            let values = u64::from_le_bytes(*bytes) ^ 0x3030_3030_3030_3030;
+            // The high bit of each byte above 9. A carry reaches only the bytes after the first of those.
+            let others = (values.wrapping_add(0x7676_7676_7676_7676) | values) & 0x8080_8080_8080_8080;
+            self.at += others.trailing_zeros() as usize / 8;
+            if others != 0 {
+                return self.at - start;
+            }
+        }
         while self.bytes.get(self.at).is_some_and(u8::is_ascii_digit) {
             self.at += 1;
         }

@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_common::json::{Node, NodeValue, is_whole};
+use tandem_common::json::{Node, NodeValue, is_whole, needs_escapes};
 
 /// The initial depth of a converted value. It leaves room for wrappers such as `ctx`, so that inserting it needs no depth update.
 const ROOT_DEPTH: usize = 4;
@@ -86,6 +86,7 @@ impl Value {
         budget::steps(8)?;
         match (self, original) {
             (Value::Map(map), _) => write_object(map, original, out),
+            (Value::Text(text), _) => write_string(text, out),
             _ if self.is(family::COLLECTION | family::ARRAY) => {
                 let before: &[_] = if let Some(NodeValue::Array(items)) = original { items } else { &[] };
                 push(out, "[")?;
@@ -104,13 +105,22 @@ impl Value {
     }
 }
 
+fn write_string(text: &str, out: &mut String) -> Flow<()> {
+    if needs_escapes(text) {
+        return push(out, &Json::from(text).to_string());
+    }
+    ["\"", text, "\""].into_iter().try_for_each(|part| push(out, part))
+}
+
 fn write_object(map: &Map, original: Option<&NodeValue<'_>>, out: &mut String) -> Flow<()> {
     let fields: &[_] = if let Some(NodeValue::Object(fields)) = original { fields } else { &[] };
     let before: HashMap<&str, _, foldhash::fast::RandomState> = fields.iter().map(|(key, node)| (&**key, &node.value)).collect();
     push(out, "{")?;
     for (position, (key, value)) in map.entries()?.iter().enumerate() {
         let key = key.text()?;
-        push(out, &format!("{}{}:", if position > 0 { "," } else { "" }, Json::from(key)))?;
+        push(out, if position > 0 { "," } else { "" })?;
+        write_string(key, out)?;
+        push(out, ":")?;
         value.write_source(before.get(key).copied(), out)?;
     }
     push(out, "}")

@@ -6,7 +6,7 @@
 use super::operation_ids::{OperationIds, Sequenced};
 use crate::engine::{Version, VersionMap};
 use crate::operation::{
-    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach,
+    Condition, LoggedKind, LoggedOperation, ParsedOperation, Predecessor, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach,
 };
 use crate::refresh::backlog::{Backlog, IndexBuffer};
 use crate::stats::Progress;
@@ -189,6 +189,13 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
     Ok(Verdict { version, outcome })
 }
 
+/// Whether the last write of a document is `predecessor`, and is among the consecutive operations of `batch`.
+fn is_last_write(predecessor: Predecessor, present: Present, batch: &[LoggedOperation]) -> bool {
+    let (Present::Known(version), Some(first)) = (present, batch.first()) else { return false };
+    let last = usize::try_from(version.seq_no.0 - first.seq_no.0).ok().and_then(|offset| batch.get(offset));
+    last.is_some_and(|last| last.operation_id == predecessor.operation_id && last.version == predecessor.version)
+}
+
 /// The original results of the retried operations of a batch, by operation id.
 type Replays = HashMap<u64, Option<WriteResult>>;
 
@@ -355,7 +362,7 @@ impl Inner {
         }
         let fresh = stale.then(|| self.searcher.load_full());
         let mut batch = Batch { results: Vec::with_capacity(operations.len()), rests_on: None, indexed: 0, deleted: 0 };
-        let mut logged = Vec::with_capacity(operations.len());
+        let mut logged: Vec<LoggedOperation> = Vec::with_capacity(operations.len());
         let now = clock::now();
         let mut bytes = 0;
         for operation in operations.drain(..) {
@@ -382,6 +389,10 @@ impl Inner {
                     None => lookups.found.get(id).copied().unwrap_or(Present::Missing),
                 },
             };
+            if operation.predecessor.is_some_and(|predecessor| !is_last_write(predecessor, present, &logged)) {
+                batch.results.push(Err(self.conflict(id, "the write before it had another result than expected".to_owned())));
+                continue;
+            }
             let WriteOperation { id, routing, kind, condition, operation_id } = operation.operation;
             let verdict = match decide(&kind, condition, present) {
                 Ok(verdict) => verdict,
@@ -468,7 +479,7 @@ impl IndexShard {
             }
             WriteKind::Delete => None,
         };
-        Ok(ParsedOperation { operation, document, mapping_version: mapping.version })
+        Ok(ParsedOperation { operation, document, mapping_version: mapping.version, predecessor: None })
     }
 
     /// Writes a batch whose operations have distinct operation ids. The accepted operations get one contiguous range of the translog, and
@@ -558,6 +569,23 @@ mod tests {
         let lookups = shard.inner.look_up(&operations).await.unwrap();
         assert!(shard.inner.sequence(&mut operations, &Replays::new(), &lookups, true).unwrap().is_none());
         assert_eq!((operations.len(), shard.stats().max_seq_no), (1, 0));
+    }
+
+    #[tokio::test]
+    async fn a_write_follows_only_a_predecessor_that_its_batch_has_sequenced_as_expected() {
+        let store = TestStore::new();
+        let shard = store.primary().await;
+        let accepted = async |writes: &[(u64, Option<(u64, i64)>)]| {
+            let parsed = writes.iter().map(|&(operation_id, predecessor)| {
+                let predecessor = predecessor.map(|(operation_id, version)| Predecessor { operation_id, version });
+                shard.parse_any(WriteOperation { operation_id, ..write_to("1", "a") }).after(predecessor)
+            });
+            shard.write(parsed.collect(), crate::tests::soon()).await.unwrap().iter().map(Result::is_ok).collect::<Vec<_>>()
+        };
+        assert_eq!(accepted(&[(1, None), (2, Some((1, 1))), (3, Some((2, 7))), (4, Some((3, 2)))]).await, [true, true, false, false]);
+        // A retried write is not applied again, so what was computed from it is void.
+        assert_eq!(accepted(&[(1, None), (2, Some((1, 3))), (3, Some((2, 2)))]).await, [true, true, false]);
+        assert_eq!(shard.stats().max_seq_no, 1);
     }
 
     fn known(version: i64, deleted: bool) -> Present {
