@@ -4,8 +4,11 @@ use super::open_segment::OpenSegment;
 use super::{Engine, failed};
 use crate::delta::DeltaDocument;
 use crate::operation::{LoggedKind, LoggedOperation};
+use std::collections::HashSet;
+use std::sync::Arc;
 use tandem_common::env::heap;
 use tandem_common::{Error, Result, SeqNo, planted};
+use tandem_index::derived_source;
 use tandem_index::index_document::IndexDocument;
 use tandem_index::schema::DocumentMeta;
 use tandem_index::vectors::VectorsWriter;
@@ -13,6 +16,22 @@ use tandem_mapping::{ParseMode, ParsedDocument};
 
 /// Bytes of `_source` indexed between two checks of the open segment's memory use.
 const BYTES_PER_LOOK: usize = 256 << 10;
+
+/// A batch is searched for superseded operations only if this many of its operations replace a document.
+const REPLACEMENTS_MIN: usize = 16;
+
+/// Returns for each operation whether a later one of the batch is known to replace or delete its document.
+pub(crate) fn find_superseded(operations: &[Arc<LoggedOperation>]) -> Vec<bool> {
+    let mut superseded = vec![false; operations.len()];
+    if operations.iter().filter(|operation| !operation.fresh).count() >= REPLACEMENTS_MIN {
+        let mut replaced: HashSet<&str, foldhash::fast::RandomState> = HashSet::default();
+        for (operation, is_superseded) in operations.iter().zip(&mut superseded).rev() {
+            let id = operation.id.as_str();
+            *is_superseded = if operation.fresh { replaced.contains(id) } else { !replaced.insert(id) };
+        }
+    }
+    superseded
+}
 
 /// A document to index.
 pub(crate) struct Record<'a> {
@@ -42,11 +61,21 @@ impl Engine {
     /// Applies the next operation in sequence. `document` is the parsed document, if the primary kept it. Otherwise the source is parsed
     /// again. A malformed document never causes an error.
     pub(crate) fn apply(&mut self, operation: &LoggedOperation, document: Option<ParsedDocument>) -> Result<()> {
+        self.apply_record(operation, Record::of_operation(operation), document)
+    }
+
+    /// As [`Self::apply`], without indexing the document. The operation that supersedes it must be applied before the next commit.
+    pub(crate) fn apply_superseded(&mut self, operation: &LoggedOperation) -> Result<()> {
+        self.unindexable.remove(&operation.seq_no);
+        self.apply_record(operation, None, None)
+    }
+
+    fn apply_record(&mut self, operation: &LoggedOperation, record: Option<Record<'_>>, document: Option<ParsedDocument>) -> Result<()> {
         if operation.seq_no != self.applied.next() {
             return Err(Error::internal(format!("operation [{}] does not follow [{}]", operation.seq_no, self.applied)));
         }
         self.begin()?;
-        let mut added = Record::of_operation(operation);
+        let mut added = record;
         let mut replaces = !operation.fresh;
         planted!(DeletionLost, self.directory.root(), replaces &= added.is_some());
         if replaces {
@@ -71,6 +100,7 @@ impl Engine {
         self.schema.analyze_values(&mut parsed, self.index.tokenizers(), &self.analysis);
         let mut documents = self.schema.documents(parsed, meta.clone());
         self.schema.set_origin(&mut documents, *origin);
+        derived_source::pack_stored(&self.schema, &meta.source, &mut documents);
         documents
     }
 

@@ -1,10 +1,12 @@
 //! The merge policy.
 
+use super::draining::DrainingSegments;
 use super::merge_limits::MergeLimits;
 use crate::stats::MergeCounts;
+use parking_lot::Mutex;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
-use tandem_common::env::simulation;
+use tandem_common::env::{clock, simulation};
 use tantivy::index::{SegmentId, SegmentMeta};
 use tantivy::merge_policy::{LogMergePolicy, MergeCandidate, MergePolicy};
 
@@ -37,6 +39,7 @@ pub(super) struct CountingMergePolicy {
     inner: LogMergePolicy,
     started: Arc<MergeCounts>,
     limits: MergeLimits,
+    draining: Mutex<DrainingSegments>,
 }
 
 impl CountingMergePolicy {
@@ -46,7 +49,7 @@ impl CountingMergePolicy {
         inner.set_min_layer_size(LEVEL_FLOOR_DOCS);
         inner.set_max_docs_before_merge(*TOP_LEVEL_DOCS.end() as usize);
         inner.set_del_docs_ratio_before_merge(DELETED_RATIO_MAX);
-        Self { inner, started, limits }
+        Self { inner, started, limits, draining: Mutex::default() }
     }
 
     /// Returns the merges that are due.
@@ -120,7 +123,16 @@ impl MergePolicy for CountingMergePolicy {
     /// Returns no merges in a simulation, where a background merge would finish at a nondeterministic time. There, each commit runs the
     /// merges of [`Self::start`] synchronously.
     fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
-        if simulation::is_active() { Vec::new() } else { self.start(segments) }
+        if simulation::is_active() {
+            return Vec::new();
+        }
+        // A postponed merge stays due, so an idle shard keeps its writer and asks again.
+        let now = clock::now();
+        let mut draining = self.draining.lock();
+        let mut settled = segments.to_vec();
+        settled.retain(|segment| !(has_many_deletes(segment) && draining.observe(segment, now)));
+        draining.expire(now);
+        self.start(&settled)
     }
 }
 

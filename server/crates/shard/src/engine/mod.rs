@@ -10,6 +10,7 @@
 
 mod apply;
 mod commit;
+mod draining;
 mod force_merge;
 mod merge;
 mod merge_limits;
@@ -28,7 +29,7 @@ mod tests;
 mod version_map;
 mod writers;
 
-pub(crate) use apply::Record;
+pub(crate) use apply::{Record, find_superseded};
 pub(crate) use commit::CommitPayload;
 pub(crate) use force_merge::ForceMerge;
 pub(crate) use merge_limits::{FAILURES_MAX, is_disk_error};
@@ -64,6 +65,9 @@ use writers::Share;
 
 /// The minimum memory budget of tantivy's writer, which indexes no documents here: see [`OpenSegment`].
 const WRITER_BYTES: usize = 15_000_000;
+
+/// How often in a row a searcher is opened again because a merge has ended.
+const RELOADS_MAX: usize = 16;
 
 /// The version of this program.
 pub(crate) const RELEASE: &str = env!("CARGO_PKG_VERSION");
@@ -212,6 +216,10 @@ impl Engine {
         self.unrefreshed = true;
         let schema = Arc::new(ShardSchema::derive_with(mapping.clone(), Some(self.schema.tantivy()), &self.analysis));
         if schema.tantivy().num_fields() == self.schema.tantivy().num_fields() {
+            if mapping.compact_vectors() {
+                // The open segment keeps only the vectors of the mapping that it began with.
+                self.commit(payload)?;
+            }
             self.schema = schema;
             return Ok(());
         }
@@ -372,6 +380,19 @@ impl Engine {
     }
 
     fn reopen_searcher(&mut self) -> Result<ShardSearcher> {
+        let mut searcher = self.reload_searcher()?;
+        // A merge that has ended meanwhile may have deleted a vector file before the searcher held it, and sources need that file.
+        for _ in 0..RELOADS_MAX {
+            if !self.schema.mapping().compact_vectors() || !self.has_merged() {
+                break;
+            }
+            self.unflushed = true;
+            searcher = self.reload_searcher()?;
+        }
+        Ok(searcher)
+    }
+
+    fn reload_searcher(&mut self) -> Result<ShardSearcher> {
         self.commits.mark_unchanged();
         self.merging = false;
         self.reader.reload().map_err(failed)?;

@@ -4,7 +4,7 @@
 
 use super::read_barrier::PROMOTED_WAIT;
 use super::schedule::{Situation, Step, next_step};
-use crate::engine::{CommitPayload, Engine, Record};
+use crate::engine::{CommitPayload, Engine, Record, find_superseded};
 use crate::retry_pause::RetryPause;
 use crate::store::flush::FLUSH_WAIT;
 use crate::{IndexShard, Inner};
@@ -56,12 +56,16 @@ impl Inner {
             if self.screens() {
                 engine.screen(&operations.iter().filter_map(|operation| Record::of_operation(operation)).collect::<Vec<_>>());
             }
-            for operation in &operations {
+            for (operation, is_superseded) in operations.iter().zip(find_superseded(&operations)) {
                 while prepared.front().is_some_and(|first| first.seq_no < operation.seq_no) {
                     prepared.pop_front();
                 }
                 let mine = prepared.pop_front_if(|first| first.seq_no == operation.seq_no);
-                engine.apply(operation, mine.and_then(|mine| mine.document))?;
+                if is_superseded {
+                    engine.apply_superseded(operation)?;
+                } else {
+                    engine.apply(operation, mine.and_then(|mine| mine.document))?;
+                }
                 bytes += operation.bytes();
             }
             let is_refresh_needed = self.note_applied(last, engine.open_segment_bytes());

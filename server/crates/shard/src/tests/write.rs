@@ -358,3 +358,17 @@ async fn a_failed_shard_returns_its_error_and_its_searchers_keep_working() {
     assert!(shard.close().await.is_err());
     assert_eq!(store.reopen(2).await.stats().docs, 1);
 }
+
+#[tokio::test]
+async fn only_the_last_of_many_versions_in_a_batch_is_indexed() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    let mut writes: Vec<_> = (0..40).map(|version| index("counter", &version.to_string())).collect();
+    writes.extend([index("gone", "a"), delete("gone"), index("back", "a"), delete("back"), index("back", "b")]);
+    shard.all(writes).await;
+    shard.refresh().await.unwrap();
+    assert_eq!(shard.searcher().documents(), 2);
+    assert_eq!(shard.searchable("counter").await.unwrap().source, source("39"));
+    assert_eq!(shard.searchable("back").await.unwrap().source, source("b"));
+    assert!(shard.searchable("gone").await.is_none());
+}
