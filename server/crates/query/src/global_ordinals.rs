@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use tandem_common::env::memory;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tandem_index::columns::NumberColumn;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::StrColumn;
@@ -21,6 +21,9 @@ const MEMORY_PART: u64 = 40;
 const TERM_BYTES: u64 = 48;
 /// Resolving the term of one document without global ordinals takes about as long as merging this many terms.
 const TERMS_PER_DOCUMENT: u64 = 16;
+
+/// Finding a term among the cached ones takes about as long as merging this many terms.
+const TERMS_PER_LOOKUP: u64 = 4;
 
 /// The cache key of the global ordinals of a column.
 #[derive(PartialEq, Eq, Hash)]
@@ -37,7 +40,7 @@ pub(crate) struct GlobalOrdinals {
     /// The global ordinal of each segment ordinal.
     segments: HashMap<SegmentId, Arc<[u32]>>,
     /// `None` if they are too large.
-    terms: Option<Terms>,
+    terms: Option<Arc<Terms>>,
 }
 
 /// Reads the global ordinals of one segment.
@@ -119,7 +122,7 @@ impl GlobalOrdinals {
     }
 
     fn bytes(&self) -> usize {
-        self.segments.values().map(|global| size_of_val(&**global)).sum::<usize>() + self.terms.as_ref().map_or(0, Terms::size)
+        self.segments.values().map(|global| size_of_val(&**global)).sum::<usize>() + self.terms.as_deref().map_or(0, Terms::size)
     }
 }
 
@@ -129,7 +132,38 @@ impl<'s> Dictionaries<'s> {
         for leaf in SegmentContext::all(shard) {
             segments.extend(leaf.view.texts(leaf.segment, column)?.map(|texts| (leaf.segment.segment_id(), texts)));
         }
-        Ok(Dictionaries { shard, column, segments, cached: shard.across_segments.find(&OrdinalsOf(column.to_owned())) })
+        let mut dictionaries = Dictionaries { shard, column, segments, cached: shard.across_segments.find(&OrdinalsOf(column.to_owned())) };
+        if let Some(extended) = dictionaries.extended()? {
+            let extended = Arc::new(extended);
+            shard.across_segments.keep(OrdinalsOf(column.to_owned()), &extended, extended.bytes());
+            dictionaries.cached = Some(extended);
+        }
+        Ok(dictionaries)
+    }
+
+    /// Adds small new segments to the cached ordinals, unless they have a new term. Those that updates make seldom do.
+    fn extended(&self) -> Result<Option<GlobalOrdinals>> {
+        let Some(cached) = &self.cached else { return Ok(None) };
+        let lookups: u64 = self.unknown().map(|(_, texts)| texts.num_terms() as u64).sum();
+        if cached.terms.is_none() || self.unknown().next().is_none() || lookups * TERMS_PER_LOOKUP > u64::from(cached.count) {
+            return Ok(None);
+        }
+        let mut segments = HashMap::with_capacity(self.segments.len());
+        for (id, texts) in &self.segments {
+            if let Some(known) = self.known(id) {
+                segments.insert(*id, Arc::clone(known));
+                continue;
+            }
+            let mut global = Vec::new();
+            let mut terms = texts.dictionary().stream()?;
+            while terms.advance() {
+                budget::tick();
+                let Some(ordinal) = cached.find(terms.key()) else { return Ok(None) };
+                global.push(ordinal as u32);
+            }
+            segments.insert(*id, Arc::<[u32]>::from(global));
+        }
+        Ok(Some(GlobalOrdinals { column: self.column.to_owned(), count: cached.count, segments, terms: cached.terms.clone() }))
     }
 
     /// Returns the cached ordinals if they cover all segments.
@@ -154,7 +188,7 @@ impl<'s> Dictionaries<'s> {
     /// Merges the cached terms that a segment still has with the dictionaries of the other segments, and caches the result.
     fn merge(&self) -> Result<Arc<GlobalOrdinals>> {
         let none = Terms::default();
-        let (old_terms, old_count) = self.cached.as_ref().and_then(|old| Some((old.terms.as_ref()?, old.count))).unwrap_or((&none, 0));
+        let (old_terms, old_count) = self.cached.as_ref().and_then(|old| Some((old.terms.as_deref()?, old.count))).unwrap_or((&none, 0));
         let known: Vec<(SegmentId, &Arc<[u32]>)> = self.segments.iter().filter_map(|(id, _)| Some((*id, self.known(id)?))).collect();
         let mut is_used = vec![false; old_count as usize];
         known.iter().flat_map(|(_, old)| old.iter()).for_each(|ordinal| is_used[*ordinal as usize] = true);
@@ -176,7 +210,7 @@ impl<'s> Dictionaries<'s> {
         let renumbered = maps.remove(0);
         let kept = known.iter().map(|(id, old)| (*id, old.iter().map(|ordinal| renumbered[*ordinal as usize]).collect()));
         let segments = kept.chain(self.unknown().zip(maps).map(|((id, _), global)| (*id, global.into()))).collect();
-        let merged = Arc::new(GlobalOrdinals { column: self.column.to_owned(), count, segments, terms });
+        let merged = Arc::new(GlobalOrdinals { column: self.column.to_owned(), count, segments, terms: terms.map(Arc::new) });
         self.shard.across_segments.keep(OrdinalsOf(self.column.to_owned()), &merged, merged.bytes());
         Ok(merged)
     }

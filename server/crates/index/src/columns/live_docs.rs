@@ -2,32 +2,26 @@
 
 use super::numbers::BlockBits;
 use super::packed::BLOCK;
-use std::sync::atomic::{AtomicU64, Ordering};
+use tantivy::BitSet;
 use tantivy::fastfield::AliveBitSet;
 
-/// tantivy's bit set answers for one document at a time. This puts its words together when they are first needed.
+/// The words of tantivy's bit set, which itself answers only for one document at a time.
 pub struct LiveDocs {
-    alive: AliveBitSet,
-    /// 0 if not yet known.
-    words: Box<[AtomicU64]>,
+    words: Box<[u64]>,
 }
 
 impl LiveDocs {
     pub(crate) fn new(alive: &AliveBitSet) -> Self {
-        let words = (0..alive.bitset().max_value().div_ceil(64)).map(|_| AtomicU64::new(0)).collect();
-        LiveDocs { alive: alive.clone(), words }
+        let max_doc = alive.bitset().max_value();
+        let mut copy = BitSet::with_max_value_and_full(max_doc);
+        copy.intersect_update(alive.bitset());
+        LiveDocs { words: (0..max_doc.div_ceil(64)).map(|word| u64::from_le_bytes(copy.tinyset(word).into_bytes())).collect() }
     }
 
     /// Unsets the bits of a block's deleted documents.
+    #[inline]
     pub fn keep(&self, block: usize, bits: &mut BlockBits) {
-        let words = self.words.iter().enumerate().skip(block * BLOCK / 64);
-        for (bits, (at, known)) in bits.iter_mut().zip(words).filter(|(bits, _)| **bits != 0) {
-            let mut word = known.load(Ordering::Relaxed);
-            if word == 0 {
-                let docs = (at as u32 * 64..self.alive.bitset().max_value()).take(64);
-                word = docs.fold(0, |word, doc| word | u64::from(self.alive.is_alive(doc)) << (doc % 64));
-                known.store(word, Ordering::Relaxed);
-            }
+        for (bits, word) in bits.iter_mut().zip(self.words.get(block * BLOCK / 64..).unwrap_or_default()) {
             *bits &= word;
         }
     }
