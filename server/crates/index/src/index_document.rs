@@ -49,6 +49,8 @@ pub enum IndexValue {
     Ip(Ipv6Addr),
     /// The tokens of an analyzed text. In a field with frequencies but no positions, the position length of a token is its frequency.
     Words(Box<PreTokenizedString>),
+    /// Follows the values of a multi-valued text field: the position gap between them. Only our own segment writer obeys it.
+    PositionGap(usize),
 }
 
 impl IndexDocument {
@@ -62,6 +64,10 @@ impl IndexDocument {
     pub(crate) fn insert(&mut self, field: Field, value: IndexValue) {
         let position = self.0.values.partition_point(|(other, _)| *other <= field);
         self.0.values.insert(position, (field, value));
+    }
+
+    pub(crate) fn set_source(&mut self, field: Field, source: Bytes) {
+        self.0.source = Some((field, source));
     }
 
     pub(crate) fn with_overlaps(mut self, overlaps: Overlaps) -> Self {
@@ -116,6 +122,7 @@ impl<'a> Value<'a> for ValueRef<'a> {
                 IndexValue::Double(value) => ReferenceValueLeaf::F64(*value),
                 IndexValue::Bool(value) => ReferenceValueLeaf::Bool(*value),
                 IndexValue::Ip(value) => ReferenceValueLeaf::IpAddr(*value),
+                IndexValue::PositionGap(_) => ReferenceValueLeaf::Null,
                 IndexValue::Words(words) => ReferenceValueLeaf::PreTokStr(words.clone()),
             },
             // tantivy stores a string in one write, but bytes one at a time. Both read back the same.

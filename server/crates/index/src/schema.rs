@@ -346,6 +346,7 @@ impl ShardSchema {
                 FieldValue::Bool(value) => IndexValue::Bool(value),
                 FieldValue::Unsigned(value) => IndexValue::Unsigned(value),
                 FieldValue::Ip(address) => IndexValue::Ip(address),
+                FieldValue::PositionGap(gap) => IndexValue::PositionGap(gap),
                 FieldValue::Words(words) => {
                     let tokens = words.into_iter().map(token_of).collect();
                     IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens }))

@@ -26,6 +26,9 @@ use tantivy::store::StoreWriter;
 use tantivy::{DocId, Index, Segment, TantivyError, f64_to_u64, i64_to_u64};
 use texts::{Texts, Words};
 
+/// The highest position that a token can have.
+pub(crate) const POSITION_MAX: usize = 0x7fff_ffff;
+
 /// Writes the files of one segment.
 pub struct SegmentWriter {
     segment: Segment,

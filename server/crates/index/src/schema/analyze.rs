@@ -1,16 +1,15 @@
 //! Analyzes the values of a parsed document that cannot be handed to tantivy as they are.
 
 use super::ShardSchema;
+use crate::segment_writer::POSITION_MAX;
+use foldhash::{HashMap, HashSet};
 use smallvec::SmallVec;
-use std::collections::{HashMap, HashSet};
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::budget;
 use tandem_mapping::field_types::completion_entry;
 use tandem_mapping::{FieldType, FieldValue, IndexOptions, LeafField, LeafOptions, ParsedDocument, PositionedToken};
+use tantivy::schema::FieldType as TypeOfField;
 use tantivy::tokenizer::TokenizerManager;
-
-/// The highest position that a token can have.
-const POSITION_MAX: usize = 0x7fff_ffff;
 
 impl ShardSchema {
     /// Replaces `token_count` texts with their counts, computes the terms of `completion` inputs, and joins the values of a multi-valued
@@ -37,41 +36,48 @@ impl ShardSchema {
 
     fn join_texts(&self, values: &mut Vec<(u32, FieldValue)>, tokenizers: &TokenizerManager, analysis: &AnalyzerRegistry) {
         let is_text = |number: u32| self.mapping.leaf(number).is_some_and(|leaf| leaf.field_type.is_text());
-        // Three kinds of field are analyzed here even with one value. A text may be too short for a shingle, which only the analyzer can
-        // tell. In a field without frequencies each term counts once, also towards the field length. tantivy's tokens have no frequency.
-        let is_read_here = |number: u32| {
-            let counts_once = |leaf: &LeafField| {
-                leaf.field_type == FieldType::Shingle
-                    || (leaf.field_type == FieldType::Text && leaf.options().index_options == IndexOptions::Documents)
-            };
-            self.mapping.leaf(number).is_some_and(counts_once) || self.with_frequencies.contains(&number)
-        };
-        // Most documents have one value per text field and need no work.
-        let mut seen: SmallVec<[u32; 32]> = SmallVec::new();
-        let concerned =
-            values.iter().filter(|(number, value)| matches!(value, FieldValue::Text(_)) && is_text(*number)).any(|(number, _)| {
-                let again = seen.contains(number);
-                seen.push(*number);
-                again || is_read_here(*number)
-            });
-        if !concerned {
-            return;
-        }
-        let mut counts: HashMap<u32, usize> = HashMap::new();
-        for (number, value) in values.iter() {
-            if matches!(value, FieldValue::Text(_)) && is_text(*number) {
-                *counts.entry(*number).or_default() += 1;
+        let texts = values.iter().filter(|(number, value)| matches!(value, FieldValue::Text(_)) && is_text(*number));
+        let mut numbers: SmallVec<[u32; 32]> = texts.map(|(number, _)| *number).collect();
+        numbers.sort_unstable();
+        let mut listed: Option<HashMap<u32, usize>> = None;
+        for same in numbers.chunk_by(|one, next| one == next) {
+            let number = same[0];
+            let Some(leaf) = self.mapping.leaf(number) else { continue };
+            let options = leaf.options();
+            // In a field without frequencies each term counts once, also towards the field length. tantivy's tokens have no frequency.
+            let counts_once = options.index_options == IndexOptions::Documents
+                && (same.len() > 1 || matches!(leaf.field_type, FieldType::Text | FieldType::Shingle));
+            let gap = || options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer));
+            if counts_once || self.with_frequencies.contains(&number) || (same.len() > 1 && !self.has_analyzer(number, &options.analyzer)) {
+                listed.get_or_insert_default().insert(number, gap());
+            } else if same.len() > 1 {
+                values.push((number, FieldValue::PositionGap(gap())));
             }
         }
-        counts.retain(|number, count| *count > 1 || is_read_here(*number));
-        if counts.is_empty() {
-            return;
+        if let Some(gaps) = listed {
+            self.list_tokens(values, &gaps, tokenizers, analysis);
         }
-        let mut joined: HashMap<u32, (Vec<PositionedToken>, usize)> = HashMap::new();
+    }
+
+    /// Whether the segment writer uses this analyzer for a leaf. After a rejoin under an earlier release, it may not.
+    fn has_analyzer(&self, number: u32, analyzer: &str) -> bool {
+        let Some(field) = self.leaf_field(number) else { return false };
+        let TypeOfField::Str(options) = self.schema.get_field_entry(field).field_type() else { return false };
+        options.get_indexing_options().is_some_and(|indexing| indexing.tokenizer() == AnalyzerRegistry::tokenizer_name(analyzer))
+    }
+
+    /// Replaces the texts of the leaves in `gaps` with one list of tokens for each leaf.
+    fn list_tokens(
+        &self,
+        values: &mut Vec<(u32, FieldValue)>,
+        gaps: &HashMap<u32, usize>,
+        tokenizers: &TokenizerManager,
+        analysis: &AnalyzerRegistry,
+    ) {
+        let mut joined: HashMap<u32, (Vec<PositionedToken>, usize)> = HashMap::default();
         for (number, value) in values.iter() {
-            let (FieldValue::Text(text), true) = (value, counts.contains_key(number)) else { continue };
+            let (FieldValue::Text(text), Some(&gap)) = (value, gaps.get(number)) else { continue };
             let Some(options) = self.mapping.leaf(*number).map(LeafField::options) else { continue };
-            let gap = options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer));
             let (words, next) = joined.entry(*number).or_default();
             let begin = *next;
             let found = if self.with_frequencies.contains(number) {
@@ -87,7 +93,7 @@ impl ShardSchema {
             *next = next.saturating_add(gap);
         }
         values.retain_mut(|(number, value)| {
-            if !matches!(value, FieldValue::Text(_)) || !counts.contains_key(number) {
+            if !matches!(value, FieldValue::Text(_)) || !gaps.contains_key(number) {
                 return true;
             }
             // The first value is replaced with the tokens of all values, and the others are removed.
@@ -102,7 +108,7 @@ impl ShardSchema {
     /// Returns the tokens to index: only the first of each term if the field has no frequencies.
     fn kept_words(&self, number: u32, mut words: Vec<PositionedToken>) -> Vec<PositionedToken> {
         if self.mapping.leaf(number).is_some_and(|leaf| leaf.options().index_options == IndexOptions::Documents) {
-            let mut seen = HashSet::new();
+            let mut seen = HashSet::default();
             words.retain(|word| seen.insert(word.text.clone()));
             if self.mapping.discounts_overlaps() {
                 // The field has no positions, and its length is the number of terms.

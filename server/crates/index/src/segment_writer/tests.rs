@@ -78,6 +78,24 @@ fn differences(documents: &[Document]) -> Vec<&'static str> {
     extensions.filter(|extension| read(&ours, extension) != read(&theirs, extension)).collect()
 }
 
+#[test]
+fn texts_with_a_position_gap_are_written_like_their_joined_tokens() {
+    let written = |values: &[(u32, IndexValue)]| {
+        let mut writer = SegmentWriter::begin(Index::create_in_ram(schema()).new_segment()).unwrap();
+        writer.add(&document(values)).unwrap();
+        let segment = writer.finish().unwrap();
+        ["fieldnorm", "term", "idx", "pos"].map(|extension| read(&segment, extension))
+    };
+    for (gap, last) in [(0, 2), (100, 202), (POSITION_MAX, POSITION_MAX)] {
+        let mut texts = ["a b", "", "a"].map(|text| (1, IndexValue::Text(text.to_owned()))).to_vec();
+        texts.push((1, IndexValue::PositionGap(gap)));
+        let tokens =
+            [("a", 0), ("b", 1), ("a", last)].map(|(text, position)| Token { text: text.to_owned(), position, ..Token::default() });
+        let joined = IndexValue::Words(Box::new(PreTokenizedString { text: String::new(), tokens: tokens.to_vec() }));
+        assert_eq!(written(&texts), written(&[(1, joined)]), "{gap}");
+    }
+}
+
 /// A value for a field of [`schema`], drawn from `chance`. The fields differ in how often their values repeat.
 fn seeded_value(field: u32, chance: u64) -> IndexValue {
     let text = IndexValue::Text;

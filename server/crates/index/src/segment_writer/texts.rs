@@ -1,5 +1,6 @@
 //! Turns the values of a text or keyword field into terms, for its postings and its column.
 
+use super::POSITION_MAX;
 use super::columns::Columns;
 use super::field_terms::{FieldTerms, Purpose};
 use super::postings::InvertedFiles;
@@ -94,12 +95,17 @@ impl Texts {
 
 impl Analyzed {
     fn add(&mut self, doc: DocId, values: &[(Field, IndexValue)]) -> Words {
+        if let (Some((_, IndexValue::PositionGap(gap))), Some(analyzer)) = (values.last(), &mut self.analyzer) {
+            return add_joined(&mut self.terms, analyzer, doc, values, *gap);
+        }
         let mut words = Words::default();
         for (_, value) in values {
             match value {
                 IndexValue::Text(text) => self.add_text(doc, text, &mut words),
                 IndexValue::Shared(text) => self.add_text(doc, text, &mut words),
-                IndexValue::Words(given) => given.tokens.iter().for_each(|token| add_word(&mut self.terms, doc, token, &mut words)),
+                IndexValue::Words(given) => {
+                    given.tokens.iter().for_each(|token| add_word(&mut self.terms, doc, token, token.position, &mut words))
+                }
                 _ => continue,
             }
             words.end_value();
@@ -110,7 +116,7 @@ impl Analyzed {
     fn add_text(&mut self, doc: DocId, text: &str, words: &mut Words) {
         let Self { terms, analyzer } = self;
         match analyzer {
-            Some(analyzer) => analyzer.token_stream(text).process(&mut |token| add_word(terms, doc, token, words)),
+            Some(analyzer) => analyzer.token_stream(text).process(&mut |token| add_word(terms, doc, token, token.position, words)),
             None if text.len() <= MAX_TOKEN_LEN => {
                 terms.add_whole(text.as_bytes(), doc, words.begin);
                 words.count += 1;
@@ -133,11 +139,30 @@ impl Words {
     }
 }
 
-fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, words: &mut Words) {
+/// Adds several texts as one token stream, with `gap` positions after the last token of each.
+fn add_joined(terms: &mut FieldTerms, analyzer: &mut TextAnalyzer, doc: DocId, values: &[(Field, IndexValue)], gap: usize) -> Words {
+    let mut words = Words::default();
+    let mut next = 0_usize;
+    for (_, value) in values {
+        let IndexValue::Text(text) = value else { continue };
+        let begin = next;
+        analyzer.token_stream(text).process(&mut |token| {
+            tandem_common::budget::tick();
+            let position = begin.saturating_add(token.position).min(POSITION_MAX);
+            next = position + 1;
+            add_word(terms, doc, token, position, &mut words);
+        });
+        next = next.saturating_add(gap);
+    }
+    words
+}
+
+#[inline]
+fn add_word(terms: &mut FieldTerms, doc: DocId, token: &Token, position: usize, words: &mut Words) {
     if token.text.len() > MAX_TOKEN_LEN {
         return terms.add_immense(token.text.as_bytes(), doc);
     }
-    let position = words.begin + token.position as u32;
+    let position = words.begin + position as u32;
     words.overlaps += u32::from(words.last.replace(position) == Some(position));
     if terms.has_own_frequencies() {
         let frequency = token.position_length as u32;

@@ -163,7 +163,15 @@ impl<'m> StoredValues<'m> {
             (FieldValue::Unsigned(value), _) => (*value).into(),
             (FieldValue::Bool(value), _) => (*value).into(),
             (FieldValue::Ip(address), _) => print_ip(*address).into(),
-            (FieldValue::Words(_) | FieldValue::Flat(_) | FieldValue::Suggestion(_) | FieldValue::Range(_) | FieldValue::Packed(_), _) => {
+            (
+                FieldValue::Words(_)
+                | FieldValue::PositionGap(_)
+                | FieldValue::Flat(_)
+                | FieldValue::Suggestion(_)
+                | FieldValue::Range(_)
+                | FieldValue::Packed(_),
+                _,
+            ) => {
                 return None;
             }
         })
