@@ -97,7 +97,7 @@ impl<'h> FieldHighlighter<'h> {
             document.stored_values(mapping, path, self.scope)
         } else if mapping.source_enabled() {
             // A multi-field has the values of its parent.
-            while let Some((parent, _)) = path.rsplit_once('.').filter(|(parent, _)| mapping.field(parent).is_some()) {
+            while let Some(parent) = mapping.multi_field_parent(path) {
                 path = parent;
             }
             document.source_values(path)

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
-use tandem_analysis::Analyzer;
+use tandem_analysis::{Analyzer, Initials};
 use tandem_common::budget;
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
@@ -40,6 +40,16 @@ pub(super) struct Matcher {
     leaves: Vec<Rc<HighlightLeaf>>,
     /// The leaves and slots that each term occurs in.
     by_term: HashMap<String, Vec<(usize, usize)>>,
+    /// The first letters of those terms; `None` if a leaf needs other terms too.
+    initials: Option<Box<Initials>>,
+}
+
+/// Any token of a value, without its term.
+pub(super) struct TokenPlace {
+    pub(super) position: usize,
+    pub(super) range: Range<usize>,
+    /// Its index among the tokens that the query may match.
+    pub(super) sought: Option<usize>,
 }
 
 impl Matcher {
@@ -54,7 +64,9 @@ impl Matcher {
             }
         }
         by_term.values_mut().for_each(Vec::dedup);
+        let knows_terms = !leaves.iter().any(|leaf| matches!(leaf.kind, SoughtKind::Pattern(_) | SoughtKind::Spans(_)));
         Matcher {
+            initials: knows_terms.then(|| Box::new(Initials::new(by_term.keys().map(String::as_str)))),
             analyzer: analyzer.filter(|_| field.field_type.is_text()),
             position_gap: options.position_increment_gap.unwrap_or_else(|| analysis.position_increment_gap(&options.analyzer)),
             has_positions: field.field_type != FieldType::MatchOnlyText,
@@ -67,21 +79,65 @@ impl Matcher {
         !self.leaves.is_empty()
     }
 
+    /// Returns the tokens that the query may match.
     pub(super) fn tokens(&self, values: &[Text<'_>]) -> Vec<Token> {
-        let mut tokens: Vec<Token> = Vec::new();
+        let mut tokens = Vec::new();
+        let mut next = 0;
         for (value, text) in values.iter().enumerate() {
-            budget::tick();
-            let first = tokens.last().map_or(0, |last| last.position + 1 + self.position_gap);
-            let Some(analyzer) = &self.analyzer else {
-                tokens.push(Token { term: text.as_str().to_owned(), position: first, value, range: 0..text.len() });
-                continue;
-            };
-            tokens.extend(analyzer.tokens(text.as_str()).into_iter().map(|token| {
-                let range = text.offset_of(token.start_offset)..text.offset_of(token.end_offset);
-                Token { term: token.text, position: first + token.position, value, range }
-            }));
+            let first = next;
+            // The next value starts behind the last token of this one, which therefore must not be skipped.
+            let initials = if value + 1 == values.len() { self.initials.as_deref() } else { None };
+            self.visit(text, initials, &mut |term, position, range| {
+                let position = first + position;
+                next = position + 1 + self.position_gap;
+                if self.seeks(term) {
+                    tokens.push(Token {
+                        term: term.to_owned(),
+                        position,
+                        value,
+                        range: text.aligned(range.start)..text.aligned(range.end),
+                    });
+                }
+            });
         }
         tokens
+    }
+
+    /// As [`Self::tokens`] for one value, with the places of all its tokens.
+    pub(super) fn tokens_and_places(&self, text: &Text<'_>) -> (Vec<Token>, Vec<TokenPlace>) {
+        let mut tokens = Vec::new();
+        let mut places = Vec::new();
+        self.visit(text, None, &mut |term, position, range| {
+            let range = text.aligned(range.start)..text.aligned(range.end);
+            let sought = self.seeks(term).then_some(tokens.len());
+            if sought.is_some() {
+                tokens.push(Token { term: term.to_owned(), position, value: 0, range: range.clone() });
+            }
+            places.push(TokenPlace { position, range, sought });
+        });
+        (tokens, places)
+    }
+
+    fn visit(&self, text: &Text<'_>, initials: Option<&Initials>, visit: &mut dyn FnMut(&str, usize, Range<usize>)) {
+        budget::tick();
+        match &self.analyzer {
+            Some(analyzer) => analyzer.visit_tokens(text.as_str(), initials, visit),
+            None => visit(text.as_str(), 0, 0..text.len()),
+        }
+    }
+
+    fn seeks(&self, term: &str) -> bool {
+        let is_named = self.by_term.contains_key(term);
+        if is_named || self.initials.is_some() {
+            return is_named;
+        }
+        budget::spend(self.leaves.len());
+        self.leaves.iter().any(|leaf| match &leaf.kind {
+            SoughtKind::Pattern(matches) => matches(term),
+            // A span query may also read terms that it does not mark.
+            SoughtKind::Spans(_) => true,
+            _ => false,
+        })
     }
 
     /// Returns the leaves that have a term among `tokens`, in the order of the query.

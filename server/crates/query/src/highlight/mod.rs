@@ -1,6 +1,6 @@
 //! Highlighting: the fragments of a hit's fields in which the query matches.
 //!
-//! - *What it is*: a field's values are analyzed again, their tokens are matched against the leaves of the query, and one of three
+//! - *What it is*: a field's values are analyzed again, the tokens with terms of the query are kept and matched, and one of three
 //!   highlighters (`unified`, `plain`, `fvh`) cuts and ranks the fragments.
 //! - *Types to know*: [`Highlight`], [`Highlighter`].
 //! - **Invariants**: offsets and sizes count UTF-16 code units. The index is read once per fetch, to expand the query, and never per hit.

@@ -65,15 +65,16 @@ fn find_matches<'t>(matcher: &'t Matcher, tokens: &'t [Token]) -> HashMap<&'t st
 }
 
 fn cut(matcher: &Matcher, text: &Text<'_>, options: &Options) -> Vec<Fragment> {
-    let tokens = matcher.tokens(std::slice::from_ref(text));
+    let (tokens, places) = matcher.tokens_and_places(text);
     let terms = find_matches(matcher, &tokens);
     let (size, keeps_spans) = (options.fragment_size, options.fragmenter == "span");
     let (mut fragments, mut current, mut counted) = (Vec::new(), Fragment::default(), HashSet::default());
     let mut uncut_until = 0;
     // OpenSearch's span fragmenter misses the first token, so the positions that it sees lag behind.
-    let lag = tokens.first().map_or(0, |first| first.position + 1);
-    for (number, token) in tokens.iter().enumerate() {
-        let term = terms.get(token.term.as_str());
+    let lag = places.first().map_or(0, |first| first.position + 1);
+    for (number, token) in places.iter().enumerate() {
+        let sought = token.sought.map(|index| tokens[index].term.as_str());
+        let term = sought.and_then(|sought| terms.get(sought));
         let (position, end) = (token.position.saturating_sub(lag), current.range.end);
         if number > 0 && token.range.start >= end && position >= uncut_until && options.number_of_fragments > 0 {
             uncut_until = term.filter(|_| keeps_spans).and_then(|term| term.spans.get(&position).copied()).unwrap_or(0);
@@ -86,7 +87,7 @@ fn cut(matcher: &Matcher, text: &Text<'_>, options: &Options) -> Vec<Fragment> {
         current.range.end = end.max(token.range.end);
         if let Some(term) = term.filter(|term| term.boost > 0.0 && term.positions.contains(&token.position)) {
             current.marks.push(Mark { range: token.range.clone(), tag: 0 });
-            current.score += if counted.insert(&token.term) { term.boost } else { 0.0 };
+            current.score += if counted.insert(sought) { term.boost } else { 0.0 };
         }
     }
     current.range.end = text.len();
@@ -97,6 +98,6 @@ fn cut(matcher: &Matcher, text: &Text<'_>, options: &Options) -> Vec<Fragment> {
 /// Returns the whole tokens within the first `size` characters, for `no_match_size`.
 fn summary(matcher: &Matcher, values: &[Text<'_>], size: usize) -> Option<String> {
     let text = values.first().filter(|_| size > 0)?;
-    let last = matcher.tokens(std::slice::from_ref(text)).into_iter().take_while(|token| token.range.end <= size).last()?;
+    let last = matcher.tokens_and_places(text).1.into_iter().take_while(|token| token.range.end <= size).last()?;
     Some(text.slice(0..last.range.end).to_owned()).filter(|summary| !summary.is_empty())
 }

@@ -5,10 +5,14 @@ use std::borrow::Cow;
 use std::ops::Range;
 use tandem_common::budget;
 
+const BLOCK_BYTES: usize = 32;
+
 pub(super) struct Text<'t> {
     text: Cow<'t, str>,
-    /// The byte offset of the character of each code unit. Empty for ASCII, where both offsets are the same.
-    bytes: Vec<usize>,
+    /// The offset at each multiple of [`BLOCK_BYTES`]. Empty for ASCII, where offsets count bytes.
+    block_offsets: Vec<usize>,
+    length: usize,
+    has_surrogates: bool,
 }
 
 /// A range to put tags around.
@@ -21,9 +25,20 @@ pub(super) struct Mark {
 
 impl<'t> Text<'t> {
     pub(super) fn new(text: Cow<'t, str>) -> Self {
-        let units = text.char_indices().flat_map(|(byte, letter)| std::iter::repeat_n(byte, letter.len_utf16()));
-        let bytes = if text.is_ascii() { Vec::new() } else { units.inspect(|_| budget::tick()).collect() };
-        Text { text, bytes }
+        if text.is_ascii() {
+            return Text { length: text.len(), text, block_offsets: Vec::new(), has_surrogates: false };
+        }
+        budget::spend(text.len() / BLOCK_BYTES);
+        let (blocks, rest) = text.as_bytes().as_chunks::<BLOCK_BYTES>();
+        let mut block_offsets = Vec::with_capacity(blocks.len() + 1);
+        let mut length = 0;
+        for block in blocks {
+            block_offsets.push(length);
+            length += units_in(block);
+        }
+        block_offsets.push(length);
+        length += units_in(rest);
+        Text { has_surrogates: text.chars().count() != length, text, block_offsets, length }
     }
 
     pub(super) fn as_str(&self) -> &str {
@@ -31,16 +46,39 @@ impl<'t> Text<'t> {
     }
 
     pub(super) fn len(&self) -> usize {
-        self.offset_of(self.text.len())
+        self.length
     }
 
     /// Converts a byte offset.
     pub(super) fn offset_of(&self, byte: usize) -> usize {
-        if self.bytes.is_empty() { byte } else { self.bytes.partition_point(|start| *start < byte) }
+        if self.block_offsets.is_empty() {
+            return byte;
+        }
+        let byte = byte.min(self.text.len());
+        let block = byte / BLOCK_BYTES;
+        self.block_offsets[block] + units_in(&self.text.as_bytes()[block * BLOCK_BYTES..byte])
     }
 
+    /// Returns where the character at `offset` starts, or the end of the text.
     pub(super) fn byte_of(&self, offset: usize) -> usize {
-        if self.bytes.is_empty() { offset.min(self.text.len()) } else { self.bytes.get(offset).copied().unwrap_or(self.text.len()) }
+        if self.block_offsets.is_empty() {
+            return offset.min(self.text.len());
+        }
+        let block = self.block_offsets.partition_point(|start| *start <= offset) - 1;
+        let mut end = self.block_offsets[block];
+        for (byte, value) in self.text.as_bytes().iter().enumerate().skip(block * BLOCK_BYTES) {
+            end += units_in(&[*value]);
+            if end > offset {
+                return byte;
+            }
+        }
+        self.text.len()
+    }
+
+    /// Moves an offset into the text, and behind a surrogate pair that it splits.
+    pub(super) fn aligned(&self, offset: usize) -> usize {
+        let offset = offset.min(self.length);
+        offset + usize::from(self.has_surrogates && self.offset_of(self.byte_of(offset)) < offset)
     }
 
     /// Returns the part of `range` that lies within the text.
@@ -74,6 +112,12 @@ impl<'t> Text<'t> {
     }
 }
 
+/// Counts the code units of the characters that start in at most one block of bytes.
+#[inline]
+fn units_in(bytes: &[u8]) -> usize {
+    usize::from(bytes.iter().fold(0_u8, |units, byte| units.wrapping_add(u8::from(*byte & 0xC0 != 0x80) + u8::from(*byte >= 0xF0))))
+}
+
 fn nth_tag(tags: &[String], number: usize) -> &str {
     tags.get(number % tags.len().max(1)).map_or("", String::as_str)
 }
@@ -88,6 +132,26 @@ fn encode_html(text: &str, into: &mut String) {
             '\'' => into.push_str("&#x27;"),
             '/' => into.push_str("&#x2F;"),
             _ => into.push(letter),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn offsets_are_those_of_a_table_of_all_code_units(whole in "[aé日😀]{0,50}") {
+            let text = Text::new(whole.as_str().into());
+            let units = whole.char_indices().flat_map(|(byte, letter)| std::iter::repeat_n(byte, letter.len_utf16()));
+            let bytes: Vec<usize> = units.chain([whole.len()]).collect();
+            assert_eq!(text.len() + 1, bytes.len());
+            for (offset, byte) in bytes.iter().enumerate() {
+                let first = bytes.partition_point(|start| start < byte);
+                assert_eq!((text.byte_of(offset), text.offset_of(*byte)), (*byte, first));
+                assert_eq!(text.aligned(offset), if first == offset { offset } else { offset + 1 });
+            }
         }
     }
 }

@@ -6,7 +6,7 @@ use super::matcher::{Matcher, Token};
 use super::request::{BoundaryScanner, Options};
 use super::text::{Mark, Text};
 use crate::query::SoughtKind;
-use std::collections::BTreeMap;
+use smallvec::SmallVec;
 use std::ops::Range;
 use tandem_common::budget;
 
@@ -151,13 +151,13 @@ impl<'t> Cutter<'t> {
 
 /// BM25, with a bonus for passages near the start of the field.
 fn score(matches: &[Match<'_>], offset: usize, length: usize, field_length: usize) -> f32 {
-    let mut terms: BTreeMap<Scored<'_>, (f32, usize)> = BTreeMap::new();
-    for found in matches {
-        terms.entry(found.term).or_insert((0.0, found.frequency)).0 += 1.0;
-    }
+    let mut terms: SmallVec<[&Match<'_>; 16]> = matches.iter().collect();
+    terms.sort_by_key(|found| found.term);
     let sentences = f64::from(1.0 + field_length as f32 / SENTENCE_LENGTH);
     let saturation = K1 * (1.0 - B + B * (length as f32 / SENTENCE_LENGTH));
-    let of_terms = terms.into_values().map(|(in_passage, in_field)| {
+    let of_terms = terms.chunk_by(|a, b| a.term == b.term).map(|same| {
+        let in_passage = same.len() as f32;
+        let in_field = same[0].frequency;
         let rarity = (K1 + 1.0) * ((sentences + 0.5) / (in_field as f64 + 0.5)).ln_1p() as f32;
         in_passage / (in_passage + saturation) * rarity
     });
