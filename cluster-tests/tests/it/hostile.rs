@@ -91,7 +91,11 @@ async fn ask_everything(address: &str, uuid: &str) {
             let wanted = garbage.iter().map(|bytes| Part::Wanted(bytes.clone().into()));
             let parts = PLACES.into_iter().flat_map(|from| [Part::LiveFrom(from), Part::DocumentsFrom(from), Part::TombstonesFrom(from)]);
             for part in parts.chain(wanted) {
-                let _ = ask!(client, read_delta, ReadDeltaRequest { shard: shard.clone(), pin_id: delta.pin_id, part: Some(part) });
+                let _ = ask!(
+                    client,
+                    read_delta,
+                    ReadDeltaRequest { shard: shard.clone(), pin_id: delta.pin_id, part: Some(part), ..Default::default() }
+                );
             }
             for _ in 0..2 {
                 let _ = ask!(client, end_delta, EndDeltaRequest { shard: shard.clone(), pin_id: delta.pin_id });

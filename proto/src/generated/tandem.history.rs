@@ -176,6 +176,9 @@ pub struct ReadOperationsRequest {
     /// As in DescribeIndexRequest. It counts only if the mapping is newer than the caller's.
     #[prost(uint32, tag = "12")]
     pub feature_level: u32,
+    /// Only in a stream: sources may have floats in place of the text of their vectors. Such a source begins with a NUL byte.
+    #[prost(bool, tag = "13")]
+    pub accepts_packed_vectors: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ReadOperationsResponse {
@@ -558,6 +561,9 @@ pub struct ReadDeltaRequest {
     pub shard: ::core::option::Option<ShardRef>,
     #[prost(uint64, tag = "2")]
     pub pin_id: u64,
+    /// As in ReadOperationsRequest. The checksum is that of the unpacked documents.
+    #[prost(bool, tag = "7")]
+    pub accepts_packed_vectors: bool,
     #[prost(oneof = "read_delta_request::Part", tags = "3, 4, 5, 6")]
     pub part: ::core::option::Option<read_delta_request::Part>,
 }

@@ -17,6 +17,7 @@ use tandem_cluster::ClusterService;
 use tandem_cluster::service::PendingChange;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::{Context, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};
+use tandem_indices::history::follower_levels::known_followers;
 use tandem_indices::recovery::progress::RecoveryCounters;
 use tandem_indices::{Role, ShardKey};
 use tandem_proto::shard as wire;
@@ -72,6 +73,8 @@ crate::requests! {
     GetRecoveries(uuids: Vec<IndexUuid>) -> Vec<(ShardKey, RecoveryCounters)>, "Recoveries" => "Recoveries" {
         Ok(services.indices.recoveries(&uuids))
     }
+    /// The follower clusters that the node knows of, each with a feature level that it has at least. From feature level 12 on.
+    GetFollowerLevels -> BTreeMap<String, u32>, "FollowerLevels" => "FollowerLevels" { Ok(known_followers(&services.indices)) }
     /// Whether the node has a store of this shard.
     HasStore(uuid: IndexUuid, shard: u32) -> bool, "HasStore" => "Flag" {
         let folder = services.indices.shard_folder(&(uuid, shard));

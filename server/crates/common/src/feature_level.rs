@@ -121,3 +121,7 @@ pub const CA_ROTATION: u32 = 12;
 pub const STANDBY_FORCE_MERGE: u32 = 12;
 /// Timelines of the archive that are encrypted, or that continue from the objects of their parent.
 pub const ARCHIVE_FORMAT_2: u32 = 12;
+/// Segments whose vectors are quantized or cut out of the stored source, and the request for the feature levels of followers.
+pub const COMPACT_VECTORS: u32 = 12;
+/// The field types, mapping parameters and index settings that OpenSearch added after 3.1.
+pub const MAPPINGS_AFTER_3_1: u32 = 12;

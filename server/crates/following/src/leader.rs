@@ -38,6 +38,7 @@ pub fn describe_cluster(cluster: &ClusterService, _context: &Context) -> wire::D
 #[tandem_common::boxed]
 pub async fn describe(services: &Services, context: &Context, request: wire::DescribeIndexRequest) -> Result<wire::DescribeIndexResponse> {
     Follower::of(&services.access, context, &request.role, &request.user)?.require(VALIDATE, &request.index)?;
+    services.indices.follower_levels().record(context, request.feature_level);
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
     if state.rehearsal_over(&request.index).is_some() {
@@ -62,6 +63,7 @@ pub async fn describe(services: &Services, context: &Context, request: wire::Des
 #[tandem_common::boxed]
 pub async fn watch(services: &Services, context: &Context, request: wire::WatchIndicesRequest) -> Result<wire::WatchIndicesResponse> {
     let follower = watcher(services, context, &request)?;
+    services.indices.follower_levels().record(context, request.feature_level);
     lineage::require_known(&services.cluster, context, &request.position).await?;
     if request.current {
         services.cluster.read_index(context).await?;

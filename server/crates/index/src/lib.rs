@@ -9,6 +9,7 @@
 #![warn(missing_docs)]
 
 pub mod columns;
+pub mod derived_source;
 pub mod doc_store;
 pub mod field_data;
 pub mod index_document;

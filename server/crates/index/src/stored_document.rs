@@ -63,6 +63,14 @@ impl StoredDocument {
         self.0.retain(|(of, value)| *of != field || matches!(value, StoredValue::Text(text) if keeps(text)));
     }
 
+    /// The first value of a field as bytes, whatever its stored type.
+    pub(crate) fn bytes(&self, field: Field) -> Option<&[u8]> {
+        self.0.iter().find(|(of, _)| *of == field).map(|(_, value)| match value {
+            StoredValue::Text(text) => text.as_bytes(),
+            StoredValue::Bytes(bytes) => bytes.as_slice(),
+        })
+    }
+
     /// Replaces the values of a field.
     pub fn rewrite(&mut self, field: Field, rewritten: &dyn Fn(&[u8]) -> Result<Bytes, Error>) -> Result<(), Error> {
         for (_, value) in self.0.iter_mut().filter(|(of, _)| *of == field) {

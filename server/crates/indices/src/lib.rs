@@ -55,6 +55,7 @@ pub struct IndicesService {
     deltas: history::deltas::PinnedDeltas,
     branch_points: recovery::branch::BranchPoints,
     leader_reads: history::reads::LeaderReads,
+    follower_levels: history::follower_levels::FollowerLevels,
     /// Throttles the recoveries onto this node.
     pace: recovery::pace::RecoveryThrottle,
     /// The indexing buffer shared by all shards of this node.
@@ -150,6 +151,7 @@ impl IndicesService {
             deltas: history::deltas::pinned_deltas(),
             branch_points: recovery::branch::BranchPoints::default(),
             leader_reads: history::reads::LeaderReads::default(),
+            follower_levels: history::follower_levels::FollowerLevels::default(),
             streams: Mutex::default(),
             in_sync_locks: Mutex::default(),
             analyzers: analyzers::SharedAnalyzers::default(),
@@ -399,6 +401,11 @@ impl IndicesService {
     /// The statistics and concurrency limit of reads by follower clusters.
     pub fn leader_reads(&self) -> &history::reads::LeaderReads {
         &self.leader_reads
+    }
+
+    /// The feature levels that follower clusters have stated to this node.
+    pub fn follower_levels(&self) -> &history::follower_levels::FollowerLevels {
+        &self.follower_levels
     }
 
     fn changed(&self, key: &ShardKey) {

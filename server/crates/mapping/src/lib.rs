@@ -13,6 +13,7 @@ mod capabilities;
 pub mod compose;
 mod definition;
 mod derived;
+mod disable_objects;
 pub mod distance;
 mod document;
 mod dynamic;
@@ -24,6 +25,7 @@ mod leaf;
 mod merge;
 mod narrow;
 mod parameter_values;
+mod paths;
 mod render;
 mod rules;
 mod shared;
@@ -34,7 +36,8 @@ pub use capabilities::FieldCapability;
 pub use derived::{DerivedField, DerivedFields};
 pub use document::DocumentLimits;
 pub use feature_level::{
-    PLAIN_PATH_BYTES_MAX, is_loosely_written, level_3_feature, level_11_spelling, level_11_template_field, plugin_analyzers,
+    PLAIN_PATH_BYTES_MAX, is_loosely_written, level_3_feature, level_11_spelling, level_11_template_field, level_12_feature,
+    plugin_analyzers,
 };
 pub use field_types::{FieldType, RangeBounds};
 pub use leaf::{IndexOptions, LeafField, LeafOptions};
@@ -42,6 +45,7 @@ pub use rules::{ANALYSIS_LANGUAGES, ANALYZERS_ADDED, ANALYZERS_BUILT_IN, Mapping
 pub use timestamp::{TIMESTAMP_FIELD, timestamp_layers};
 
 use indexmap::IndexMap;
+use paths::NodeRef;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -70,6 +74,9 @@ pub struct Mapping {
     /// The rule for tokens, which is kept in the same way.
     #[serde(default, skip_serializing_if = "TokenRule::is_original")]
     token_rule: TokenRule,
+    /// Whether the segments have the vector format of feature level 12. It is kept in the same way.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    compact_vectors: bool,
 }
 
 /// Defaults for fields that do not set these options, taken from the index settings at creation.
@@ -122,6 +129,8 @@ pub enum Dynamic {
     Strict,
     /// Reject the document unless a dynamic template matches.
     StrictAllowTemplates,
+    /// Keep them in `_source` without indexing them, unless a dynamic template matches.
+    FalseAllowTemplates,
 }
 
 impl Dynamic {
@@ -131,6 +140,7 @@ impl Dynamic {
             Dynamic::False => "false",
             Dynamic::Strict => "strict",
             Dynamic::StrictAllowTemplates => "strict_allow_templates",
+            Dynamic::FalseAllowTemplates => "false_allow_templates",
         }
     }
 }
@@ -142,6 +152,9 @@ struct ObjectNode {
     dynamic: Option<Dynamic>,
     /// Whether the object's fields are parsed.
     enabled: bool,
+    /// `disable_objects`, if it was given. If it is true, all children are fields, and their names may have dots.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    disable_objects: Option<bool>,
     /// Set for the `nested` type.
     nested: Option<Nested>,
     /// The mapping version that added it.
@@ -161,7 +174,7 @@ struct Nested {
 
 impl Default for ObjectNode {
     fn default() -> Self {
-        ObjectNode { dynamic: None, enabled: true, nested: None, since_version: 0, children: IndexMap::default() }
+        ObjectNode { dynamic: None, enabled: true, disable_objects: None, nested: None, since_version: 0, children: IndexMap::default() }
     }
 }
 
@@ -208,8 +221,10 @@ pub enum FieldValue {
     Unsigned(u64),
     /// An IP address.
     Ip(Ipv6Addr),
-    /// The tokens of a multi-valued text field, already analyzed.
+    /// The tokens of all values of a field, already analyzed.
     Words(Vec<PositionedToken>),
+    /// Follows the values of a multi-valued text field: the position gap between them.
+    PositionGap(usize),
     /// A leaf of a flat object, with its path.
     Flat(String),
     /// An input of a `completion` field.
@@ -317,9 +332,27 @@ impl Mapping {
         Mapping { token_rule, ..self }
     }
 
-    /// Returns a copy with the rules of `other` for field lengths and tokens.
+    /// Whether it has a `knn_vector` field.
+    pub fn has_vectors(&self) -> bool {
+        self.leaves.iter().any(|leaf| leaf.field_type == FieldType::KnnVector)
+    }
+
+    /// Whether vectors are cut out of the stored source, and may be quantized. Release 0.11 cannot read such segments.
+    pub fn compact_vectors(&self) -> bool {
+        self.compact_vectors
+    }
+
+    /// Returns the mapping for an index with or without [compact vectors](Self::compact_vectors).
+    pub fn with_compact_vectors(self, compact_vectors: bool) -> Mapping {
+        Mapping { compact_vectors, ..self }
+    }
+
+    /// Returns a copy with the rules of `other` for field lengths and tokens. It has compact vectors if either has, because a resync
+    /// may leave a follower with segments of both.
     pub fn with_rules_of(&self, other: &Mapping) -> Mapping {
-        self.discounting_overlaps(other.discounts_overlaps).with_token_rule(other.token_rule)
+        self.discounting_overlaps(other.discounts_overlaps)
+            .with_token_rule(other.token_rule)
+            .with_compact_vectors(self.compact_vectors || other.compact_vectors)
     }
 
     /// The leaf with this number.
@@ -334,44 +367,26 @@ impl Mapping {
     }
 
     fn resolve_in_tree(&self, path: &str) -> Option<Resolved<'_>> {
-        let mut parts = path.split('.');
-        let mut node = self.root.children.get(parts.next()?)?;
-        loop {
-            match node {
-                Node::Object(object) => match parts.next() {
-                    Some(name) => node = object.children.get(name)?,
-                    None => return Some(Resolved::Object),
-                },
-                Node::Field(field) => {
-                    let mut field = field;
-                    for name in parts {
-                        field = field.fields.get(name)?;
-                    }
-                    let leaf = self.leaf(field.leaf)?;
-                    return match leaf.alias_target() {
-                        None => Some(Resolved::Leaf(field.leaf, leaf)),
-                        // An alias never points to another alias.
-                        Some(target) => self.resolve_field(target),
-                    };
-                }
-            }
+        let NodeRef::Field(field) = self.root.find(path)? else { return Some(Resolved::Object) };
+        let leaf = self.leaf(field.leaf)?;
+        match leaf.alias_target() {
+            None => Some(Resolved::Leaf(field.leaf, leaf)),
+            // An alias never points to another alias.
+            Some(target) => self.resolve_field(target),
         }
     }
 
     /// Returns the node of the field or multi-field at `path`, following an alias.
     fn field_node(&self, path: &str) -> Option<&FieldNode> {
-        let (mut object, mut found) = (&self.root, None::<&FieldNode>);
-        for name in path.split('.') {
-            match found {
-                Some(field) => found = Some(field.fields.get(name)?),
-                None => match object.children.get(name)? {
-                    Node::Object(inner) => object = inner,
-                    Node::Field(field) => found = Some(field),
-                },
-            }
-        }
+        let NodeRef::Field(field) = self.root.find(path)? else { return None };
         // An alias never points to another alias.
-        self.leaf(found?.leaf)?.alias_target().map_or(found, |target| self.field_node(target))
+        self.leaf(field.leaf)?.alias_target().map_or(Some(field), |target| self.field_node(target))
+    }
+
+    /// Returns the path of the parent, if `path` is that of a multi-field. Under `disable_objects`, `a` and `a.b` may be unrelated.
+    pub fn multi_field_parent<'p>(&self, path: &'p str) -> Option<&'p str> {
+        let (parent, name) = path.rsplit_once('.')?;
+        self.field_node(parent)?.fields.contains_key(name).then_some(parent)
     }
 
     /// Returns the non-alias field at `path`.
@@ -404,9 +419,8 @@ impl Mapping {
     }
 
     fn enclosing_field<'p>(&self, path: &'p str, field_type: FieldType) -> Option<(u32, &LeafField, &'p str)> {
-        // Nothing is mapped below a name that is not. Without this, a name of many parts takes quadratic time.
-        let mut mapped = path.match_indices('.').take_while(|(at, _)| self.resolve(&path[..*at]).is_some());
-        mapped.find_map(|(at, _)| {
+        // Without the bound, a name of many parts takes quadratic time.
+        path.match_indices('.').take(definition::DEPTH_MAX + 1).find_map(|(at, _)| {
             let (number, leaf) = self.field(path.get(..at)?)?;
             (leaf.field_type == field_type).then_some((number, leaf, path.get(at + 1..)?))
         })

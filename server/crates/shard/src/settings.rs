@@ -3,8 +3,8 @@
 use crate::store::codec::Codec;
 use std::time::Duration;
 use tandem_common::settings::catalogue::{
-    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, REFRESH_INTERVAL, RETENTION_LEASE_PERIOD,
-    RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
+    FLUSH_THRESHOLD, GC_DELETES, GENERATION_THRESHOLD, INDEX_KNN, KNN_APPROXIMATE_THRESHOLD, KNN_DERIVED_SOURCE, REFRESH_INTERVAL,
+    RETENTION_LEASE_PERIOD, RETENTION_MAX_BYTES, SEARCH_IDLE_AFTER, TRANSLOG_DURABILITY, TRANSLOG_SYNC_INTERVAL,
 };
 use tandem_common::{Setting, Settings};
 use tandem_mapping::DocumentLimits;
@@ -35,6 +35,8 @@ pub(crate) struct ShardSettings {
     pub(crate) retention_bytes_max: u64,
     /// The minimum number of vectors for which a segment gets an HNSW graph.
     pub(crate) graph_threshold: usize,
+    /// Whether the vectors of a new document are rounded to 32-bit floats in its source.
+    pub(crate) rounds_vectors: bool,
     pub(crate) codec: Codec,
 }
 
@@ -59,6 +61,7 @@ impl ShardSettings {
                 .ok()
                 .filter(|_| INDEX_KNN.get(settings))
                 .unwrap_or(usize::MAX),
+            rounds_vectors: KNN_DERIVED_SOURCE.get(settings),
             codec: Codec::of(settings),
             lease_period: RETENTION_LEASE_PERIOD.get(settings),
             retention_bytes_max: u64::try_from(RETENTION_MAX_BYTES.get(settings)).unwrap_or(u64::MAX),

@@ -144,6 +144,13 @@ impl IndexMetadata {
     }
 
     fn refuse_field(&self, level: u32, find: fn(&Mapping) -> Option<String>) -> Result<()> {
+        if self.mapping.compact_vectors() && level < feature_level::COMPACT_VECTORS {
+            return Err(Error::illegal_argument(format!(
+                "[{}] cannot be followed until all nodes of the follower cluster are upgraded: its vectors require feature level [{}]",
+                self.name,
+                feature_level::COMPACT_VECTORS
+            )));
+        }
         let needed = feature_level::FIELD_NAMES;
         let field = (level < needed).then(|| find(&self.mapping)).flatten();
         let Some(field) = field.or_else(|| self.tokens_unknown_at(level)) else { return Ok(()) };

@@ -103,7 +103,7 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     };
     resolve::refuse_blocked(&name, blocks)?;
     // As in OpenSearch, a name that is taken is reported after invalid settings, and before anything else that is wrong with the body.
-    let command = new.on_templates(&state).or_else(|error| {
+    let mut command = new.on_templates(&state).or_else(|error| {
         if state.indices.contains_key(&name) {
             settings::check_create(&Settings::from_json(Parts::of(new.body)?.settings)?.with_index_prefix())?;
             index_names::refuse_taken(&state, &name)?;
@@ -114,6 +114,7 @@ pub async fn execute(services: &Services, context: &Context, request: CreateInde
     super::dictionaries::check(services, context, &command.settings, &command.mapping.to_json(), rule).await?;
     context.warnings.extend(rule.is_original().then(|| OLD_TOKENS.to_owned()));
     context.warnings.extend(warnings(&command.settings));
+    super::vector_format::choose(services, context, &mut command).await;
     let uuid = command.uuid.clone();
     let state = services.cluster.submit(context, Command::CreateIndex(command)).await?;
     let replicas = state.index_by_uuid(&uuid).map_or(0, |index| index.number_of_replicas());

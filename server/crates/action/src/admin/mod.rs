@@ -26,6 +26,7 @@ pub mod synonym_level;
 pub mod template_body;
 pub mod template_json;
 pub mod templates;
+pub mod vector_format;
 pub mod voting;
 pub mod workload;
 

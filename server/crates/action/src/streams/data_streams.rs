@@ -2,7 +2,7 @@
 
 use crate::Services;
 use crate::admin::create_index::{self, NewIndex};
-use crate::admin::{Acknowledged, delete_index, synonym_level};
+use crate::admin::{Acknowledged, delete_index, synonym_level, vector_format};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,7 +37,8 @@ pub(super) async fn create_permitted(services: &Services, context: &Context, nam
     validate_name(name)?;
     let state = services.cluster.state();
     resolve::refuse_read_only(&state)?;
-    let index = backing_index(&state, name, 1, &state.templates.for_stream(state.name_for_templates(name))?.1.timestamp_field)?;
+    let mut index = backing_index(&state, name, 1, &state.templates.for_stream(state.name_for_templates(name))?.1.timestamp_field)?;
+    vector_format::choose(services, context, &mut index).await;
     let uuid = index.uuid.clone();
     let command = StreamCommand::Create { name: name.to_owned(), index: Box::new(index) };
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;

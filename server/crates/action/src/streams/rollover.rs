@@ -4,6 +4,7 @@ use super::data_streams::backing_index;
 use super::{rollover_body, stats};
 use crate::Services;
 use crate::admin::create_index::{self, NewIndex};
+use crate::admin::vector_format;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -67,7 +68,7 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
         return Err(Error::illegal_argument(format!("the write index of [{target}] has changed to [{}] meanwhile", old.name)));
     }
     resolve::refuse_blocked(&old.name, state.metadata_blocks(&old))?;
-    let index = match state.data_streams.get(&target) {
+    let mut index = match state.data_streams.get(&target) {
         Some(stream) => {
             refuse_for_stream(new_index.as_deref(), &parts)?;
             backing_index(&state, &target, stream.generation.saturating_add(1), &stream.timestamp_field)?
@@ -94,6 +95,7 @@ pub async fn execute(services: &Services, context: &Context, request: RolloverRe
         return Ok(response);
     }
     context.warnings.extend(warnings(&index.settings));
+    vector_format::choose(services, context, &mut index).await;
     let uuid = index.uuid.clone();
     let command = StreamCommand::Rollover(Box::new(Rollover { target, old: old.uuid.clone(), index, met_conditions }));
     services.cluster.submit(context, Command::Stream(Box::new(command))).await?;

@@ -6,6 +6,7 @@ use super::progress::{ShardProgress, progress};
 use crate::{Connection, backing};
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_action::admin::vector_format;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCK_START, warnings};
 use tandem_common::{Context, Error, PrimaryTerm, Result, feature_level, poll_until};
@@ -72,7 +73,8 @@ pub(crate) async fn start_command(services: &CcrServices, context: &Context, req
     mapping_trial::of_added(Arc::clone(&index.mapping), Arc::default()).await?;
     roles::drop_foreign_aliases(services, request.roles.as_ref(), &request.follower_index, &mut index);
     let answer = wire::DescribeIndexResponse { cluster_uuid, ..Default::default() };
-    let start = api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index);
+    let mut start = api::new_follower(&state, request, alias.to_owned(), index.name.clone(), answer, &index);
+    vector_format::choose(services, context, &mut start.index).await;
     Ok(StartReplication { own_history: state.feature_level >= feature_level::OWN_HISTORY, rest: Some(rest), ..start })
 }
 

@@ -35,6 +35,7 @@ pub async fn answer_take_moment(
 ) -> Result<wire::TakeMomentResponse> {
     let follower = Follower::of(&services.access, context, &request.role, &request.user)?;
     follower.require_listing()?;
+    services.indices.follower_levels().record(context, request.feature_level);
     lineage::require_known(&services.cluster, context, &request.position).await?;
     let state = services.cluster.state();
     let group = read_group(context, &request.group)?;

@@ -50,7 +50,7 @@ impl ShardSearcher {
     /// # Errors
     /// The index cannot be read.
     pub fn id_at(&self, origin: Origin) -> Result<String> {
-        self.stored(origin.address)?.take_text(self.schema.id()).ok_or_else(|| failed("a document has no id"))
+        self.stored_with_vectors(origin.address, &|_| false)?.take_text(self.schema.id()).ok_or_else(|| failed("a document has no id"))
     }
 
     /// Counts the live documents that name each field in `_ignored`. Blocking.

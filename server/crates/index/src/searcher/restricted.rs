@@ -12,6 +12,7 @@ use super::reopen::reopen;
 use super::statistics::VisibleCounts;
 use super::{Opened, SEARCHERS, STORED_BLOCKS_CACHED, ShardSearcher, failed};
 use crate::columns::{ColumnRule, MaskedColumn, SegmentView};
+use crate::derived_source::{is_packed, unpack_stored};
 use crate::schema::ShardSchema;
 use crate::stored_document::StoredDocument;
 use std::collections::{HashMap, HashSet};
@@ -161,6 +162,14 @@ impl ShardSearcher {
     /// # Errors
     /// The index cannot be read, or the document is hidden.
     pub fn stored(&self, address: DocAddress) -> Result<StoredDocument> {
+        self.stored_with_vectors(address, &|_| true)
+    }
+
+    /// As [`Self::stored`], but the source may have empty arrays for the vector fields that are not wanted, which saves printing them.
+    ///
+    /// # Errors
+    /// As [`Self::stored`].
+    pub fn stored_with_vectors(&self, address: DocAddress, is_wanted: &dyn Fn(Field) -> bool) -> Result<StoredDocument> {
         budget::spend(64);
         let segment = self.searcher.segment_reader(address.segment_ord);
         if self.hides(segment, address.doc_id) {
@@ -173,6 +182,10 @@ impl ShardSearcher {
                 StoredDocument::decode(&bytes).ok_or_else(|| failed("a stored document is malformed"))?
             }
         };
+        if document.bytes(self.schema.source()).is_some_and(is_packed) {
+            let view = &self.views[address.segment_ord as usize];
+            document.rewrite(self.schema.source(), &|source| Ok(unpack_stored(source, view, address.doc_id, is_wanted)?.into()))?;
+        }
         if let Some(rules) = self.field_rules() {
             document.retain_texts(self.schema.ignored(), &|path| rules.shows(path));
             document.rewrite(self.schema.source(), &|source| rules.filter_source(source))?;

@@ -1,6 +1,7 @@
 //! The source side of a delta resync: serves a pinned state of a primary to a follower or replica that has most of its documents.
 
 use super::guard::{self, FILE_CHUNK, Need, VALIDATE};
+use super::packed_vectors::{self, document_sources};
 use super::pins::{Holder, PinLimits, Pins};
 use super::{HistoryServices, elsewhere, pinned_for, shard_key, shard_of};
 use crate::ShardKey;
@@ -142,7 +143,7 @@ pub async fn read(services: &HistoryServices, context: &Context, request: wire::
     }
     let source = pinned_for(services.indices.pinned_deltas().get(request.pin_id)?, request.shard.as_ref())?;
     let part = request.part.ok_or_else(|| Error::illegal_argument("the part is missing"))?;
-    blocking::run(move || {
+    let mut answer = blocking::run(move || {
         let shared = source.begin().shared;
         Ok(match part {
             Part::LiveFrom(from) => live_to_wire(source.live_from(SeqNo(from))),
@@ -151,7 +152,11 @@ pub async fn read(services: &HistoryServices, context: &Context, request: wire::
             Part::TombstonesFrom(from) => tombstones_to_wire(source.tombstones_from(SeqNo(from))),
         })
     })
-    .await
+    .await?;
+    if request.accepts_packed_vectors {
+        packed_vectors::pack(&services.cluster.state(), request.shard.as_ref(), document_sources(&mut answer)).await?;
+    }
+    Ok(answer)
 }
 
 /// Releases a pinned state.

@@ -131,9 +131,13 @@ pub(super) fn check_lease(access: &AccessControl, context: &Context, lease_id: &
 
 /// A follower's lease is `replication:<cluster>:<cluster uuid>:[<index>/<index uuid>][<shard>]`.
 pub(crate) fn is_lease_of(lease_id: &str, cluster_uuid: &str) -> bool {
-    let holder =
-        lease_id.strip_prefix("replication:").and_then(|rest| rest.split_once(":[")).and_then(|(holder, _)| holder.rsplit_once(':'));
-    holder.is_some_and(|(_, uuid)| uuid == cluster_uuid)
+    lease_holder(lease_id) == Some(cluster_uuid)
+}
+
+/// Returns the UUID of the follower cluster that holds a lease.
+pub(super) fn lease_holder(lease_id: &str) -> Option<&str> {
+    let (holder, _) = lease_id.strip_prefix("replication:")?.split_once(":[")?;
+    holder.rsplit_once(':').map(|(_, uuid)| uuid)
 }
 
 #[cfg(test)]

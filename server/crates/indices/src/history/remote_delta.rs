@@ -1,6 +1,7 @@
 //! The client through which the target of a delta resync reads a pinned shard state on another node.
 
 use super::deltas;
+use super::packed_vectors::{self, document_sources};
 use super::pins::KEEP_ALIVE;
 use crate::recovery::progress::RecoveryProgress;
 use std::convert::Infallible;
@@ -87,7 +88,8 @@ impl<'a> RemoteDelta<'a> {
             clock::sleep(KEEP_ALIVE).await;
             // This part is always empty. If the pin is gone, the next real read says so.
             let part = Some(Part::TombstonesFrom(i64::MAX));
-            let request = wire::ReadDeltaRequest { shard: self.shard.clone(), pin_id: self.pinned.pin_id, part };
+            let request =
+                wire::ReadDeltaRequest { shard: self.shard.clone(), pin_id: self.pinned.pin_id, part, accepts_packed_vectors: false };
             drop(self.calls.read_delta(request, KEEP_ALIVE).await);
         }
     }
@@ -102,8 +104,15 @@ impl<'a> RemoteDelta<'a> {
 
     /// Requests a part, and counts the received bytes.
     async fn read<T>(&self, part: Part, from_wire: fn(wire::DeltaPart) -> T, bytes: fn(&T) -> usize) -> Result<T> {
-        let request = wire::ReadDeltaRequest { shard: self.shard.clone(), pin_id: self.pinned.pin_id, part: Some(part) };
-        let chunk = from_wire(deltas::checked(self.calls.read_delta(request, READ_LIMIT).await?)?);
+        let request = wire::ReadDeltaRequest {
+            shard: self.shard.clone(),
+            pin_id: self.pinned.pin_id,
+            part: Some(part),
+            accepts_packed_vectors: true,
+        };
+        let mut answer = self.calls.read_delta(request, READ_LIMIT).await?;
+        packed_vectors::unpack(document_sources(&mut answer)).await?;
+        let chunk = from_wire(deltas::checked(answer)?);
         self.progress.add_bytes(bytes(&chunk) as u64);
         Ok(chunk)
     }

@@ -7,6 +7,7 @@ use super::confirmations::{Connection, ShardFollowers};
 use super::guard::{self, CHANGES, Need};
 use super::heartbeats::{Member, Route};
 use super::operations::{batch, bytes_of, check_position, has_metadata_changed};
+use super::packed_vectors::{self, operation_sources};
 use super::window::{BATCHES_MAX, Credit, Window};
 use super::{HistoryServices, active_shard, elsewhere, leases, shard_of};
 use futures::StreamExt as _;
@@ -82,6 +83,7 @@ async fn serve(
     let begin = first.begin.clone().unwrap_or_default();
     let calls = elsewhere(services, context, begin.shard.as_ref(), Need::Permission(CHANGES))?;
     let follower = follower_of(context, first.follower.clone().unwrap_or_default())?;
+    services.indices.follower_levels().record(context, begin.feature_level);
     let outlet = Outlet { services, context, shard: begin.shard.clone(), responses };
     if let Some(calls) = calls {
         let FollowerIndex { cluster_uuid, cluster_name, index, index_uuid } = follower;
@@ -241,11 +243,14 @@ impl Stream<'_> {
                 continue;
             }
             (position.bytes_max, position.operations_max) = room.unwrap_or_default();
-            let response = batch(services, context, &self.shard, &position, checkpoint).await?;
+            let mut response = batch(services, context, &self.shard, &position, checkpoint).await?;
             if let Some(last) = response.operations.last() {
                 window.sent(last.seq_no, bytes_of(&response.operations), response.operations.len());
                 (position.from_seq_no, position.previous_op_term) = (last.seq_no + 1, Some(last.op_term));
                 self.sent.store(last.seq_no, Ordering::Relaxed);
+                if position.accepts_packed_vectors {
+                    packed_vectors::pack(&state, position.shard.as_ref(), operation_sources(&mut response)).await?;
+                }
             }
             position.mapping_version = response.mapping_version;
             position.settings_version = position.settings_version.map(|_| response.settings_version);

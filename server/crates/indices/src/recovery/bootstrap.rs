@@ -111,7 +111,12 @@ pub async fn copy(
 /// Returns whether the leader reports the index as missing. Deleting an index removes its files, so reads can fail with any error.
 async fn leader_is_gone(state: &ClusterState, remotes: &RemoteClusters, source: &Source<'_>) -> bool {
     let Ok(remote) = remotes.get(state, source.alias) else { return false };
-    let request = wire::DescribeIndexRequest { index: source.index.to_owned(), role: source.role(state), ..Default::default() };
+    let request = wire::DescribeIndexRequest {
+        index: source.index.to_owned(),
+        role: source.role(state),
+        feature_level: state.feature_level,
+        ..Default::default()
+    };
     matches!(remote.describe_index(request, DESCRIBE_LIMIT).await, Err(Error::IndexNotFound { .. }))
 }
 

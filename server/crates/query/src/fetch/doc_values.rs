@@ -94,7 +94,7 @@ impl<'s> DocValueField<'s> {
         match (self.leaf, self.name) {
             (Some(leaf), _) => self.leaf_values(leaf, segment_context, doc),
             (None, "_seq_no") => Ok(numbers(segment_context, self.name, doc)?.into_iter().map(|raw| u64_to_i64(raw).into()).collect()),
-            (None, "_id") => Ok(vec![Document::load_root(segment_context, doc)?.id.into()]),
+            (None, "_id") => Ok(vec![Document::load_root(segment_context, doc, &|_| false)?.id.into()]),
             (None, "_index") => Ok(vec![segment_context.shard.shard.index.as_str().into()]),
             (None, _) => Ok(Vec::new()),
         }
@@ -147,7 +147,7 @@ fn unsupported_field_error(mapping: &Mapping, name: &str, leaf: &LeafField) -> O
 /// Returns the distinct terms of a text field with `fielddata`, in order. Analyzing one document costs less than uninverting its segment.
 fn words(segment_context: SegmentContext<'_>, leaf: &LeafField, doc: DocId) -> Result<Vec<Value>> {
     let Some((number, _)) = segment_context.shard.schema.mapping().field(&leaf.path) else { return Ok(Vec::new()) };
-    let document = Document::load_root(segment_context, doc)?;
+    let document = Document::load_root(segment_context, doc, &|_| false)?;
     let terms = DocumentTerms::new(segment_context.shard, &document.source).terms(number, leaf, None);
     Ok(terms.into_keys().map(Value::from).collect())
 }

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use std::borrow::Cow;
 use tandem_common::json::{Node, NodeValue, parse_tree, to_bytes};
 use tandem_common::{Error, Result};
+use tantivy::schema::Field;
 use tantivy::{DocAddress, DocId};
 
 #[derive(Default)]
@@ -31,9 +32,10 @@ impl Document {
         Document { root, ..Document::default() }
     }
 
-    pub(super) fn load_root(leaf: SegmentContext<'_>, root: DocId) -> Result<Self> {
+    /// The source may lack the vectors of the fields that are not wanted.
+    pub(super) fn load_root(leaf: SegmentContext<'_>, root: DocId, is_wanted: &dyn Fn(Field) -> bool) -> Result<Self> {
         let schema = &leaf.shard.schema;
-        let mut stored = leaf.shard.stored(DocAddress::new(leaf.ord, root))?;
+        let mut stored = leaf.shard.stored_with_vectors(DocAddress::new(leaf.ord, root), is_wanted)?;
         Ok(Document {
             root,
             id: stored.take_text(schema.id()).unwrap_or_default(),
@@ -50,6 +52,8 @@ pub(super) struct Loader<'s> {
     scope: Option<&'s str>,
     /// The nested fields from the outermost to the scope: the full path of each, and its name within the one before.
     levels: Vec<(&'s str, &'s str)>,
+    /// The vector fields that nothing reads from the source.
+    pub(super) unused_vectors: Vec<Field>,
 }
 
 impl<'s> Loader<'s> {
@@ -62,13 +66,14 @@ impl<'s> Loader<'s> {
                 start = path.len() + 1;
             }
         }
-        Loader { scope: context.scope, levels }
+        Loader { scope: context.scope, levels, unused_vectors: Vec::new() }
     }
 
     pub(super) fn load(&self, leaf: SegmentContext<'_>, doc: DocId) -> Result<Document> {
-        let Some(scope) = self.scope else { return Document::load_root(leaf, doc) };
+        let is_wanted = |field: Field| !self.unused_vectors.contains(&field);
+        let Some(scope) = self.scope else { return Document::load_root(leaf, doc, &is_wanted) };
         let mut parents = level(leaf.shard, leaf.segment, None)?;
-        let root = Document::load_root(leaf, parents.next(doc))?;
+        let root = Document::load_root(leaf, parents.next(doc), &is_wanted)?;
         let tree = parse_tree(&root.source)?;
         let (mut object, mut steps) = (Some(&tree), Vec::new());
         for (path, name) in &self.levels {

@@ -39,6 +39,11 @@ impl<'s> SourceFields<'s> {
         fields.collect::<Result<_>>().map(SourceFields)
     }
 
+    /// Whether a field takes values from this path of the source.
+    pub(super) fn reads(&self, path: &str) -> bool {
+        self.0.iter().any(|field| field.paths.contains(&path))
+    }
+
     /// Adds the fields that have values in `source`, except those in which a value was `ignored` at index time.
     pub(super) fn add_to(&self, fields: &mut Map<String, Value>, source: &[u8], ignored: &[String]) -> Result<()> {
         let root = parse_tree(source)?;
@@ -87,7 +92,7 @@ impl Format {
 
 /// Returns the path of a field, or that of its parent for a multi-field, and the paths of the fields that are copied to it.
 fn source_paths<'m>(mapping: &'m Mapping, mut path: &'m str) -> Vec<&'m str> {
-    while let Some((parent, _)) = path.rsplit_once('.').filter(|(parent, _)| mapping.field(parent).is_some()) {
+    while let Some(parent) = mapping.multi_field_parent(path) {
         path = parent;
     }
     let copied = mapping.leaves().iter().filter(|leaf| leaf.copy_to.iter().any(|target| target == path));
@@ -149,6 +154,8 @@ impl<'s> SourceField<'s> {
                 (NodeValue::Object(bounds), Some(bound_type)) => {
                     Some(bounds.iter().map(|(key, bound)| (key.to_string(), self.value(bound_type, bound))).collect())
                 }
+                // Under `disable_objects`, it holds the values of other fields.
+                (NodeValue::Object(_), None) if !field_type.takes_objects() => None,
                 (NodeValue::Text(text), _) => self.scalar(field_type, text),
                 (NodeValue::Number(text), _) if field_type.is_date() => self.scalar(field_type, text),
                 _ => self.scalar(field_type, &node.preview()),

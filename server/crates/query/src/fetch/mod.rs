@@ -42,6 +42,7 @@ use tandem_common::budget::{self, Per, Step};
 use tandem_common::{Error, Result, Settings};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
+use tantivy::schema::Field;
 
 /// A highlighted source gets this many times the CPU time of another, because it is analyzed again, often for several subfields.
 const HIGHLIGHT_WEIGHT: usize = 10;
@@ -149,7 +150,7 @@ impl<'s> Fetcher<'s> {
         let inner = inner_hits_of(selector.queries())?.into_iter().filter_map(|join| InnerHitsFetcher::new(&context, join).transpose());
         let highlighter =
             source.highlight.as_ref().map(|request| Highlighter::new(&context.separate(context.scope), request, selector.query));
-        Ok(Fetcher {
+        let mut fetcher = Fetcher {
             source,
             visible: SourceFilter::of_mapping(shard.schema.mapping()),
             loader: Loader::new(&context),
@@ -165,7 +166,21 @@ impl<'s> Fetcher<'s> {
             rescore_windows: Windows::new(),
             inner: inner.collect::<Result<_>>()?,
             context,
-        })
+        };
+        fetcher.loader.unused_vectors = fetcher.unused_vectors();
+        Ok(fetcher)
+    }
+
+    /// Returns the vector fields whose text no part of a hit needs.
+    fn unused_vectors(&self) -> Vec<Field> {
+        let schema = &self.context.shard.schema;
+        if !schema.mapping().compact_vectors() || !self.source.script_fields.is_empty() {
+            return Vec::new();
+        }
+        let is_shown = |path: &str| self.source.shows_source() && !self.source.source.removes(path);
+        let is_unused = |path: &str| self.visible.removes(path) || !(is_shown(path) || self.source_fields.reads(path));
+        let unused = (0..).zip(schema.mapping().leaves()).filter(|(_, leaf)| leaf.options().vector.is_some() && is_unused(&leaf.path));
+        unused.filter_map(|(number, _)| schema.leaf_field(number)).collect()
     }
 
     /// Returns the hits in the order of `top_docs`.

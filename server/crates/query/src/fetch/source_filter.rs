@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use tandem_common::json::{Node, NodeValue, parse_tree, to_bytes};
+use std::borrow::Cow;
+use tandem_common::json::{Node, NodeValue, parse_tree};
 use tandem_common::pattern::matches;
 use tandem_common::{Error, Result};
 use tandem_mapping::Mapping;
@@ -109,6 +110,11 @@ impl SourceFilter {
         self.off
     }
 
+    /// Whether nothing is shown of the numbers at `path`.
+    pub(crate) fn removes(&self, path: &str) -> bool {
+        self.off || matches_path(&self.excludes, path, path) || !(self.includes.is_empty() || matches_path(&self.includes, path, path))
+    }
+
     /// Whether all of the source is shown.
     pub fn shows_all(&self) -> bool {
         !self.off && self.includes.is_empty() && self.excludes.is_empty()
@@ -124,7 +130,7 @@ impl SourceFilter {
         }
         let mut root = parse_tree(source)?;
         self.prune(&mut root, "", self.includes.is_empty(), 0);
-        to_bytes(&root)
+        root.to_bytes()
     }
 
     /// Removes the filtered parts of a value. Returns whether the value stays, which it does if anything inside it is kept.
@@ -132,9 +138,13 @@ impl SourceFilter {
         if depth > DEPTH_MAX || (depth > 0 && is_included && !self.excludes.iter().any(|pattern| reaches_below(pattern, path))) {
             return is_included;
         }
+        let is_container = node.is_object() || node.is_array();
+        if is_container && !is_included && !path.is_empty() && !self.includes.iter().any(|pattern| reaches_below(pattern, path)) {
+            return false;
+        }
         match &mut node.value {
             NodeValue::Object(fields) => fields.retain_mut(|(key, value)| {
-                let path = if path.is_empty() { key.to_string() } else { format!("{path}.{key}") };
+                let path: Cow<'_, str> = if path.is_empty() { Cow::Borrowed(&**key) } else { Cow::Owned([path, ".", &**key].concat()) };
                 !matches_path(&self.excludes, &path, key)
                     && self.prune(value, &path, is_included || matches_path(&self.includes, &path, key), depth + 1)
             }),

@@ -18,6 +18,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, blocking, planted};
+use tandem_index::derived_source::round_vectors;
 use tandem_mapping::{ParseMode, ParsedDocument};
 
 /// The longest time that a throttled write waits.
@@ -463,10 +464,17 @@ impl IndexShard {
     ///
     /// # Errors
     /// The document does not fit the mapping, or is too large for the translog or for the budget of its request.
-    pub fn parse(&self, operation: WriteOperation) -> Result<ParsedOperation> {
+    pub fn parse(&self, mut operation: WriteOperation) -> Result<ParsedOperation> {
         let mapping = self.inner.mapping.load();
-        let document = match &operation.kind {
+        let document = match &mut operation.kind {
             WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
+                // Before the translog, so that every copy and the archive get the same bytes.
+                if mapping.compact_vectors()
+                    && self.inner.settings.load().rounds_vectors
+                    && let Some(rounded) = round_vectors(&mapping, source)
+                {
+                    *source = rounded;
+                }
                 check_size(source.len() + operation.id.len() + 1024)?;
                 let limits = self.inner.settings.load().document_limits;
                 let parsed = mapping.parse_document_within(&operation.id, source, ParseMode::Strict, limits);

@@ -8,6 +8,8 @@ settings! {
     FINAL in IndexFinal;
     /// Builds graphs of the knn_vector fields, which the knn query needs.
     INDEX_KNN: bool = "index.knn", "false", Bool;
+    /// Rounds the vectors in _source to 32-bit floats, so that their text is never stored. By default _source stays exactly as it was sent.
+    KNN_DERIVED_SOURCE: bool = "index.knn.derived_source.enabled", "false", Bool;
     /// Refuses updates, deletes and index operations with an id.
     APPEND_ONLY: bool = "index.append_only.enabled", "false", Bool;
     /// The number of primary shards.

@@ -111,6 +111,10 @@ not_obeyed! {
         ClusterDynamic: "indices.composite_index.star_tree.enabled", "true", Bool;
         ClusterDynamic: "indices.composite_index.translog.max_flush_threshold_size", "512mb", Bytes;
     }
+    "The source is stored, and is returned as it was sent." {
+        IndexFinal: "index.derived_source.enabled", "false", Bool;
+        IndexDynamic: "index.derived_source.translog.enabled", "false", Bool;
+    }
     "Merges cannot be tuned." {
         ClusterDynamic: "cluster.auto_force_merge.enabled", "false", Bool;
         ClusterDynamic: "cluster.default.index.max_merge_at_once", "30", int(2);
@@ -211,8 +215,7 @@ not_obeyed! {
         ClusterDynamic: "script.context.*.cache_max_size", "100", Text;
         ClusterDynamic: "script.context.*.max_compilations_rate", "75/5m", Text;
     }
-    "Vectors and graphs are memory-mapped segment files, built on the node, and _source keeps its vectors." {
-        IndexFinal: "index.knn.derived_source.enabled", "false", Bool;
+    "Vectors and graphs are memory-mapped segment files, built on the node." {
         IndexDynamic: "index.knn.disk.vector.shard_level_rescoring_disabled", "false", Bool;
         IndexStatic: "index.knn.memory_optimized_search", "false", Bool;
         IndexDynamic: "index.knn.remote_index_build.*", "", Text;

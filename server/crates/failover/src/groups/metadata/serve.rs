@@ -35,6 +35,7 @@ pub async fn answer_watch_group(
     request: wire::WatchGroupRequest,
 ) -> Result<wire::WatchGroupResponse> {
     Follower::of(&services.access, context, &request.role, &[])?.require_listing()?;
+    services.indices.follower_levels().record(context, request.feature_level);
     let group = read_group(context, &request.group)?;
     let counts = |state: &ClusterState| state.counts_in_group(&group.name, &group.peer.uuid, request.incarnation);
     // A call that does not wait only lists, as for a promotion.

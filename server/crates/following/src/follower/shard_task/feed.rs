@@ -17,6 +17,7 @@ use tandem_common::settings::catalogue::{INDEX_OPS_BATCH_SIZE, MIN_IN_SYNC_COPIE
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, planted};
 use tandem_indices::history::confirmations::HEARTBEAT;
 use tandem_indices::history::operations::{bytes_of, from_wire};
+use tandem_indices::history::packed_vectors::{self, operation_sources};
 use tandem_indices::history::stream::{IDLE_MAX, QUEUE_MAX, QUIET_MAX, part_from_wire};
 use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, LoggedOperation};
@@ -208,8 +209,9 @@ impl<'a> Feed<'a> {
             let silent = || Error::Timeout { reason: format!("[{}] did not answer in time", calls.address()) };
             let limit = if self.omits_heartbeats.load(Ordering::Relaxed) { QUIET_SILENCE_MAX } else { SILENCE_MAX };
             let Some(response) = clock::timeout(limit, responses.next()).await.ok_or_else(silent)? else { return Ok(()) };
-            let response = response?;
+            let mut response = response?;
             *is_answered = true;
+            packed_vectors::unpack(operation_sources(&mut response)).await?;
             // The settings of the connection have changed, or the feature level that the leader was told at the start.
             if !Arc::ptr_eq(remote, &self.remote()?) || feature_level() != told_level {
                 return Ok(());
@@ -324,6 +326,7 @@ impl<'a> Feed<'a> {
             mapping_version,
             relayed: false,
             feature_level: state.feature_level,
+            accepts_packed_vectors: true,
         }
     }
 
