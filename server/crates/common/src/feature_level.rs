@@ -125,3 +125,5 @@ pub const ARCHIVE_FORMAT_2: u32 = 12;
 pub const COMPACT_VECTORS: u32 = 12;
 /// The field types, mapping parameters and index settings that OpenSearch added after 3.1.
 pub const MAPPINGS_AFTER_3_1: u32 = 12;
+/// Pipelines with the processor `text_chunking`.
+pub const TEXT_CHUNKING: u32 = 12;

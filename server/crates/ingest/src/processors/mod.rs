@@ -14,6 +14,7 @@ mod key_values;
 mod script;
 mod sha3;
 mod strings;
+mod text_chunking;
 mod user_agent;
 
 pub use self::grok::grok_patterns;
@@ -62,6 +63,7 @@ pub(crate) const CATALOGUE: &[(&str, Build)] = &[
     ("set", fields::set),
     ("sort", convert::sort),
     ("split", strings::split),
+    ("text_chunking", text_chunking::build),
     ("trim", strings::trim),
     ("uppercase", strings::uppercase),
     ("urldecode", strings::urldecode),
