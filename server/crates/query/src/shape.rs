@@ -23,10 +23,26 @@ pub(crate) fn shape_of(text: &[u8]) -> u64 {
                 rest = rest.get(more..).unwrap_or_default();
                 shape.write_usize(more + 1);
             }
+            // The numbers of a vector differ in length from one search to the next.
+            b'[' if matches!(rest.trim_ascii_start().first(), Some(b'-' | b'0'..=b'9')) => {
+                let length = numbers_length(rest);
+                rest = &rest[length..];
+                shape.write_u32(length.leading_zeros());
+            }
             _ => {}
         }
     }
     shape.finish()
+}
+
+/// Returns the number of bytes up to the end of an array, or up to its first string.
+fn numbers_length(text: &[u8]) -> usize {
+    let is_end = |byte: &u8| *byte == b']' || *byte == b'"';
+    // Without an early exit, the test of a chunk is vectorized.
+    let chunks =
+        text.as_chunks::<32>().0.iter().take_while(|chunk| chunk.iter().fold(0, |found, byte| found | u8::from(is_end(byte))) == 0);
+    let skipped = 32 * chunks.count();
+    text[skipped..].iter().position(is_end).map_or(text.len(), |more| skipped + more)
 }
 
 /// Splits the input at the closing quotation mark of a string, into the string and the rest.
@@ -49,6 +65,7 @@ mod tests {
         let shape = |text: &str| shape_of(text.as_bytes());
         let one = shape(r#"{"query": {"term": {"user": "kim"}}, "size": 10}"#);
         assert_eq!(one, shape(r#"{"query": {"term": {"user" : "a \"b\": c"}}, "size": 25}"#));
+        assert_eq!(shape(r#"{"vector": [0.125, -1.5], "k": 3}"#), shape(r#"{"vector": [-0.5, 0.25], "k": 5}"#));
         for other in [
             r#"{"query": {"term": {"name": "kim"}}, "size": 10}"#,
             r#"{"query": {"term": {"user": "kim"}}, "size": 10000}"#,

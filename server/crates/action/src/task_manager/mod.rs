@@ -81,10 +81,15 @@ struct Running {
 /// The details of a request that become known while it runs.
 #[derive(Debug, Default)]
 struct Described {
-    description: String,
+    description: Option<Box<dyn Description>>,
     /// Why it was cancelled, and when, in epoch milliseconds.
     cancelled: Option<(String, i64)>,
 }
+
+/// The description of a task. It is formatted only when the task is listed.
+pub trait Description: std::fmt::Display + std::fmt::Debug + Send {}
+
+impl Description for String {}
 
 /// A snapshot of a task.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -171,7 +176,7 @@ impl Running {
         TaskInfo {
             id: self.id,
             action: self.action.to_owned(),
-            description: described.description.clone(),
+            description: described.description.as_ref().map(ToString::to_string).unwrap_or_default(),
             start_millis: self.start_millis,
             running: clock::now().saturating_duration_since(self.began),
             cancellable: self.cancellable,
@@ -237,11 +242,11 @@ impl TaskManager {
     }
 
     /// Sets the description of a request. It is not computed for a request that is not listed.
-    pub fn describe(&self, id: u64, description: impl FnOnce() -> String) {
+    pub fn describe<D: Description + 'static>(&self, id: u64, description: impl FnOnce() -> D) {
         let task = self.state.lock().running.get(&id).cloned();
         if let Some(task) = task {
             let description = description();
-            task.described.lock().description = description;
+            task.described.lock().description = Some(Box::new(description));
         }
     }
 
@@ -323,7 +328,7 @@ impl TaskManager {
     {
         let guard = self.begin(&Context { task: self.background_id(), ..context.clone() }, false);
         let id = guard.task.id;
-        guard.task.described.lock().description = description;
+        guard.task.described.lock().description = Some(Box::new(description));
         tasks.spawn("detached request", async move {
             let outcome = work.await;
             guard.finish(outcome).await;

@@ -257,6 +257,12 @@ enum Building<'n, 'a> {
 
 /// Converts a number. Integers beyond 64 bits and values beyond `f64` become strings, which are accepted as numbers anyway.
 fn number_value(text: &str) -> Value {
+    // The standard library is faster than serde with long fractions.
+    if !is_whole(text)
+        && let Some(number) = text.parse().ok().and_then(Number::from_f64)
+    {
+        return Value::Number(number);
+    }
     match text.parse::<Number>() {
         Ok(number) if !number.is_f64() || !is_whole(text) || text == "-0" => Value::Number(number),
         _ => Value::String(text.to_owned()),

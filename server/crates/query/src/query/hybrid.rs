@@ -1,5 +1,6 @@
 //! `hybrid`: subqueries that are ranked separately. As a tantivy query it is their union, which totals and aggregations count.
 
+use super::original_json::OriginalJson;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, parsing_at, whole};
 use crate::SearchSource;
 use serde_json::{Value, json};
@@ -22,12 +23,15 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     if depth > 2 {
         return Err(not_top_level());
     }
-    let subquery = |node: &Node<'_>| -> Result<Value> { Query::parse_at(node, depth + 3).and_then(|_| node.to_value()) };
+    let subquery = |node: &Node<'_>| -> Result<Query> {
+        let query = Query::parse_at(node, depth + 3)?;
+        Ok(Query { json: Some(OriginalJson::shared(node.to_bytes()?)), ..query })
+    };
     for field in body.fields() {
         match field? {
             ("queries", value) if value.is_array() => subqueries = value.items().map(|item| subquery(item?)).collect::<Result<_>>()?,
             ("queries", value) => subqueries = vec![subquery(value)?],
-            ("filter", value) => filter = Some(subquery(value)?),
+            ("filter", value) => filter = Some(subquery(value)?.to_json()),
             ("pagination_depth", value) => pagination_depth = Some(usize::try_from(whole(value)?).unwrap_or(0)),
             (key, value) if common.take(key, value)? && common.boost == 1.0 => {}
             (key, value) => return Err(parsing_at(value.location, format!("[hybrid] query does not support [{key}]"))),
@@ -42,8 +46,12 @@ pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     if pagination_depth == Some(0) {
         return Err(Error::illegal_argument("pagination_depth should be greater than 0"));
     }
-    let subqueries = subqueries.into_iter().map(|subquery| Query::parse(&filter.iter().fold(subquery, restricted)));
-    common.query("hybrid", HybridQuery { subqueries: subqueries.collect::<Result<_>>()?, pagination_depth })
+    if let Some(filter) = &filter {
+        for subquery in &mut subqueries {
+            *subquery = Query::parse(&restricted(subquery.to_json(), filter))?;
+        }
+    }
+    common.query("hybrid", HybridQuery { subqueries, pagination_depth })
 }
 
 /// Adds a filter to a subquery. For `knn` it is pushed into the query, so that the search still finds `k` documents.
@@ -73,9 +81,8 @@ impl HybridQuery {
     }
 
     /// Returns the subqueries, each restricted by the alias filter of `source`.
-    pub(crate) fn subqueries(&self, source: &SearchSource) -> Result<Vec<Query>> {
-        let filtered =
-            |query: &Query| source.alias_filter.as_ref().map_or_else(|| Ok(query.clone()), |by| Query::filtered(Some(query), by));
+    pub(crate) fn subqueries(&self, source: &SearchSource) -> Vec<Query> {
+        let filtered = |query: &Query| source.alias_filter.as_ref().map_or_else(|| query.clone(), |by| Query::filtered(Some(query), by));
         self.subqueries.iter().map(filtered).collect()
     }
 }

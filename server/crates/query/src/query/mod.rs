@@ -43,6 +43,7 @@ mod more_like_this;
 mod multi_match;
 mod nested;
 mod nulls;
+mod original_json;
 mod pattern;
 mod percolate;
 pub(crate) mod positional;
@@ -52,6 +53,7 @@ mod query_tokens;
 mod range;
 mod range_field;
 mod regexp;
+mod reuse;
 mod rewrite;
 pub(crate) mod scoring;
 mod scripted_similarity;
@@ -91,18 +93,20 @@ pub(crate) use tandem_common::json::{failed_at, unknown_field, wrong_kind};
 pub(crate) use text::FieldScored;
 pub(crate) use transparent::{Accepts, Between, Boosted, ColumnPredicate, ColumnRanges, Constant, DisMax, Fitting, matching};
 
+use super::expansions::Expansions;
 use super::failure::Failure;
 use super::resolved::{Lookup, Resolved};
 use super::source::SearchSource;
 use catalogue::PARSERS;
-use serde::{Deserialize, Serialize};
+use original_json::OriginalJson;
+use serde::Deserialize;
 use serde_json::Value;
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::rc::Rc;
 use std::sync::Arc;
-use tandem_common::json::{Location, Node, parse_tree};
+use tandem_common::json::{Location, Node, NodeValue, parse_tree};
 use tandem_common::settings::catalogue::MAX_CLAUSE_COUNT;
 use tandem_common::settings::nearest;
 use tandem_common::{Error, Result, Settings, budget};
@@ -120,8 +124,8 @@ const EXPANSIONS_MAX: usize = 1_024;
 const DEPTH_MAX: usize = 100;
 
 /// A parsed query. It is serialized as the JSON that it was parsed from.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(into = "Value", try_from = "Value")]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(try_from = "Value")]
 pub struct Query {
     /// Its name in the query DSL. Without `skip`, serde would want to borrow it from the input.
     #[serde(skip)]
@@ -130,7 +134,7 @@ pub struct Query {
     boost: f32,
     name: Option<String>,
     /// The original JSON. Only the outermost query keeps it.
-    json: Option<Arc<Value>>,
+    json: Option<Arc<OriginalJson>>,
 }
 
 /// The context for building a query on one shard.
@@ -148,6 +152,7 @@ pub(crate) struct QueryContext<'c> {
     /// The leaf clauses counted so far.
     pub(crate) leaves: Rc<Leaves>,
     pub(crate) automata: Rc<RefCell<automaton::Automata>>,
+    pub(crate) expansions: Expansions,
     pub(crate) resolved: Arc<Resolved>,
     /// The derived fields that the search defines.
     pub(crate) derived: Arc<DerivedFields>,
@@ -180,6 +185,7 @@ impl<'c> QueryContext<'c> {
             clauses_max: MAX_CLAUSE_COUNT.default_value(),
             leaves: Rc::default(),
             automata: Rc::default(),
+            expansions: Expansions::default(),
             resolved: Arc::default(),
             derived: Arc::default(),
             failure: Failure::default(),
@@ -194,6 +200,8 @@ impl<'c> QueryContext<'c> {
     pub(crate) fn of(shard: &'c ShardSearcher, settings: &'c Settings, now_millis: i64, source: &SearchSource) -> Self {
         QueryContext {
             clauses_max: source.clauses_max.unwrap_or_else(|| MAX_CLAUSE_COUNT.default_value()),
+            // The source of a scroll outlives its request, so it must not hold expansions.
+            expansions: if source.scroll.is_some() { Expansions::default() } else { source.expansions.clone() },
             resolved: Arc::clone(&source.resolved),
             derived: Arc::clone(&source.derived),
             ..Self::new(shard, settings, now_millis)
@@ -291,17 +299,8 @@ impl Query {
     /// An unknown or malformed query, or invalid JSON.
     pub(crate) fn read(node: &Node<'_>) -> Result<Query> {
         let mut query = Self::parse_at(node, 0)?;
-        query.json = Some(Arc::new(node.to_value()?));
+        query.json = Some(OriginalJson::shared(node.to_bytes()?));
         Ok(query)
-    }
-
-    /// Returns the JSON that was given to [`Query::parse`].
-    ///
-    /// # Panics
-    /// It is a query inside another, which keeps no JSON.
-    pub fn to_json(&self) -> Value {
-        assert!(self.json.is_some() || self.is_match_all(), "an inner [{}] query keeps no JSON", self.type_name);
-        self.json.as_ref().map_or_else(|| serde_json::json!({"match_all": {}}), |json| Value::clone(json))
     }
 
     fn parse_at(node: &Node<'_>, depth: usize) -> Result<Query> {
@@ -331,15 +330,6 @@ impl Query {
             return Err(parsing_at(next?.1.key_location, reason));
         }
         Ok(query)
-    }
-
-    /// Returns `query` restricted by `filter`, which does not affect scores.
-    ///
-    /// # Errors
-    /// The combined query cannot be parsed, for example because it nests too deeply.
-    pub fn filtered(query: Option<&Query>, filter: &Query) -> Result<Query> {
-        let query = query.map_or_else(|| serde_json::json!({"match_all": {}}), Query::to_json);
-        Query::parse(&serde_json::json!({"bool": {"must": [query], "filter": [filter.to_json()]}}))
     }
 
     pub(crate) fn is_match_all(&self) -> bool {
@@ -406,7 +396,7 @@ impl Query {
         if let Some(built) = self.build_derived(context)? {
             return Ok(boosted(built, self.boost));
         }
-        let built = Between::on_doc_values(self.builder.build(context)?, context.shard);
+        let built = Between::on_doc_values(self.build_or_reuse(context)?, context.shard);
         context.count_leaves(if built.is::<EmptyQuery>() { 0 } else { self.builder.leaves(context) })?;
         Ok(boosted(built, self.boost))
     }
@@ -592,6 +582,12 @@ fn texts(query: &str, key: &str, value: &Node<'_>) -> Result<Vec<String>> {
 }
 
 fn number(value: &Node<'_>) -> Result<f64> {
+    if let NodeValue::Number(text) = &value.value
+        && let Ok(number) = text.parse::<f64>()
+        && number.is_finite()
+    {
+        return Ok(number);
+    }
     let value = value.to_value()?;
     match value.as_f64() {
         Some(number) => Ok(number),

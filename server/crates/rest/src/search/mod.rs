@@ -22,7 +22,8 @@ use crate::framework::respond::Response;
 use crate::framework::routes::Route;
 use http::Method;
 use response::{Rendered, ResponseFormat};
-use tandem_action::read::search::{self, SearchType};
+use tandem_action::read::search::{self, SearchRequest, SearchType};
+use tandem_action::task_manager::Description;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::{Action, Context, Result, json};
@@ -64,6 +65,21 @@ pub(crate) async fn search_json(app: &App, call: Call) -> Result<serde_json::Val
     json::parse(&json::to_bytes(&Rendered::of(&found, format))?)
 }
 
+/// What the task API shows of a search.
+#[derive(Debug)]
+struct SearchDescription(SearchRequest);
+
+impl Description for SearchDescription {}
+
+impl std::fmt::Display for SearchDescription {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Self(request) = self;
+        let indices = request.indices.names.join(",");
+        let dfs = if request.search_type == SearchType::DfsQueryThenFetch { "DFS_" } else { "" };
+        write!(f, "indices[{indices}], search_type[{dfs}QUERY_THEN_FETCH], source[{}]", request.source.to_json())
+    }
+}
+
 async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>) -> Result<Response> {
     let request = request::parse(&call)?;
     let format = ResponseFormat::of(&app, &call.params)?;
@@ -72,11 +88,7 @@ async fn respond(app: App, call: Call, finish: fn(Rendered<'_>) -> Rendered<'_>)
     let arrival = request.source.awaited.as_ref().map(|awaited| awaited.timeout).unwrap_or_default();
     let mut context = call.context.clone();
     context.deadline = clock::now() + DEFAULT_TIMEOUT + arrival;
-    app.services.task_manager.describe(context.task, || {
-        let indices = request.indices.names.join(",");
-        let dfs = if request.search_type == SearchType::DfsQueryThenFetch { "DFS_" } else { "" };
-        format!("indices[{indices}], search_type[{dfs}QUERY_THEN_FETCH], source[{}]", request.source.to_json())
-    });
+    app.services.task_manager.describe(context.task, || SearchDescription(request.clone()));
     let found = search::execute(&app.services, &context, request).await?;
     Response::ok(&finish(Rendered::of(&found, format)))
 }
