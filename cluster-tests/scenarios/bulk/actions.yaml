@@ -140,3 +140,64 @@ scenarios:
   - name: filter_path trims the answer
     steps:
       - {do: 'POST /bulk-a/_bulk?filter_path=errors,items.*.status', lines: [{index: {_id: '1'}}, {a: 1}], status: 200, match: {'': {errors: false, items: [{index: {status: 201}}]}}}
+
+  - name: each item of a repeated id sees the result of the one before
+    steps:
+      - do: POST /bulk-a/_bulk
+        lines:
+          - {update: {_id: '1'}}
+          - {script: 'ctx._source.count += 1', upsert: {count: 1}}
+          - {update: {_id: '1'}}
+          - {script: 'ctx._source.count += 1'}
+          - {index: {_id: '2'}}
+          - {count: 7}
+          - {update: {_id: '1'}}
+          - {doc: {count: 2}}
+          - {update: {_id: '2'}}
+          - {script: 'ctx._source.count += ctx._version'}
+          - {delete: {_id: '1'}}
+          - {update: {_id: '1'}}
+          - {doc: {count: 9}}
+          - {update: {_id: '1'}}
+          - {doc: {count: 10}, doc_as_upsert: true}
+          - {update: {_id: '1'}}
+          - {script: 'ctx._source.count += ctx._version'}
+        status: 200
+        match:
+          items.1.update._version: 2
+          items.3.update.result: noop
+          items.3.update._seq_no: 1
+          items.3.update._version: 2
+          items.4.update._seq_no: 3
+          items.6.update.status: 404
+          items.7.update.result: created
+      - {do: GET /bulk-a/_doc/1, status: 200, match: {_version: 5, _seq_no: 6, _source.count: 14}}
+      - {do: GET /bulk-a/_doc/2, status: 200, match: {_version: 2, _source.count: 8}}
+
+  - name: a failed item of a repeated id leaves no trace in the later ones
+    steps:
+      - {do: POST /bulk-a/_bulk, lines: [{index: {_id: '1'}}, {count: 0}, {delete: {_id: '1'}}], status: 200}
+      - do: POST /bulk-a/_bulk
+        lines:
+          - {index: {_id: '1'}}
+          - {count: 1}
+          - {update: {_id: '1'}}
+          - {script: 'ctx._source.count += ctx._version'}
+          - {update: {_id: '1'}}
+          - {doc: {count: text, stray: 1}}
+          - {update: {_id: '1'}}
+          - {doc: {count: 4}}
+          - {create: {_id: '1'}}
+          - {count: 100}
+          - {update: {_id: '1'}}
+          - {script: 'ctx._source.count += 1'}
+          - {update: {_id: '1', if_seq_no: 4, if_primary_term: 1}}
+          - {script: 'ctx._source.count += 1'}
+          - {update: {_id: '1', if_seq_no: 4, if_primary_term: 1}}
+          - {script: 'ctx._source.count += 100'}
+          - {update: {_id: '1'}}
+          - {script: 'ctx._source.count *= 2'}
+        status: 200
+        match: {items.2.update.status: 400, items.3.update.result: noop, items.4.create.status: 409, items.6.update.status: 200, items.7.update.status: 409}
+      - {do: GET /bulk-a/_doc/1, status: 200, match: {_version: 7, _source.count: 12}, absent: [_source.stray]}
+      - {do: GET /bulk-a/_mapping, status: 200, absent: [bulk-a.mappings.properties.stray]}

@@ -228,6 +228,25 @@ mod tests {
     }
 
     #[test]
+    fn a_small_segment_needs_a_merge_only_for_a_new_term() {
+        for (term, expected) in [("c", Some("c")), ("cc", None)] {
+            let mapping = Mapping::parse(&json!({"properties": {"k": {"type": "keyword"}}}), &MappingRules::default()).unwrap();
+            let shard = open(mapping, |schema, writer| {
+                for (number, terms) in [json!(["a", "b", "c", "d"]), json!(term)].iter().enumerate() {
+                    index_document(schema, writer, number, &json!({"k": terms}));
+                    writer.commit().unwrap();
+                }
+            });
+            let mut before = Dictionaries::open(&shard, "k").unwrap();
+            before.segments.sort_by_key(|(_, texts)| texts.num_terms());
+            let (small, _) = before.segments.remove(0);
+            before.merge().unwrap();
+            let after = Dictionaries::open(&shard, "k").unwrap().current();
+            assert_eq!(after.map(|after| terms_of(&after, after.segments[&small].iter().copied())).as_deref(), expected);
+        }
+    }
+
+    #[test]
     fn a_refresh_adds_the_terms_of_new_segments_and_drops_those_of_old_ones() {
         let mapping = Mapping::parse(&json!({"properties": {"k": {"type": "keyword"}}}), &MappingRules::default()).unwrap();
         let shard = open(mapping, |schema, writer| {
