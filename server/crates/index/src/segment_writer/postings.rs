@@ -13,6 +13,8 @@ use tantivy::{DocId, Segment};
 
 /// The number of documents in a block of postings.
 const BLOCK_DOCS: usize = 128;
+/// Positions go to their serializer in batches, because most documents have a term only once.
+const POSITIONS_PER_BATCH: usize = 1_024;
 
 /// One occurrence of a term.
 #[derive(Clone, Copy, Debug, Default)]
@@ -89,7 +91,9 @@ impl InvertedField<'_> {
     /// Adds the next term in order, with its occurrences in the order of their documents.
     pub(super) fn add(&mut self, term: &[u8], occurrences: &[Occurrence]) -> io::Result<()> {
         let by_doc = || occurrences.chunk_by(|one, next| one.doc == next.doc);
-        let (documents, postings_start, positions_start) = (by_doc().count(), self.postings.len(), self.positions_end());
+        let documents = occurrences.len() - occurrences.windows(2).filter(|pair| pair[0].doc == pair[1].doc).count();
+        let postings_start = self.postings.len();
+        let positions_start = self.positions_end();
         let mut own;
         let serializer = if documents < BLOCK_DOCS {
             &mut self.for_rare_terms
@@ -99,14 +103,17 @@ impl InvertedField<'_> {
         };
         serializer.new_term(documents as u32, self.record.has_freq());
         if let Some(positions) = &mut self.positions {
-            for in_doc in by_doc() {
-                let mut last = 0;
+            let mut last = Occurrence::default();
+            for batch in occurrences.chunks(POSITIONS_PER_BATCH) {
                 self.deltas.clear();
-                // Positions may decrease in a token graph.
-                self.deltas.extend(in_doc.iter().map(|next| next.position.wrapping_sub(std::mem::replace(&mut last, next.position))));
+                self.deltas.extend(batch.iter().map(|next| {
+                    let before = std::mem::replace(&mut last, *next);
+                    // Positions may decrease in a token graph.
+                    next.position.wrapping_sub(if before.doc == next.doc { before.position } else { 0 })
+                }));
                 positions.write_positions_delta(&self.deltas);
-                serializer.write_doc(in_doc[0].doc, in_doc.len() as u32);
             }
+            by_doc().for_each(|in_doc| serializer.write_doc(in_doc[0].doc, in_doc.len() as u32));
             positions.close_term()?;
         } else {
             // The serializer ignores the frequency in a field that has none.
