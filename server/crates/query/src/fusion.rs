@@ -186,10 +186,11 @@ impl Fusion {
         let score_of = |top_doc: &TopDoc| f64::from(top_doc.score.unwrap_or(0.0));
         let scores = |subquery| shards.iter().filter_map(|shard| shard.get(subquery)).flatten().map(score_of).collect::<Vec<_>>();
         let summaries: Vec<Summary> = (0..count).map(|subquery: usize| Summary::of(&scores(subquery))).collect();
+        let mut ranks: Vec<_> = (0..count).map(|subquery: usize| global_ranks(&scores(subquery)).into_iter()).collect();
         let fuse_shard = |subqueries: &Vec<Vec<TopDoc>>| {
             let mut documents = BTreeMap::new();
             for (subquery, top_docs) in subqueries.iter().enumerate() {
-                for (rank, top_doc) in (1..).zip(top_docs) {
+                for (top_doc, rank) in top_docs.iter().zip(&mut ranks[subquery]) {
                     documents.entry(top_doc.seq_no).or_insert_with(|| (top_doc, vec![0.0; count])).1[subquery] = match self.combination {
                         Combination::Rrf => 1.0 / f64::from(self.rank_constant + rank),
                         _ => summaries[subquery].normalize(self, subquery, score_of(top_doc)),
@@ -216,6 +217,17 @@ impl Fusion {
             Combination::Rrf => sum(|score| score),
         }
     }
+}
+
+/// Returns the rank, from 1, of each score that a subquery gave on any shard. Ties stay in shard order, as hits do.
+fn global_ranks(scores: &[f64]) -> Vec<u32> {
+    let mut best_first: Vec<usize> = (0..scores.len()).collect();
+    best_first.sort_by(|a, b| scores[*b].total_cmp(&scores[*a]));
+    let mut ranks = vec![0; scores.len()];
+    for (rank, position) in (1..).zip(best_first) {
+        ranks[position] = rank;
+    }
+    ranks
 }
 
 /// The scores of one subquery.

@@ -105,6 +105,19 @@ mod tests {
     }
 
     #[test]
+    fn reciprocal_ranks_are_taken_across_shards() {
+        let fusion = crate::Fusion::parse(&json!([{"score-ranker-processor": {}}])).unwrap();
+        let source = SearchSource { size: Some(12), fusion: Some(fusion), ..SearchSource::default() };
+        let shards = [vec![5, 7], vec![2, 3, 4, 10, 12], vec![1, 6, 8, 9, 11]].map(|ranks: Vec<i64>| {
+            let scored = |best: f32| ranks.iter().map(|rank| top_doc(best / *rank as f32, *rank, vec![])).collect::<Vec<_>>();
+            QueryResult { subqueries: vec![scored(1.0), scored(30.0)], ..QueryResult::nothing() }
+        });
+        let found: Vec<_> = reduce(shards.into(), &source).top_docs.iter().map(|top_doc| (top_doc.seq_no, top_doc.score)).collect();
+        let expected: Vec<_> = (1..=12_i64).map(|rank| (rank, Some((2.0 / (60.0 + rank as f64)) as f32))).collect();
+        assert_eq!(found, expected);
+    }
+
+    #[test]
     fn totals_stop_at_the_limit() {
         for (track, total, relation) in [
             (json!(4), Some(4), TotalRelation::AtLeast),
