@@ -131,8 +131,16 @@ scenarios:
         match: {error.root_cause.0.type: parsing_exception, error.root_cause.0.reason: Invalid token in the inner collapse}
       - do: POST /collapse-a/_search
         body: {collapse: {field: k}, sort: [k], search_after: [a]}
+        status: 200
+        match: {hits.total.value: 4, hits.hits.0._id: '3', hits.hits.0.sort: [b], hits.hits.1._id: '4'}
+      - do: POST /collapse-a/_search
+        body: {query: {match: {t: x}}, collapse: {field: k, inner_hits: {name: i}}, sort: [{k: desc}], search_after: [b], track_scores: true}
+        status: 200
+        match: {hits.hits.0.sort: [a], hits.hits.0.inner_hits.i.hits.total.value: 2, hits.hits.1._id: '4'}
+      - do: POST /collapse-a/_search
+        body: {collapse: {field: k}, sort: [k, n], search_after: [a, 1]}
         status: 500
-        match: {error.root_cause.0.type: search_exception, error.root_cause.0.reason: cannot use `collapse` in conjunction with `search_after`}
+        match: {error.root_cause.0.type: search_exception, error.root_cause.0.reason: collapse field and sort field must be the same when use `collapse` in conjunction with `search_after`}
       - do: POST /collapse-a/_search
         body: {collapse: {field: k}, rescore: {query: {rescore_query: {match_all: {}}}}}
         status: 500

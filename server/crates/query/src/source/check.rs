@@ -25,6 +25,8 @@ impl SearchSource {
     fn check_combinations(&self) -> Result<()> {
         let (scrolls, continues, collapses) = (self.scroll.is_some(), self.search_after.is_some(), self.collapse.is_some());
         let loads_nothing = self.stored_fields == Some(StoredFields::None);
+        // Under any other sort, a group could have hits on both sides of `search_after`, and come twice.
+        let sorts_by_group = matches!((&self.collapse, self.sort.as_slice()), (Some(collapse), [only]) if only.field == collapse.field);
         let conflicts = [
             (continues && scrolls, "`search_after` cannot be used in a scroll context."),
             (continues && self.from() > 0, "`from` parameter must be set to 0 when `search_after` is used."),
@@ -32,7 +34,10 @@ impl SearchSource {
             (loads_nothing && self.source_is_asked, "[stored_fields] cannot be disabled if [_source] is requested"),
             (loads_nothing && !self.fields.is_empty(), "[stored_fields] cannot be disabled when using the [fields] option"),
             (collapses && scrolls, "cannot use `collapse` in a scroll context"),
-            (collapses && continues, "cannot use `collapse` in conjunction with `search_after`"),
+            (
+                collapses && continues && !sorts_by_group,
+                "collapse field and sort field must be the same when use `collapse` in conjunction with `search_after`",
+            ),
             (collapses && !self.rescore.is_empty(), "cannot use `collapse` in conjunction with `rescore`"),
         ];
         conflicts.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, reason)| Err(Error::Search { reason: reason.to_owned() }))
