@@ -14,6 +14,7 @@
 mod aggregations;
 mod deadline;
 mod dictionary;
+mod expansions;
 mod explain;
 mod failure;
 mod fetch;
@@ -34,6 +35,7 @@ mod sort;
 mod source;
 mod statistics;
 pub mod suggest;
+mod term_search;
 pub mod term_vectors;
 #[cfg(test)]
 mod tests;
@@ -44,6 +46,7 @@ pub use aggregations::{
     AggregationResult as AggregationAnswer, Aggregations, Held as HeldMemory, Limits as AggregationLimits, Partial as AggregationPartial,
     Rendered as RenderedAggregations, from_wire, to_wire,
 };
+pub use expansions::Expansions;
 pub use explain::{describe_query, explain_document};
 pub use fetch::source_filter::SourceFilter;
 pub use fetch::stored_fields::{StoredFields, StoredValues};

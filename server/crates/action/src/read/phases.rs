@@ -231,10 +231,12 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
     let shard = services.indices.serving(context, &key).await?;
     let query = LocalQuery::new(services, shard, Arc::new(decode(&request.source)?), request.now_millis, settings);
     let query = LocalQuery { pre_filter: request.pre_filter, restriction: permission::from_wire(&request.restriction)?, ..query };
+    let source = Arc::clone(&query.source);
     let QueriedHere { shard, searcher, answer, skipped, .. } = query.run(None).await?;
     let aggregations = answer.0.aggregations.as_deref().map(to_wire).transpose()?.unwrap_or_default();
-    let context_id =
-        if request.keep { services.contexts.insert(services, Kind::Search, None, ReaderContext::new(key.0, shard, searcher))? } else { 0 };
+    let mut reader = ReaderContext::new(key.0, shard, searcher);
+    reader.expanded = source.fetch_reuses_expansions().then_some(source);
+    let context_id = if request.keep { services.contexts.insert(services, Kind::Search, None, reader)? } else { 0 };
     Ok(wire::QueryResponse { context_id, result: to_bytes(&answer)?, aggregations: aggregations.into(), skipped })
 }
 
@@ -248,7 +250,10 @@ pub async fn answer_fetch(services: &Services, _context: &Context, request: wire
     if request.top_docs.is_empty() {
         return Ok(wire::FetchResponse::default());
     }
-    let source: Arc<SearchSource> = Arc::new(decode(&request.source)?);
+    let source: Arc<SearchSource> = match &reader.expanded {
+        Some(source) => Arc::clone(source),
+        None => Arc::new(decode(&request.source)?),
+    };
     let (shard, searcher) = (Arc::clone(&reader.shard), reader.searcher.clone());
     let hits = fetch_here(&services.cluster, shard, searcher, source, decode(&request.top_docs)?, request.now_millis).await?;
     Ok(wire::FetchResponse { hits: to_bytes(&hits)? })

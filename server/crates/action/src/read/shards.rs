@@ -125,7 +125,7 @@ pub(super) fn filtered(source: &SearchSource, filter: &Query) -> Result<SearchSo
     if source.is_only_suggest() {
         return Ok(source.clone());
     }
-    Ok(SearchSource { query: Some(Query::filtered(source.query.as_ref(), filter)?), alias_filter: Some(filter.clone()), ..source.clone() })
+    Ok(SearchSource { query: Some(Query::filtered(source.query.as_ref(), filter)), alias_filter: Some(filter.clone()), ..source.clone() })
 }
 
 /// Returns the settings of an index that another node has named.

@@ -18,6 +18,13 @@ const TERMS_MAX: usize = 1_024;
 /// A longer term is not cached.
 const TERM_BYTES_MAX: usize = 256;
 
+/// The occurrences of a term are cached with a segment in which at least this many documents have it.
+const CACHED_DOC_FREQ_MIN: u32 = 512;
+
+/// The cache key of the occurrences of a term in a segment, deleted documents included.
+#[derive(PartialEq, Eq, Hash)]
+struct Occurrences(Term);
+
 /// The cache keys of counts over the visible documents.
 #[derive(PartialEq, Eq, Hash)]
 enum Count {
@@ -134,11 +141,15 @@ impl ShardSearcher {
     /// Returns how often a term occurs in all documents, which takes a pass over its postings.
     pub fn occurrences(&self, term: &Term) -> tantivy::Result<u64> {
         let mut sum = 0;
-        for segment in self.searcher.segment_readers() {
+        for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {
             let index = segment.inverted_index(term.field())?;
-            if let Some(info) = index.get_term_info(term)? {
-                sum += read_postings(&index, &info, IndexRecordOption::WithFreqs, &|doc| !self.hides(segment, doc))?.occurrences;
-            }
+            let Some(info) = index.get_term_info(term)? else { continue };
+            let read = || read_postings(&index, &info, IndexRecordOption::WithFreqs, &|doc| !self.hides(segment, doc));
+            sum += if self.hides_documents() || info.doc_freq < CACHED_DOC_FREQ_MIN {
+                read()?.occurrences
+            } else {
+                view.derived.get(Occurrences(term.clone()), size_of_val, read)?.occurrences
+            };
         }
         Ok(sum)
     }

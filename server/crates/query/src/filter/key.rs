@@ -7,6 +7,7 @@ use std::net::Ipv6Addr;
 use std::ops::Bound;
 use std::sync::Arc;
 use tantivy::Term;
+use tantivy::schema::Field;
 
 /// The key of the [`Filter`] of the same name. A shape and a pattern stand in their debug form, since floats and automata have no hash.
 #[derive(PartialEq, Eq, Hash)]
@@ -18,6 +19,7 @@ pub(crate) enum FilterKey {
     Texts(String, Bound<Term>, Bound<Term>),
     Addresses(String, (Ipv6Addr, Ipv6Addr)),
     Fitting { path: String, pattern: String },
+    Pattern(Field, Arc<str>),
     Slice(SliceKey),
     Every(Vec<Arc<FilterKey>>),
     Any(Vec<Arc<FilterKey>>),
@@ -38,6 +40,7 @@ impl FilterKey {
             Filter::Texts(path, between) => Self::Texts(path.clone(), between.lower.clone(), between.upper.clone()),
             Filter::Addresses(path, bounds) => Self::Addresses(path.clone(), *bounds),
             Filter::Fitting(path, glob, _) => Self::Fitting { path: path.clone(), pattern: format!("{glob:?}") },
+            Filter::Pattern(pattern) => Self::Pattern(pattern.field, Arc::clone(&pattern.key)),
             Filter::Every(parts) => Self::Every(all(parts)?),
             Filter::Any(parts) => Self::Any(all(parts)?),
             Filter::Not(inner) => Self::Not(Self::of(inner)?),

@@ -17,6 +17,7 @@ pub(crate) use matches::{Matches, Segment, are_rare, count_matches};
 pub(crate) use scorer::ColumnRange;
 
 use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob, matching};
+use crate::query::automaton::AutomatonQuery;
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use column::{Accepted, AmongTexts, InColumn};
@@ -61,6 +62,8 @@ pub(crate) enum Filter {
     Addresses(String, (Ipv6Addr, Ipv6Addr)),
     /// A wildcard pattern over doc values, with the equivalent tantivy query as a fallback.
     Fitting(String, Glob, Arc<dyn IndexQuery>),
+    /// A pattern over the term dictionary.
+    Pattern(AutomatonQuery),
     /// A cacheable filter with its cache key.
     Recurring(Box<Filter>, Arc<FilterKey>),
     Every(Vec<Filter>),
@@ -172,11 +175,15 @@ impl Filter {
                 return Ok(Filter::Terms(terms));
             }
         }
+        if let Some(pattern) = query.downcast_ref::<AutomatonQuery>() {
+            return Ok(Filter::Pattern(pattern.clone()).cacheable());
+        }
         if let Some(fitting) = query.downcast_ref::<Fitting>() {
             let entry = shard.schema.tantivy().get_field_entry(fitting.field);
             if entry.is_fast() {
                 return Ok(Filter::Fitting(entry.name().to_owned(), fitting.glob.clone(), Arc::clone(&fitting.inner)).cacheable());
             }
+            return Self::of(shard, &*fitting.inner);
         }
         if let Some(best) = query.downcast_ref::<DisMax>() {
             return Ok(Filter::Any(best.clauses.iter().map(|clause| Self::of(shard, &**clause)).collect::<Result<_>>()?));
@@ -199,6 +206,7 @@ impl Filter {
             | Filter::Texts(..)
             | Filter::Addresses(..)
             | Filter::Fitting(..)
+            | Filter::Pattern(_)
             | Filter::Ranges(_)
             | Filter::Predicate(_)
             | Filter::Terms(_) => true,
@@ -376,6 +384,7 @@ impl Filter {
                 }
                 None => same(false),
             },
+            Filter::Pattern(pattern) => pattern_matcher(pattern, leaf),
             Filter::Fitting(path, glob, query) => self.fitting((path, glob, query), leaf),
             Filter::Recurring(inner, _) if inner.is_rare_term(leaf)? => inner.matcher(leaf, order),
             Filter::Recurring(inner, key) => match inner.kept(key, leaf, order)? {
@@ -421,7 +430,13 @@ impl Filter {
         let documents = leaf.segment.max_doc();
         let opened = leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?);
         let Some((column, texts)) = opened else { return Ok(Box::new(Same { matches: false, documents })) };
-        if column.cardinality() == Cardinality::Multivalued {
+        let is_multivalued = column.cardinality() == Cardinality::Multivalued;
+        if let Some(pattern) = query.downcast_ref::<AutomatonQuery>()
+            && (is_multivalued || (glob.literal_prefix().is_empty() && pattern.has_fast_infix_search(leaf.segment).map_err(index_error)?))
+        {
+            return pattern_matcher(pattern, leaf);
+        }
+        if is_multivalued {
             return scan_query(&**query, leaf);
         }
         let dictionary = texts.dictionary();
@@ -442,6 +457,10 @@ impl Filter {
         }
         Ok(Box::new(AmongTexts::new(column, chosen, documents)))
     }
+}
+
+fn pattern_matcher(pattern: &AutomatonQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {
+    Ok(Box::new(Found::cached(pattern.matches(leaf.segment).map_err(index_error)?)))
 }
 
 fn scan_query(query: &dyn IndexQuery, leaf: SegmentContext<'_>) -> Result<Box<dyn Matcher>> {

@@ -1,13 +1,13 @@
 //! Fuzzy matching: expands a term to the indexed terms within the edit distance of `fuzziness`.
 
-use super::rewrite::Rewrite;
+use super::rewrite::{ExpandedTerm, Rewrite};
 use super::similarity::is_constant;
 use super::{Built, EXPANSIONS_MAX, QueryContext, text as shown, whole};
-use levenshtein_automata::{DFA, Distance, LevenshteinAutomatonBuilder, SINK_STATE};
-use std::collections::BTreeSet;
-use std::sync::OnceLock;
+use crate::expansions::{ExpansionKey, term_bytes};
+use crate::term_search::FuzzyTerm;
+use std::sync::Arc;
 use tandem_common::json::Node;
-use tandem_common::{Error, Result, budget};
+use tandem_common::{Error, Result};
 use tandem_mapping::LeafField;
 use tantivy::Term;
 use tantivy::schema::Field;
@@ -97,6 +97,15 @@ impl FuzzyOptions {
         self.rewrite.unwrap_or(Rewrite::TopTermsBlended(self.expansions_max))
     }
 
+    /// Applies the options to a word, unless it is too long.
+    pub(super) fn fuzzy_term(&self, word: &str) -> Result<FuzzyTerm> {
+        if word.chars().count().saturating_sub(self.prefix_length) > WORD_LENGTH_MAX {
+            return Err(Error::illegal_argument(format!("a fuzzy term cannot be longer than [{WORD_LENGTH_MAX}] characters")));
+        }
+        let edits = self.fuzziness.map_or(0, |fuzziness| fuzziness.edits(word)).min(2);
+        Ok(FuzzyTerm { word: word.to_owned(), edits, prefix_length: self.prefix_length, transpositions: self.transpositions })
+    }
+
     /// Parses a fuzzy option. Returns false if `key` is not one.
     pub(super) fn take(&mut self, key: &str, value: &Node<'_>) -> Result<bool> {
         let size = |value: &Node<'_>| whole(value).map(|number| usize::try_from(number).unwrap_or(0));
@@ -129,86 +138,33 @@ pub(super) fn fuzzy_query(
     if fuzziness.edits(word) == 0 && options.rewrite.is_none() && !is_constant(context, leaf) {
         return Ok(None);
     }
-    options.rewrite_method().build(context, leaf, term.field(), near_terms(context, term.field(), word, options)?).map(Some)
+    options.rewrite_method().build_expanded(context, leaf, term.field(), &near_terms(context, term.field(), word, options)?).map(Some)
 }
 
 pub(super) fn check_expensive(context: &QueryContext<'_>) -> Result<()> {
     context.check_expensive("[fuzzy] queries cannot be executed when 'search.allow_expensive_queries' is set to false.")
 }
 
-/// Returns the indexed terms within the edit distance of `word`, each with its similarity from 0 to 1, the most similar first.
-pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, options: &FuzzyOptions) -> Result<Vec<(f32, Term)>> {
-    budget::checkpoint();
-    let automaton = Levenshtein::new(word, options)?;
-    let mut near = BTreeSet::new();
-    for segment in context.shard.searcher.segment_readers() {
-        let index = segment.inverted_index(field).map_err(crate::index_error)?;
-        let mut stream = index.terms().search(&automaton).into_stream()?;
-        while stream.advance() {
-            if context.shard.shows_term(segment, &index, stream.value()) {
-                near.insert(String::from_utf8_lossy(stream.key()).into_owned());
-            }
-        }
-    }
+/// Returns the indexed terms within the edit distance of `word`, the most similar first. The boost is the similarity, from 0 to 1.
+pub(super) fn near_terms(context: &QueryContext<'_>, field: Field, word: &str, options: &FuzzyOptions) -> Result<Arc<Vec<ExpandedTerm>>> {
+    let fuzzy = options.fuzzy_term(word)?;
     let length = word.chars().count();
-    let similarity = |found: &str| {
-        let shorter = found.chars().count().min(length).max(1);
-        1.0 - f32::from(automaton.distance(found.as_bytes()).unwrap_or(0)) / shorter as f32
+    let expand = || -> Result<Vec<ExpandedTerm>> {
+        let mut terms = Vec::new();
+        for (text, found) in fuzzy.search(context.shard, field)? {
+            let shorter = text.chars().count().min(length).max(1);
+            let boost = 1.0 - f32::from(found.edits) / shorter as f32;
+            terms.push(ExpandedTerm { term: Term::from_field_text(field, &text), boost, doc_freq: Some(found.doc_freq) });
+        }
+        terms.sort_by(|a, b| b.boost.total_cmp(&a.boost));
+        terms.iter_mut().for_each(|expanded| expanded.boost = expanded.boost.max(0.0));
+        Ok(terms)
     };
-    let mut ranked: Vec<(f32, &String)> = near.iter().map(|found| (similarity(found), found)).collect();
-    ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
-    Ok(ranked.into_iter().map(|(similarity, found)| (similarity.max(0.0), Term::from_field_text(field, found))).collect())
-}
-
-/// Accepts the terms that start with an exact prefix and continue within an edit distance.
-pub(super) struct Levenshtein {
-    prefix: Vec<u8>,
-    rest: DFA,
-}
-
-impl Levenshtein {
-    pub(super) fn new(word: &str, options: &FuzzyOptions) -> Result<Self> {
-        static BUILDERS: [OnceLock<LevenshteinAutomatonBuilder>; 6] = [const { OnceLock::new() }; 6];
-        let (prefix, rest) = word.split_at(word.char_indices().nth(options.prefix_length).map_or(word.len(), |(at, _)| at));
-        if rest.chars().count() > WORD_LENGTH_MAX {
-            return Err(Error::illegal_argument(format!("a fuzzy term cannot be longer than [{WORD_LENGTH_MAX}] characters")));
-        }
-        let edits = options.fuzziness.map_or(0, |fuzziness| fuzziness.edits(word)).min(2);
-        let builder = &BUILDERS[usize::from(edits) * 2 + usize::from(options.transpositions)];
-        let rest = builder.get_or_init(|| LevenshteinAutomatonBuilder::new(edits, options.transpositions)).build_dfa(rest);
-        Ok(Levenshtein { prefix: prefix.into(), rest })
-    }
-
-    /// Returns the edit distance of a term that it accepts.
-    pub(super) fn distance(&self, term: &[u8]) -> Option<u8> {
-        match self.rest.eval(term.strip_prefix(self.prefix.as_slice())?) {
-            Distance::Exact(edits) => Some(edits),
-            Distance::AtLeast(_) => None,
-        }
-    }
-}
-
-impl tantivy_fst::Automaton for Levenshtein {
-    /// How much of the prefix has been read, and the state of the rest.
-    type State = (usize, u32);
-
-    fn start(&self) -> Self::State {
-        (0, self.rest.initial_state())
-    }
-
-    fn is_match(&self, (read, state): &Self::State) -> bool {
-        budget::tick();
-        *read == self.prefix.len() && matches!(self.rest.distance(*state), Distance::Exact(_))
-    }
-
-    fn can_match(&self, (_, state): &Self::State) -> bool {
-        *state != SINK_STATE
-    }
-
-    fn accept(&self, &(read, state): &Self::State, byte: u8) -> Self::State {
-        match self.prefix.get(read) {
-            Some(expected) => (read + 1, if *expected == byte { state } else { SINK_STATE }),
-            None => (read, self.rest.transition(state, byte)),
-        }
-    }
+    let key = ExpansionKey::Fuzzy(field, fuzzy.clone());
+    context.expansions.get::<Vec<ExpandedTerm>, Error>(
+        context.shard,
+        key,
+        |terms| terms.iter().map(|it| term_bytes(&it.term)).sum(),
+        expand,
+    )
 }

@@ -2,9 +2,10 @@
 
 use super::automaton::column_query;
 use super::field::{FieldTarget, normalized, not_searchable};
-use super::fuzzy::{Fuzziness, FuzzyOptions, Levenshtein, check_expensive, near_terms};
+use super::fuzzy::{Fuzziness, FuzzyOptions, check_expensive, near_terms};
 use super::pattern::read_value;
 use super::{Built, Common, Query, QueryBuilder, QueryContext, nothing, single_field, whole};
+use crate::term_search::Levenshtein;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::flat_entry;
@@ -54,7 +55,8 @@ impl FuzzyQuery {
                 schema.mapping().flat_field(name).map(|(_, leaf, _)| (leaf, flat.entries, flat_entry(flat.path, &self.value)))
             }
             FieldTarget::Leaf(number, leaf)
-                if leaf.field_type.is_text() || matches!(leaf.field_type, FieldType::Keyword | FieldType::FlatObject | FieldType::Join) =>
+                if leaf.field_type.is_text()
+                    || matches!(leaf.field_type, FieldType::Keyword | FieldType::FlatObject | FieldType::Join | FieldType::Version) =>
             {
                 leaf.check_spelled("fuzzy")?;
                 Some((leaf, schema.leaf_field(number).ok_or_else(|| not_searchable(leaf))?, normalized(context, leaf, &self.value)))
@@ -81,7 +83,7 @@ impl QueryBuilder for FuzzyQuery {
         context.count_leaves(1)?;
         let mut options = self.options;
         if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
-            let automaton = Levenshtein::new(&word, &options)?;
+            let automaton = Levenshtein::new(&options.fuzzy_term(&word)?);
             return Ok(column_query(&leaf.path, move |value| automaton.distance(value).is_some()));
         }
         if leaf.field_type == FieldType::FlatObject {
@@ -89,6 +91,6 @@ impl QueryBuilder for FuzzyQuery {
             options.prefix_length += word.chars().count().saturating_sub(self.value.chars().count());
             options.fuzziness = options.fuzziness.map(|fuzziness| Fuzziness::Edits(fuzziness.edits(&self.value)));
         }
-        options.rewrite_method().build(context, leaf, field, near_terms(context, field, &word, &options)?)
+        options.rewrite_method().build_expanded(context, leaf, field, &near_terms(context, field, &word, &options)?)
     }
 }

@@ -4,9 +4,6 @@ use super::automaton::TermAutomaton;
 use std::sync::Arc;
 use tandem_common::pattern::matches_parts;
 
-/// If fewer characters than this can follow the prefix, walking the term dictionary with the automaton is faster than testing each term.
-const BRANCHES_MIN: usize = 16;
-
 /// A pattern for whole terms.
 #[derive(Clone, Debug)]
 pub(crate) struct Glob {
@@ -33,8 +30,8 @@ impl Glob {
 
     /// Wraps the automaton of any other pattern. Returns `None` if it is so selective that walking the term dictionary is faster.
     pub(super) fn of_automaton(automaton: &Arc<TermAutomaton>) -> Option<Glob> {
-        let (prefix, branches) = automaton.common_prefix();
-        (branches >= BRANCHES_MIN).then(|| Glob { parts: vec![prefix], automaton: Some(Arc::clone(automaton)) })
+        let (prefix, is_selective) = automaton.common_prefix();
+        (!is_selective).then(|| Glob { parts: vec![prefix], automaton: Some(Arc::clone(automaton)) })
     }
 
     /// Matches every term with this prefix.

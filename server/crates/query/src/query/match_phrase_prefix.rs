@@ -110,7 +110,7 @@ impl PhrasePrefix<'_> {
         if let [prefix] = prefixes.as_slice() {
             if is_unlimited && terms.is_empty() {
                 let automaton = PatternQuery::new(&leaf.path, prefix.clone(), PatternKind::Prefix).automaton(context, "", prefix)?;
-                return Ok(constant(Box::new(AutomatonQuery { field, automaton })));
+                return Ok(constant(Box::new(AutomatonQuery::new(context, field, automaton))));
             }
             if options.slop == 0
                 && leaf.field_type != FieldType::SearchAsYouType

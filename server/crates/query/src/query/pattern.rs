@@ -5,11 +5,13 @@ use super::exists::scored_by_field_names;
 use super::field::{FieldTarget, normalized, not_searchable};
 use super::flat_object::takes_patterns;
 use super::glob::Glob;
+use super::match_::leaf_of;
 use super::match_bool_prefix::typed_prefix;
 use super::rewrite::Rewrite;
 use super::to_json::{object, of_field};
 use super::transparent::{Between, Fitting};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, single_field, text, unsupported};
+use crate::expansions::ExpansionKey;
 use crate::index_error;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -121,12 +123,12 @@ impl PatternQuery {
         if !context.shard.schema.tantivy().get_field_entry(field).is_indexed() {
             return Ok(column_query(&leaf.path, move |value| automaton.matches(value)));
         }
-        let query = AutomatonQuery { field, automaton };
+        let query = AutomatonQuery::new(context, field, automaton);
         let is_keyword = leaf.field_type == FieldType::Keyword;
         if let Some(rewrite) =
             self.rewrite.filter(|rewrite| *rewrite != Rewrite::ConstantScore && (is_keyword || leaf.field_type.is_text()))
         {
-            let terms = query.terms(context.shard, context.clauses_max + 1).map_err(index_error)?;
+            let terms = query.terms(context.clauses_max + 1).map_err(index_error)?;
             return rewrite.build(context, leaf, field, terms.into_iter().map(|term| (1.0, term)).collect());
         }
         let glob = match self.kind {
@@ -143,22 +145,27 @@ impl PatternQuery {
 
     /// Returns the first `limit` matching terms.
     pub(super) fn terms(&self, context: &QueryContext<'_>, field: Field, limit: usize) -> Result<Vec<Term>> {
-        AutomatonQuery { field, automaton: self.automaton(context, "", &self.value)? }.terms(context.shard, limit).map_err(index_error)
+        AutomatonQuery::new(context, field, self.automaton(context, "", &self.value)?).terms(limit).map_err(index_error)
     }
 
     /// Returns the automaton for the literal `start` followed by `pattern`.
     pub(super) fn automaton(&self, context: &QueryContext<'_>, start: &str, pattern: &str) -> Result<Arc<TermAutomaton>> {
         let PatternQuery { kind, case_insensitive, .. } = *self;
         check_length(start.len() + pattern.len())?;
-        context.automata.borrow_mut().get(format!("{kind:?} {case_insensitive} {start:?} {pattern}"), || {
+        let ignores_unicode_case =
+            case_insensitive && leaf_of(context, &self.field).is_some_and(|leaf| leaf.field_type == FieldType::Wildcard);
+        context.automata.borrow_mut().get(format!("{kind:?} {case_insensitive} {ignores_unicode_case} {start:?} {pattern}"), || {
             let literal = || Expression::literal(pattern, case_insensitive);
             let usual = RegexpOptions { case_insensitive, ..RegexpOptions::default() };
-            let (expression, shown, options) = match kind {
+            let (mut expression, shown, options) = match kind {
                 PatternKind::Exact => (literal(), pattern.to_owned(), usual),
                 PatternKind::Prefix => (Expression::Sequence(vec![literal(), Expression::any_text()]), format!("{pattern}*"), usual),
                 PatternKind::Wildcard => (Expression::wildcard(pattern, case_insensitive), pattern.to_owned(), usual),
                 PatternKind::Regexp(options) => (Expression::regexp(pattern, options)?, format!("/{pattern}/"), options),
             };
+            if ignores_unicode_case {
+                expression.ignore_unicode_case();
+            }
             TermAutomaton::new(&Expression::Sequence(vec![Expression::literal(start, false), expression]), shown, options)
         })
     }
@@ -188,7 +195,7 @@ impl QueryBuilder for PatternQuery {
         };
         let of_terms = |field, start: &str| -> Result<Built> {
             self.check_expensive(context)?;
-            Ok(constant(Box::new(AutomatonQuery { field, automaton: self.automaton(context, start, &self.value)? })))
+            Ok(constant(Box::new(AutomatonQuery::new(context, field, self.automaton(context, start, &self.value)?))))
         };
         match FieldTarget::find(context, &self.field) {
             FieldTarget::Unmapped => Ok(nothing()),
@@ -240,6 +247,11 @@ pub(super) fn terms_with_prefix(context: &QueryContext<'_>, field: Field, prefix
 
 /// Returns the first `limit` terms in a range of texts.
 pub(super) fn terms_between(context: &QueryContext<'_>, field: Field, range: &Between, limit: usize) -> Result<Vec<Term>> {
+    let key = ExpansionKey::TermRange { field, lower: range.lower.clone(), upper: range.upper.clone(), limit };
+    context.expansions.terms(context.shard, key, || read_terms_between(context, field, range, limit))
+}
+
+fn read_terms_between(context: &QueryContext<'_>, field: Field, range: &Between, limit: usize) -> Result<Vec<Term>> {
     let mut texts = BTreeSet::new();
     for segment in context.shard.searcher.segment_readers() {
         let index = segment.inverted_index(field).map_err(index_error)?;

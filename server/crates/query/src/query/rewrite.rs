@@ -12,6 +12,14 @@ use tantivy::Term;
 use tantivy::query::BooleanQuery;
 use tantivy::schema::Field;
 
+/// A term that a pattern or a fuzzy term has expanded to.
+pub(super) struct ExpandedTerm {
+    pub(super) term: Term,
+    pub(super) boost: f32,
+    /// Its document frequency on the shard, if the expansion has counted it.
+    pub(super) doc_freq: Option<u64>,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Rewrite {
     /// All terms; every hit scores 1.
@@ -51,16 +59,29 @@ impl Rewrite {
     ///
     /// # Errors
     /// The number of scoring terms exceeds the clause limit.
-    pub(super) fn build(self, context: &QueryContext<'_>, leaf: &LeafField, field: Field, mut terms: Vec<(f32, Term)>) -> Result<Built> {
+    pub(super) fn build(self, context: &QueryContext<'_>, leaf: &LeafField, field: Field, terms: Vec<(f32, Term)>) -> Result<Built> {
+        let terms: Vec<_> = terms.into_iter().map(|(boost, term)| ExpandedTerm { term, boost, doc_freq: None }).collect();
+        self.build_expanded(context, leaf, field, &terms)
+    }
+
+    /// Like [`Rewrite::build`], for terms whose document frequencies may be known.
+    pub(super) fn build_expanded(
+        self,
+        context: &QueryContext<'_>,
+        leaf: &LeafField,
+        field: Field,
+        mut terms: &[ExpandedTerm],
+    ) -> Result<Built> {
         match self {
             _ if terms.is_empty() => return Ok(nothing()),
-            Rewrite::ConstantScore => return Ok(constant(any_of(terms.into_iter().map(|(_, term)| term)))),
+            Rewrite::ConstantScore => return Ok(constant(any_of(terms.iter().map(|expanded| expanded.term.clone())))),
             Rewrite::ScoringBoolean => context.check_clauses(terms.len())?,
             Rewrite::TopTerms(size) | Rewrite::TopTermsBoost(size) | Rewrite::TopTermsBlended(size) => {
-                terms.truncate(size.min(context.clauses_max))
+                terms = &terms[..size.min(context.clauses_max).min(terms.len())];
             }
         }
-        let frequencies: Vec<u64> = terms.iter().map(|(_, term)| context.shard.doc_freq(term).unwrap_or(0)).collect();
+        let doc_freq = |expanded: &ExpandedTerm| expanded.doc_freq.unwrap_or_else(|| context.shard.doc_freq(&expanded.term).unwrap_or(0));
+        let frequencies: Vec<u64> = terms.iter().map(doc_freq).collect();
         let highest = frequencies.iter().copied().max().unwrap_or(0);
         let counts = (field, field_counts(context, leaf, field));
         // Expanded terms are scored even in fields where a plain term is not. Those fields have no term frequencies.
@@ -68,12 +89,12 @@ impl Rewrite {
             FieldType::MatchOnlyText | FieldType::Keyword => by_bm25(any_of([term.clone()])),
             _ => word_query(context, leaf, term),
         };
-        let clauses = terms.iter().zip(frequencies).map(|((boost, term), frequency)| match self {
+        let clauses = terms.iter().zip(frequencies).map(|(ExpandedTerm { term, boost, .. }, frequency)| match self {
             Rewrite::TopTermsBoost(_) => Constant::of(text_term(term), *boost),
             Rewrite::TopTermsBlended(_) => boosted(found(term), *boost),
             _ => with_frequency(context, counts, [term], frequency, boosted(found(term), *boost)),
         });
-        let blended = terms.iter().map(|(_, term)| term).filter(|_| matches!(self, Rewrite::TopTermsBlended(_)));
+        let blended = terms.iter().map(|expanded| &expanded.term).filter(|_| matches!(self, Rewrite::TopTermsBlended(_)));
         Ok(with_frequency(context, counts, blended, highest, Box::new(BooleanQuery::union(clauses.collect()))))
     }
 }

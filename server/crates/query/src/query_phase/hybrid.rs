@@ -21,7 +21,7 @@ pub(crate) fn subsearches(source: &SearchSource) -> Result<Vec<SearchSource>> {
     if let Some((_, reason)) = conflicts.into_iter().find(|(applies, _)| *applies) {
         return Err(Error::illegal_argument(reason));
     }
-    let subqueries = hybrid.subqueries(source)?;
+    let subqueries = hybrid.subqueries(source);
     source.fusion.iter().try_for_each(|fusion| fusion.check_subqueries(subqueries.len()))?;
     let search = |query| SearchSource {
         query: Some(query),

@@ -95,7 +95,7 @@ fn run(
     // The hybrid query itself is run only to count hits and to aggregate.
     let counting = (!subsearches.is_empty()).then(|| SearchSource { from: None, size: Some(0), min_score: None, ..source.clone() });
     let main = counting.as_ref().unwrap_or(source);
-    let matching = phase.select(main, main.query.as_ref())?;
+    let matching = phase.select_matching(main)?;
     check_fetch(&phase.context, source)?;
     let (aggregations, held) =
         phase.profile.aggregating.time(1, || aggregate(&phase.context, matching.query(), main, &limits.of_index(settings), deadline))?;
@@ -106,7 +106,7 @@ fn run(
     let mut result = rank(main, matching)?;
     for subsearch in &subsearches {
         subsearch.check(settings)?;
-        let top_docs = |search: &SearchSource| Ok::<_, Error>(rank(search, phase.select(search, search.query.as_ref())?)?.top_docs);
+        let top_docs = |search: &SearchSource| Ok::<_, Error>(rank(search, phase.select_matching(search)?)?.top_docs);
         result.subqueries.push(match subsearch.collapse {
             Some(_) => hybrid::with_heads(top_docs(&SearchSource { collapse: None, ..subsearch.clone() })?, top_docs(subsearch)?),
             None => top_docs(subsearch)?,
@@ -125,7 +125,7 @@ fn run(
 /// Ranks the hits again to learn which of them were rescored. Only explanations need that, so top docs do not record it.
 pub(crate) fn rescore_windows(context: &QueryContext<'_>, source: &SearchSource) -> Result<Windows> {
     let phase = QueryPhase { context: context.clone(), deadline: &Deadline::default(), profile: Profile::default() };
-    Ok(phase.rank(source, phase.select(source, source.query.as_ref())?)?.1)
+    Ok(phase.rank(source, phase.select_matching(source)?)?.1)
 }
 
 struct QueryPhase<'c> {
@@ -135,6 +135,15 @@ struct QueryPhase<'c> {
 }
 
 impl QueryPhase<'_> {
+    /// Selects the matches of the query of a search, before its `post_filter`.
+    fn select_matching(&self, source: &SearchSource) -> Result<Selection> {
+        let Some(filter) = &source.post_filter else { return self.select(source, source.query.as_ref()) };
+        let built = self.profile.building.time(1, || build_boosted(&self.context.separate(None), source.query.as_ref(), None))?;
+        let query = Query::prebuilt(built);
+        let selection = self.select(source, Some(&query))?;
+        Ok(Selection { post_filtered: Some(query.post_filtered(filter)), ..selection })
+    }
+
     fn select(&self, source: &SearchSource, query: Option<&Query>) -> Result<Selection> {
         let mut selection = self.profile.building.time(1, || Selection::new(&self.context.separate(None), source, query))?;
         selection.profiled = self.profile.queries.as_ref().map(|parent| profiled(self.context.shard, selection.query(), parent, 0));
@@ -144,8 +153,8 @@ impl QueryPhase<'_> {
     /// Counts the hits among the `matching` documents and finds the best.
     fn rank(&self, source: &SearchSource, matching: Selection) -> Result<(QueryResult, Windows)> {
         let QueryPhase { context, deadline, profile } = self;
-        let selection = match &source.post_filter {
-            Some(filter) => self.select(source, Some(&Query::filtered(source.query.as_ref(), filter)?))?,
+        let selection = match &matching.post_filtered {
+            Some(query) => self.select(source, Some(query))?,
             None => matching,
         };
         let (index_sort, rescoring) = (index_sort(context), Rescoring::new(context, &source.rescore)?);
@@ -169,6 +178,8 @@ struct Selection {
     sliced: Option<(SliceQuery, Built)>,
     /// The whole query wrapped with timers. If set, it runs instead of the plain query.
     profiled: Option<Built>,
+    /// The query for the hits, if `post_filter` has yet to be applied.
+    post_filtered: Option<Query>,
 }
 
 impl Selection {
@@ -176,7 +187,7 @@ impl Selection {
         let unsliced = without_nested(context, build_boosted(context, query, source.index_boost)?);
         let slice = source.slice.as_ref().map(|slice| SliceQuery::resolve(context, slice)).transpose()?;
         let sliced = slice.map(|slice| (slice.clone(), slice.restrict(&*unsliced)));
-        Ok(Selection { unsliced, sliced, profiled: None })
+        Ok(Selection { unsliced, sliced, profiled: None, post_filtered: None })
     }
 
     fn query(&self) -> &dyn tantivy::query::Query {

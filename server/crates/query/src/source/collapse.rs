@@ -60,28 +60,31 @@ impl SearchSource {
     /// Returns the searches for the `inner_hits` of a collapsed hit, each with its name.
     ///
     /// # Errors
-    /// Inner hits without a name, or a query that nests too deeply to be restricted to the group.
+    /// Inner hits without a name.
     pub fn group_searches(&self, hit: &Hit) -> Result<Vec<(String, SearchSource)>> {
         let Some(Collapse { field, inner_hits, .. }) = &self.collapse else { return Ok(Vec::new()) };
-        let mut must: Vec<Value> = self.query.iter().map(Query::to_json).collect();
-        // A hybrid query cannot be inside another, so a group is ranked by the sum of its subqueries.
-        if let Some(hybrid) = HybridQuery::of(self).ok().flatten() {
-            let should: Vec<Value> = hybrid.subqueries(self)?.iter().map(Query::to_json).collect();
-            let object = |key: &str, value: Value| Value::Object(Map::from_iter([(key.to_owned(), value)]));
-            must = vec![object("bool", object("should", should.into()))];
+        if inner_hits.is_empty() {
+            return Ok(Vec::new());
         }
-        let query = match hit.fields.as_ref().and_then(|fields| fields.get(field)?.get(0)) {
-            Some(value) => json!({"bool": {"must": must, "filter": {"term": {field: {"value": value}}}}}),
-            None => json!({"bool": {"must": must, "must_not": {"exists": {"field": field}}}}),
+        // A hybrid query cannot be inside another, so a group is ranked by the sum of its subqueries.
+        let must = match HybridQuery::of(self).ok().flatten() {
+            Some(hybrid) => Some(Query::disjunction(hybrid.subqueries(self))),
+            None => self.query.clone(),
         };
+        let group = match hit.fields.as_ref().and_then(|fields| fields.get(field)?.get(0)) {
+            Some(value) => json!({"term": {field: {"value": value}}}),
+            None => json!({"bool": {"must_not": {"exists": {"field": field}}}}),
+        };
+        let query = Query::conjunction(must, Query::parse(&group)?);
         let search = |request: &InnerHitsRequest| {
             let name = request.name.clone().ok_or_else(|| Error::illegal_argument("Field name cannot be null"))?;
             let source = SearchSource {
-                query: Some(Query::parse(&query)?),
+                query: Some(query.clone()),
                 post_filter: self.post_filter.clone(),
                 named_queries_score: self.named_queries_score,
                 clauses_max: self.clauses_max,
                 resolved: Arc::clone(&self.resolved),
+                expansions: self.expansions.clone(),
                 shape: !self.shape,
                 ..request.source.clone()
             };

@@ -167,6 +167,9 @@ pub struct SearchSource {
     /// What the coordinating node has looked up for the shards.
     #[serde(default)]
     pub resolved: Arc<Resolved>,
+    /// What its queries have expanded to on the shards of this node.
+    #[serde(skip)]
+    pub expansions: crate::Expansions,
 }
 
 /// The operations that must be visible to a search.
@@ -249,6 +252,13 @@ impl SearchSource {
         let mut found = false;
         self.visit_queries(&mut |query| query.visit(&mut |inner| found |= inner.inner_hits().is_some()));
         found
+    }
+
+    /// Whether the query phase has left expansions that the fetch phase may need.
+    pub fn fetch_reuses_expansions(&self) -> bool {
+        let mut has_names = false;
+        self.visit_queries(&mut |query| query.visit(&mut |inner| has_names |= inner.name().is_some()));
+        self.expansions.count() > 0 && (has_names || !self.has_light_fetch())
     }
 
     /// Whether the fetch phase only loads documents, and runs no queries or scripts on them.

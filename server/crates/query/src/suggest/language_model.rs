@@ -72,28 +72,31 @@ pub(super) struct LanguageModel<'m> {
     smoothing: Smoothing,
     separator: &'m str,
     counts: HashMap<String, f64>,
+    tokens: f64,
+    distinct_terms: f64,
 }
 
 impl<'m> LanguageModel<'m> {
     pub(super) fn new(dictionary: Dictionary, smoothing: Smoothing, separator: &'m str) -> Self {
-        LanguageModel { dictionary, smoothing, separator, counts: HashMap::default() }
+        let tokens = dictionary.tokens() as f64;
+        let distinct_terms = dictionary.distinct_terms() as f64;
+        LanguageModel { dictionary, smoothing, separator, counts: HashMap::default(), tokens, distinct_terms }
     }
 
     /// Returns the probability of the last of one to three terms.
     pub(super) fn probability(&mut self, gram: &[&Candidate]) -> Result<f64> {
         let count = self.count(gram)?;
-        let (tokens, distinct) = (self.dictionary.tokens() as f64, self.dictionary.distinct_terms() as f64);
         let shorter = gram.get(1..).unwrap_or_default();
         // OpenSearch relates a trigram to its last two terms, not to its first two.
         let total = match gram {
-            [] | [_] => tokens,
+            [] | [_] => self.tokens,
             [previous, _] => previous.total_freq as f64,
             _ => self.count(shorter)?,
         };
         let is_trigram = gram.len() > 2;
         Ok(match self.smoothing {
-            Smoothing::Laplace { alpha } => (count + alpha) / (total + alpha * distinct),
-            _ if shorter.is_empty() => (count + 1.0) / (total + distinct),
+            Smoothing::Laplace { alpha } => (count + alpha) / (total + alpha * self.distinct_terms),
+            _ if shorter.is_empty() => (count + 1.0) / (total + self.distinct_terms),
             Smoothing::StupidBackoff { .. } if is_trigram && total == 0.0 => self.probability(shorter)?,
             Smoothing::StupidBackoff { discount } if count == 0.0 => discount * self.probability(shorter)?,
             Smoothing::StupidBackoff { .. } => count / (total + EPSILON),

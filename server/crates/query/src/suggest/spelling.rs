@@ -3,14 +3,13 @@
 use super::Correction;
 use super::distance::StringDistance;
 use super::request::{at_least, float};
-use super::weights::prefix_end;
 use crate::index_error;
+use crate::term_search::FuzzyTerm;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::json::ObjectField;
 use tandem_common::{Error, Result, budget};
 use tandem_index::searcher::ShardSearcher;
-use tantivy::query::FuzzyTermQuery;
 use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, Term};
 
@@ -208,19 +207,11 @@ impl Dictionary {
 
     /// Returns the terms within `edits` of `token` that share its first characters, with their document frequencies.
     fn near(&self, token: &str, edits: u8, prefix_length: usize) -> Result<BTreeMap<String, u64>> {
-        let mut near = BTreeMap::new();
-        let Some(field) = self.field else { return Ok(near) };
-        let automaton = FuzzyTermQuery::new(Term::from_field_text(field, token), edits, true).automaton().map_err(index_error)?;
-        let prefix: String = token.chars().take(prefix_length).collect();
-        for (segment, reader) in self.segments.iter().zip(self.shard.searcher.segment_readers()) {
-            let mut terms = segment.terms().search(&automaton).ge(&prefix).lt(prefix_end(prefix.as_bytes())).into_stream()?;
-            while terms.advance() {
-                let documents = self.shard.doc_freq_in(reader, segment, terms.value())?;
-                if documents > 0 {
-                    *near.entry(String::from_utf8_lossy(terms.key()).into_owned()).or_default() += documents;
-                }
-            }
+        let Some(field) = self.field else { return Ok(BTreeMap::new()) };
+        if self.segments.is_empty() {
+            return Ok(BTreeMap::new());
         }
-        Ok(near)
+        let fuzzy = FuzzyTerm { word: token.to_owned(), edits, prefix_length, transpositions: true };
+        Ok(fuzzy.search(&self.shard, field)?.into_iter().map(|(text, found)| (text, found.doc_freq)).collect())
     }
 }

@@ -1,5 +1,6 @@
 //! Tests of whole searches on small indices.
 
+mod expansions;
 pub(crate) mod fast_paths;
 pub(crate) mod field_types;
 pub(crate) mod paging;

@@ -116,11 +116,23 @@ pub(crate) struct ReaderContext {
     pub(super) owner: Option<String>,
     /// The user's last restriction with the restricted view of `searcher`; `None` if nothing was hidden.
     pub(super) restricted: Mutex<Option<(Arc<Restriction>, ShardSearcher)>>,
+    /// The source of the query phase, if the fetch phase needs what its queries have expanded to.
+    pub expanded: Option<Arc<SearchSource>>,
 }
 
 impl ReaderContext {
     pub(crate) fn new(index: IndexUuid, shard: Arc<IndexShard>, searcher: ShardSearcher) -> Self {
-        Self { index, shard, searcher, alias: None, position: (0, 1), cursor: Mutex::default(), owner: None, restricted: Mutex::default() }
+        Self {
+            index,
+            shard,
+            searcher,
+            alias: None,
+            position: (0, 1),
+            cursor: Mutex::default(),
+            owner: None,
+            restricted: Mutex::default(),
+            expanded: None,
+        }
     }
 }
 

@@ -26,7 +26,7 @@ impl Expression {
         Expression::Repeat(Box::new(Self::any_letter()), 0, None)
     }
 
-    /// Outside regular expressions, OpenSearch ignores the case of ASCII letters only.
+    /// Outside regular expressions and `wildcard` fields, OpenSearch ignores the case of ASCII letters only.
     fn letter(letter: char, case_insensitive: bool) -> Self {
         Expression::Class(cases_of(letter, case_insensitive && letter.is_ascii()))
     }
@@ -49,6 +49,25 @@ impl Expression {
             });
         }
         Expression::Sequence(parts)
+    }
+
+    /// Makes a literal or a wildcard pattern ignore the case of letters beyond ASCII.
+    pub(in crate::query) fn ignore_unicode_case(&mut self) {
+        match self {
+            Expression::Sequence(parts) => parts.iter_mut().for_each(Self::ignore_unicode_case),
+            Expression::Class(ranges) => {
+                if let [(low, high)] = ranges[..]
+                    && low == high
+                    && let Some(letter) = char::from_u32(low)
+                {
+                    *ranges = cases_of(letter, true);
+                    // Final sigma and capital sharp s are not what the conversion of a single letter gives.
+                    let variants = ["\u{3a3}\u{3c3}\u{3c2}", "\u{df}\u{1e9e}"].into_iter().filter(|variants| variants.contains(letter));
+                    ranges.extend(variants.flat_map(str::chars).map(|variant| (u32::from(variant), u32::from(variant))));
+                }
+            }
+            Expression::Union(_) | Expression::Repeat(..) | Expression::Complement(_) => {}
+        }
     }
 
     pub(super) fn complement(self) -> Self {

@@ -6,8 +6,10 @@
 //! - *How it fails*: `illegal_argument_exception` for a syntax error, `too_complex_to_determinize_exception` beyond the bounds.
 //! - *How it is tested*: by a table here, and by `scripts/compare/compare_features/patterns.py`.
 
+mod bitset;
 mod determinize;
 mod expression;
+mod infix;
 mod query;
 mod syntax;
 
@@ -17,12 +19,17 @@ pub(crate) use query::{Automata, AutomatonQuery};
 pub(crate) use syntax::RegexpFlags;
 
 use determinize::{DEAD, Dfa, determinize};
+use regex::bytes::Regex;
 use std::fmt;
 use std::hash::BuildHasher;
+use std::sync::OnceLock;
 use tandem_common::{Error, Result, budget};
 
 /// Bounds the memory for parsing a pattern.
 const PATTERN_BYTES_MAX: usize = 1 << 17;
+
+/// If fewer ASCII characters than this can follow its prefix, a pattern is selective.
+const BRANCHES_MIN: usize = 16;
 
 /// The options of a regular expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +53,9 @@ pub(crate) struct TermAutomaton {
     pattern: String,
     /// Identifies the expression in the keys of the filter cache. Different kinds of pattern can be displayed alike.
     fingerprint: u64,
+    /// A regular expression for a piece of every matching term. It is compiled when it is first used.
+    infix_syntax: Option<String>,
+    infix: OnceLock<Option<Regex>>,
 }
 
 /// A state of the automaton, which may be inside a character.
@@ -70,23 +80,48 @@ impl TermAutomaton {
     pub(super) fn new(expression: &Expression, pattern: String, options: RegexpOptions) -> Result<Self> {
         let dfa = determinize(expression, options.states_max)?;
         let ascii_symbols = std::array::from_fn(|letter| dfa.symbol(letter as u32) as u8);
-        Ok(TermAutomaton { dfa, ascii_symbols, pattern, fingerprint: foldhash::quality::FixedState::default().hash_one(expression) })
+        let fingerprint = foldhash::quality::FixedState::default().hash_one(expression);
+        Ok(TermAutomaton {
+            dfa,
+            ascii_symbols,
+            pattern,
+            fingerprint,
+            infix_syntax: infix::required_infix(expression),
+            infix: OnceLock::new(),
+        })
     }
 
     pub(crate) fn matches(&self, term: &[u8]) -> bool {
-        use tantivy_fst::Automaton as _;
-        let step = |state: ByteState, byte: &u8| Some(self.accept(&state, *byte)).filter(|next| self.can_match(next));
-        term.iter().try_fold(self.start(), step).is_some_and(|last| self.is_match(&last))
+        self.run(term).unwrap_or(false)
     }
 
-    /// Returns a prefix of all matching terms, and how many ASCII characters can follow it.
-    pub(super) fn common_prefix(&self) -> (String, usize) {
+    /// Returns whether a term matches, or as the error the length of a prefix of it that no matching term has.
+    #[inline]
+    pub(crate) fn run(&self, term: &[u8]) -> Result<bool, usize> {
+        use tantivy_fst::Automaton as _;
+        let mut state = self.start();
+        for (at, byte) in term.iter().enumerate() {
+            state = self.accept(&state, *byte);
+            if !self.can_match(&state) {
+                return Err(at + 1);
+            }
+        }
+        Ok(self.is_match(&state))
+    }
+
+    /// Returns a search for a piece that every matching term contains. The piece is never empty.
+    pub(crate) fn required_infix(&self) -> Option<&Regex> {
+        self.infix.get_or_init(|| Regex::new(self.infix_syntax.as_ref()?).ok()).as_ref()
+    }
+
+    /// Returns a prefix of all matching terms, and whether so few characters can follow it that most terms can be skipped.
+    pub(crate) fn common_prefix(&self) -> (String, bool) {
         let (mut prefix, mut state) = (String::new(), self.dfa.start);
         while let Some(letter) = self.dfa.only_letter(state) {
             prefix.push(letter);
             state = self.dfa.next(state, self.dfa.symbol(letter.into()));
         }
-        (prefix, self.ascii_symbols.iter().filter(|symbol| self.dfa.next(state, usize::from(**symbol)) != DEAD).count())
+        (prefix, self.ascii_symbols.iter().filter(|symbol| self.dfa.next(state, usize::from(**symbol)) != DEAD).count() < BRANCHES_MIN)
     }
 }
 

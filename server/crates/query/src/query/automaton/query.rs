@@ -1,21 +1,34 @@
 //! Finds the terms that an automaton accepts, and their documents.
 
 use super::TermAutomaton;
+use super::bitset::SharedBitSet;
 use super::determinize::{STEPS_MAX, too_complex};
+use crate::expansions::{ExpansionKey, Expansions};
 use crate::explain::Explain;
-use crate::query::{Built, constant};
+use crate::query::{Built, QueryContext, constant};
+use crate::term_search::SegmentTerms;
 use std::collections::{BTreeSet, HashMap};
+use std::fmt;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
+use tandem_index::columns::{BLOCK, CachedMatches};
 use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
+use tantivy::postings::BlockSegmentPostings;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
-use tantivy::query::{AutomatonWeight, EnableScoring, Query as IndexQuery, Weight};
-use tantivy::schema::Field;
-use tantivy::{SegmentReader, Term};
+use tantivy::query::{ConstScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
+use tantivy::schema::{Field, IndexRecordOption};
+use tantivy::{DocId, DocSet as _, Score, SegmentReader, TantivyError, Term};
 
 /// The total step limit for all automata of one query.
 const QUERY_STEPS_MAX: usize = 4 * STEPS_MAX;
+
+/// The number of documents in a full block of postings.
+const POSTINGS_BLOCK: u32 = 128;
+
+/// With at most this many terms, testing them all costs little, and doc values save reading long postings.
+const COLUMN_TERMS_MAX: usize = 1_000;
 
 /// Caches the automata of one query, because a query string needs the same automaton for each of its fields.
 #[derive(Default)]
@@ -37,34 +50,111 @@ impl Automata {
 }
 
 /// Every hit scores 1.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct AutomatonQuery {
     pub(crate) field: Field,
     pub(crate) automaton: Arc<TermAutomaton>,
+    /// Identifies the automaton in the keys of caches.
+    pub(crate) key: Arc<str>,
+    shard: Arc<ShardSearcher>,
+    expansions: Expansions,
 }
 
 impl AutomatonQuery {
+    pub(crate) fn new(context: &QueryContext<'_>, field: Field, automaton: Arc<TermAutomaton>) -> Self {
+        let key = format!("{automaton:?}").into();
+        AutomatonQuery { field, automaton, key, shard: Arc::new(context.shard.clone()), expansions: context.expansions.clone() }
+    }
+
     /// The first `limit` terms that match, in the order of the dictionary.
-    pub(crate) fn terms(&self, shard: &ShardSearcher, limit: usize) -> tantivy::Result<Vec<Term>> {
-        let mut terms = BTreeSet::new();
-        for segment in shard.searcher.segment_readers() {
-            let index = segment.inverted_index(self.field)?;
-            let mut stream = index.terms().search(&*self.automaton).into_stream()?;
+    pub(crate) fn terms(&self, limit: usize) -> tantivy::Result<Vec<Term>> {
+        let key = ExpansionKey::PatternTerms { field: self.field, pattern: Arc::clone(&self.key), limit };
+        self.expansions.terms(&self.shard, key, || self.find_terms(limit))
+    }
+
+    fn find_terms(&self, limit: usize) -> tantivy::Result<Vec<Term>> {
+        let mut texts = BTreeSet::new();
+        for (segment, view) in self.shard.searcher.segment_readers().iter().zip(self.shard.views()) {
+            let terms = SegmentTerms::open(segment, view, self.field)?;
             let mut found = 0;
-            while found < limit && stream.advance() {
-                if shard.shows_term(segment, &index, stream.value()) {
-                    terms.insert(String::from_utf8_lossy(stream.key()).into_owned());
+            terms.matching(&self.automaton, &mut |term, info| {
+                if self.shard.shows_term(segment, &terms.index, info) {
+                    texts.insert(String::from_utf8_lossy(term).into_owned());
                     found += 1;
                 }
-            }
+                Ok(if found < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+            })?;
         }
-        Ok(terms.iter().take(limit).map(|text| Term::from_field_text(self.field, text)).collect())
+        Ok(texts.iter().take(limit).map(|text| Term::from_field_text(self.field, text)).collect())
+    }
+
+    /// Returns the matches in a segment, deleted documents included. A request computes them once.
+    pub(crate) fn matches(&self, segment: &SegmentReader) -> tantivy::Result<Arc<CachedMatches>> {
+        let key = ExpansionKey::PatternMatches { field: self.field, pattern: Arc::clone(&self.key), segment: segment.segment_id() };
+        let bytes = |matches: &CachedMatches| size_of_val(matches.blocks.as_slice());
+        self.expansions.get::<CachedMatches, TantivyError>(&self.shard, key, bytes, || self.find_matches(segment))
+    }
+
+    /// Whether [`AutomatonQuery::matches`] is faster than testing every term of the field's doc values.
+    pub(crate) fn has_fast_infix_search(&self, segment: &SegmentReader) -> tantivy::Result<bool> {
+        let view = self.shard.view(segment);
+        let terms = SegmentTerms::open(segment, &view, self.field)?;
+        Ok(self.automaton.infix_syntax.is_some() && terms.index.terms().num_terms() > COLUMN_TERMS_MAX && terms.request_list()?)
+    }
+
+    fn find_matches(&self, segment: &SegmentReader) -> tantivy::Result<CachedMatches> {
+        let view = self.shard.view(segment);
+        let terms = SegmentTerms::open(segment, &view, self.field)?;
+        let mut blocks = vec![[0_u64; BLOCK / 64]; (segment.max_doc() as usize).div_ceil(BLOCK)];
+        let words = blocks.as_flattened_mut();
+        let mut postings = BlockSegmentPostings::empty();
+        let mut is_open = false;
+        terms.matching(&self.automaton, &mut |_, info| {
+            // Most terms are rare, and opening a cursor would cost more than reading them.
+            if is_open && info.doc_freq < POSTINGS_BLOCK {
+                terms.index.reset_block_postings_from_terminfo(info, &mut postings)?;
+            } else {
+                postings = terms.index.read_block_postings_from_terminfo(info, IndexRecordOption::Basic)?;
+                is_open = true;
+            }
+            for block in 0..info.doc_freq.div_ceil(POSTINGS_BLOCK) {
+                budget::spend(4);
+                if block > 0 {
+                    postings.advance();
+                }
+                postings.docs().iter().for_each(|doc| words[*doc as usize / 64] |= 1 << (doc % 64));
+            }
+            Ok(ControlFlow::Continue(()))
+        })?;
+        let count = words.iter().map(|word| word.count_ones()).sum();
+        Ok(CachedMatches { blocks, count })
+    }
+}
+
+impl fmt::Debug for AutomatonQuery {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "AutomatonQuery({:?}, {})", self.field, self.key)
     }
 }
 
 impl IndexQuery for AutomatonQuery {
     fn weight(&self, _scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
-        Ok(Box::new(AutomatonWeight::<TermAutomaton>::new(self.field, Arc::clone(&self.automaton))))
+        Ok(Box::new(AutomatonWeight(self.clone())))
+    }
+}
+
+struct AutomatonWeight(AutomatonQuery);
+
+impl Weight for AutomatonWeight {
+    fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
+        Ok(Box::new(ConstScorer::new(SharedBitSet::new(self.0.matches(segment)?), boost)))
+    }
+
+    fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
+        if SharedBitSet::new(self.0.matches(segment)?).seek(doc) != doc {
+            return Err(TantivyError::InvalidArgument(format!("Document #({doc}) does not match")));
+        }
+        Ok(Explanation::new("AutomatonScorer", 1.0))
     }
 }
 

@@ -125,7 +125,7 @@ impl Rule {
                 check_regexp_length(context, &self.text, "[intervals]")?;
                 matching(&self.text, PatternKind::Regexp(self.regexp))?
             }
-            _ => near_terms(context, field, &text, &self.fuzzy)?.into_iter().map(|(_, term)| term).collect(),
+            _ => near_terms(context, field, &text, &self.fuzzy)?.iter().map(|near| near.term.clone()).collect(),
         };
         if terms.len() > limit {
             let reason = format!("Automaton [{}] expanded to too many terms (limit {limit})", self.pattern());

@@ -58,7 +58,7 @@ pub(super) fn expand(context: &QueryContext<'_>, name: &str, query: &Query) -> R
         (_, Some(fuzzy)) => {
             fuzzy.resolve(context)?;
             (
-                near_terms(context, field, &fuzzy.value, &fuzzy.options)?.into_iter().map(|(_, term)| term).collect(),
+                near_terms(context, field, &fuzzy.value, &fuzzy.options)?.iter().map(|near| near.term.clone()).collect(),
                 Some(fuzzy.options.rewrite_method()),
             )
         }
