@@ -17,6 +17,7 @@ mod damage;
 mod delay;
 mod delta;
 mod demo;
+mod derived_source;
 mod disk_faults;
 mod failover;
 mod field_names;
