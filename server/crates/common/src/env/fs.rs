@@ -271,6 +271,17 @@ fn map_file(file: &std::fs::File) -> io::Result<memmap2::Mmap> {
     unsafe { memmap2::Mmap::map(file) }
 }
 
+/// Starts to read a part of a mapped file from the disk. A page fault would wait for it, and read megabytes around it as well.
+#[allow(unsafe_code, reason = "no library offers this advice for a borrowed part of a mapping")]
+pub fn will_need(bytes: &[u8]) {
+    use nix::libc;
+    // SAFETY: this only reads a constant of the system.
+    let page_bytes = usize::try_from(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(1);
+    let offset = bytes.as_ptr().addr() % page_bytes;
+    // SAFETY: the range covers only pages of `bytes`, and this advice changes neither contents nor mappings. A failure costs only time.
+    unsafe { libc::madvise(bytes.as_ptr().wrapping_sub(offset).cast_mut().cast(), offset + bytes.len(), libc::MADV_WILLNEED) };
+}
+
 /// Reads a whole file.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();

@@ -1,9 +1,10 @@
-//! The format of both vector files: one section of 32-bit words per field, a table of contents in JSON, and the length of that table.
+//! The format of both vector files: sections of 32-bit words, a table of contents in JSON, and the length of that table.
 
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::io::Write as _;
 use std::ops::Range;
-use tandem_mapping::field_types::SpaceType;
+use tandem_mapping::field_types::{Quantization, SpaceType};
 use tantivy::directory::error::OpenReadError;
 use tantivy::directory::{FileSlice, OwnedBytes, TerminatingWrite as _, WritePtr};
 use tantivy::index::SegmentComponent;
@@ -11,7 +12,7 @@ use tantivy::{Segment, TantivyError};
 
 const _: () = assert!(cfg!(target_endian = "little"), "the words of vector files are read in place");
 
-/// A section of this file has the vectors, then their doc ids.
+/// A field's first section in this file has the vectors, then their doc ids. A second one has their centroid, then their codes.
 pub(super) const VECTORS: &str = "vec";
 /// A section of this file is a [`super::graph::Graph`].
 pub(super) const GRAPHS: &str = "hnsw";
@@ -22,11 +23,65 @@ const ALIGNMENT: usize = 64;
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct FieldInfo {
     pub(super) field: u32,
-    /// The floats per vector.
+    /// The elements per vector.
     pub(super) width: usize,
     pub(super) space: SpaceType,
     pub(super) m: usize,
     pub(super) ef_construction: usize,
+    #[serde(default)]
+    pub(super) encoding: Encoding,
+}
+
+/// How the vectors of a field are stored. Releases below feature level 12 read only [`Encoding::Floats`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Encoding {
+    #[default]
+    Floats,
+    /// Floats, and 1-bit codes by which a graph search skips the vectors that are clearly too far.
+    Screened,
+    /// Codes, which are searched, and floats, which are read only for rescoring.
+    Quantized(Quantization),
+    /// One byte for each element. A row is padded with zeros to whole words.
+    Bytes,
+}
+
+impl FieldInfo {
+    /// Returns the size of a stored vector.
+    pub(super) fn row_bytes(&self) -> usize {
+        if self.encoding == Encoding::Bytes { self.width.next_multiple_of(size_of::<u32>()) } else { self.width * size_of::<f32>() }
+    }
+
+    /// Returns a vector as it is stored.
+    pub(super) fn to_row(self, vector: &[f32]) -> Cow<'_, [u8]> {
+        if self.encoding != Encoding::Bytes {
+            return Cow::Borrowed(bytemuck::cast_slice(vector));
+        }
+        let mut row: Vec<u8> = vector.iter().map(|element| *element as i8 as u8).collect();
+        row.resize(self.row_bytes(), 0);
+        Cow::Owned(row)
+    }
+
+    /// The inverse of [`Self::to_row`].
+    pub(super) fn to_floats(self, row: &[u8]) -> Cow<'_, [f32]> {
+        match self.encoding {
+            Encoding::Bytes => Cow::Owned(row[..self.width].iter().map(|element| f32::from(*element as i8)).collect()),
+            _ => Cow::Borrowed(bytemuck::cast_slice(row)),
+        }
+    }
+
+    /// Returns the precision of the codes, if the field can have any.
+    pub(super) fn quantization(&self) -> Option<Quantization> {
+        match self.encoding {
+            Encoding::Floats | Encoding::Bytes => None,
+            Encoding::Screened => Some(Quantization::Bits1),
+            Encoding::Quantized(quantization) => Some(quantization),
+        }
+    }
+
+    /// Whether distances follow from dot products. Only those can be estimated from codes.
+    pub(super) fn is_dot_based(&self) -> bool {
+        matches!(self.space, SpaceType::L2 | SpaceType::Cosine | SpaceType::InnerProduct)
+    }
 }
 
 pub(super) fn component(extension: &str) -> SegmentComponent {
@@ -44,9 +99,9 @@ impl SectionWriter {
         Ok(Self { file: segment.open_write(component(extension))?, sections: Vec::new(), open: 0..0 })
     }
 
-    pub(super) fn write(&mut self, words: &[u32]) -> tantivy::Result<()> {
-        self.open.end += size_of_val(words);
-        Ok(self.file.write_all(bytemuck::cast_slice(words))?)
+    pub(super) fn write(&mut self, bytes: &[u8]) -> tantivy::Result<()> {
+        self.open.end += bytes.len();
+        Ok(self.file.write_all(bytes)?)
     }
 
     pub(super) fn end_section(&mut self, info: FieldInfo) -> tantivy::Result<()> {

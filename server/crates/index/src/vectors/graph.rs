@@ -3,18 +3,13 @@
 //! A graph is an array of 32-bit words in four parts: `2m` links per node for level 0; `m` links per node for each higher level; for each
 //! node, the index of its first higher-level list (plus one index for the end); and the entry point. A list of links ends at [`NO_LINK`].
 
-use super::file::FieldInfo;
-use super::space::{Point, squared_norm};
+use super::points::{Points, Probe};
 use prefetch_index::prefetch_index;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 use std::sync::atomic::{self, AtomicU32};
 
 pub(super) const NO_LINK: u32 = u32::MAX;
-/// The floats in a cache line.
-const LINE: usize = 16;
-/// This many floats of a vector are prefetched. The hardware takes over from there.
-const PREFETCHED: usize = 128;
 
 /// A vector, by its ordinal in the segment, with its distance from the query. Nearer sorts first.
 #[derive(Clone, Copy, Debug)]
@@ -25,9 +20,18 @@ pub struct Neighbor {
     pub ordinal: u32,
 }
 
+impl Neighbor {
+    /// Returns a number with the order of [`f32::total_cmp`] and then of the ordinal. Heaps compare it without a branch.
+    #[inline]
+    fn sort_key(self) -> i64 {
+        let bits = self.distance.to_bits() as i32;
+        (i64::from(bits ^ ((bits >> 31) & i32::MAX)) << 32) | i64::from(self.ordinal)
+    }
+}
+
 impl Ord for Neighbor {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.distance.total_cmp(&other.distance).then(self.ordinal.cmp(&other.ordinal))
+        self.sort_key().cmp(&other.sort_key())
     }
 }
 
@@ -44,52 +48,6 @@ impl PartialEq for Neighbor {
 }
 
 impl Eq for Neighbor {}
-
-/// The vectors of a field in a segment.
-#[derive(Clone, Copy)]
-pub(super) struct Points<'v> {
-    pub(super) info: FieldInfo,
-    pub(super) floats: &'v [f32],
-    /// The bits of each vector's squared norm, or 0 until its first use. Empty if the space needs no norms.
-    pub(super) squared_norms: &'v [AtomicU32],
-}
-
-impl<'v> Points<'v> {
-    pub(super) fn count(&self) -> usize {
-        self.floats.len() / self.info.width
-    }
-
-    pub(super) fn get(&self, ordinal: u32) -> &'v [f32] {
-        &self.floats[ordinal as usize * self.info.width..][..self.info.width]
-    }
-
-    #[inline]
-    pub(super) fn point(&self, ordinal: u32) -> Point<'v> {
-        let floats = self.get(ordinal);
-        // Threads that compute a norm at the same time store the same bits.
-        let norm = |stored: &AtomicU32| match stored.load(atomic::Ordering::Relaxed) {
-            0 => {
-                let computed = squared_norm(floats);
-                stored.store(computed.to_bits(), atomic::Ordering::Relaxed);
-                computed
-            }
-            bits => f32::from_bits(bits),
-        };
-        Point { floats, squared_norm: self.squared_norms.get(ordinal as usize).map(norm) }
-    }
-
-    pub(super) fn neighbor(&self, query: Point<'_>, ordinal: u32) -> Neighbor {
-        Neighbor { distance: query.distance(self.info.space, self.point(ordinal)), ordinal }
-    }
-
-    pub(super) fn prefetch(&self, ordinal: u32) {
-        let vector = self.get(ordinal);
-        (0..vector.len().min(PREFETCHED)).step_by(LINE).for_each(|at| prefetch_index(vector, at));
-        if !self.squared_norms.is_empty() {
-            prefetch_index(self.squared_norms, ordinal as usize);
-        }
-    }
-}
 
 /// A link: plain in a file, atomic while threads build the graph.
 pub(super) trait Link {
@@ -108,35 +66,48 @@ impl Link for AtomicU32 {
     }
 }
 
-/// The nodes that a search has reached.
+/// The nodes that the last search has reached.
 pub(super) struct Visited {
     bits: Vec<u64>,
     nodes: Vec<u32>,
+    /// Those of the last step.
+    fresh: Vec<u32>,
+    /// Those whose distance was measured.
+    pub(super) measured: Vec<Neighbor>,
 }
 
 impl Visited {
     pub(super) fn new(count: usize) -> Self {
-        Self { bits: vec![0; count.div_ceil(64)], nodes: Vec::new() }
+        Self { bits: vec![0; count.div_ceil(64)], nodes: Vec::new(), fresh: Vec::new(), measured: Vec::new() }
     }
 
-    fn insert(&mut self, node: u32) -> bool {
-        let (word, bit) = (&mut self.bits[node as usize / 64], 1 << (node % 64));
-        let is_new = *word & bit == 0;
-        if is_new {
+    /// Marks the nodes of a list of links, and leaves the new ones in `fresh`.
+    fn step<L: Link>(&mut self, list: &[L]) {
+        self.fresh.resize(list.len(), 0);
+        let mut count = 0;
+        for node in list.iter().map(L::target).take_while(|node| *node != NO_LINK) {
+            let word = &mut self.bits[node as usize / 64];
+            let bit = 1_u64 << (node % 64);
+            // No branch, because whether a node is new cannot be predicted.
+            self.fresh[count] = node;
+            count += usize::from(*word & bit == 0);
             *word |= bit;
-            self.nodes.push(node);
         }
-        is_new
+        self.fresh.truncate(count);
+        self.nodes.extend_from_slice(&self.fresh);
     }
 
-    fn clear(&mut self) {
+    fn restart(&mut self, starts: &[Neighbor]) {
         self.nodes.drain(..).for_each(|node| self.bits[node as usize / 64] = 0);
+        starts.iter().for_each(|start| self.step(&[start.ordinal]));
+        self.measured.clear();
+        self.measured.extend_from_slice(starts);
     }
 }
 
 /// The parameters of a search on one level.
 pub(super) struct Beam<'b> {
-    pub(super) query: Point<'b>,
+    pub(super) probe: &'b Probe<'b>,
     /// How many nodes to return.
     pub(super) ef: usize,
     /// Whether a node may be returned. The search passes through the others.
@@ -177,29 +148,45 @@ impl<'g, L: Link> Graph<'g, L> {
         self.list(node, level).iter().map(L::target).take_while(|target| *target != NO_LINK)
     }
 
+    /// Returns for each node whether links lead to it from `entry`, on any level.
+    pub(super) fn reachable(&self, entry: u32) -> Vec<bool> {
+        let mut is_reached = vec![false; self.points.count()];
+        is_reached[entry as usize] = true;
+        let mut pending = vec![entry];
+        while let Some(node) = pending.pop() {
+            for level in 0..=self.top_level(node) {
+                pending.extend(self.linked(node, level).filter(|target| !std::mem::replace(&mut is_reached[*target as usize], true)));
+            }
+        }
+        is_reached
+    }
+
     /// Returns the nearest nodes of a level, nearest first, or `None` if the search gives up.
     pub(super) fn search_level(&self, beam: &Beam<'_>, starts: &[Neighbor], level: usize, visited: &mut Visited) -> Option<Vec<Neighbor>> {
-        visited.clear();
-        let mut candidates: BinaryHeap<_> = starts.iter().copied().filter(|start| visited.insert(start.ordinal)).map(Reverse).collect();
+        visited.restart(starts);
+        let mut candidates: BinaryHeap<_> = starts.iter().copied().map(Reverse).collect();
         let mut nearest: BinaryHeap<_> = starts.iter().copied().filter(|start| (beam.accepts)(start.ordinal)).take(beam.ef).collect();
-        let worst = |nearest: &BinaryHeap<Neighbor>| nearest.peek().filter(|_| nearest.len() >= beam.ef).map(|worst| worst.distance);
+        let worst =
+            |nearest: &BinaryHeap<Neighbor>| if nearest.len() < beam.ef { None } else { nearest.peek().map(|worst| worst.distance) };
         while let Some(Reverse(candidate)) = candidates.pop() {
             if worst(&nearest).is_some_and(|worst| candidate.distance > worst) {
                 break;
             }
-            let known = visited.nodes.len();
-            if known > beam.visits_max {
+            if visited.nodes.len() > beam.visits_max {
                 return None;
             }
-            self.linked(candidate.ordinal, level).filter(|node| visited.insert(*node)).for_each(|node| self.points.prefetch(node));
-            for node in &visited.nodes[known..] {
-                let neighbor = self.points.neighbor(beam.query, *node);
+            visited.step(self.list(candidate.ordinal, level));
+            let known = visited.measured.len();
+            beam.probe.measure(&mut visited.fresh, worst(&nearest), &mut visited.measured);
+            for &neighbor in &visited.measured[known..] {
                 if worst(&nearest).is_some_and(|worst| neighbor.distance >= worst) {
                     continue;
                 }
-                prefetch_index(self.list(*node, level), 0);
+                let list = self.list(neighbor.ordinal, level);
+                prefetch_index(list, 0);
+                prefetch_index(list, list.len() / 2);
                 candidates.push(Reverse(neighbor));
-                if !(beam.accepts)(*node) {
+                if !(beam.accepts)(neighbor.ordinal) {
                     continue;
                 }
                 if nearest.len() < beam.ef {
@@ -215,12 +202,12 @@ impl<'g, L: Link> Graph<'g, L> {
     }
 
     /// Descends from the entry point, and returns the nodes from which to search `level`.
-    pub(super) fn descend(&self, query: Point<'_>, entry: u32, level: usize, visited: &mut Visited) -> Vec<Neighbor> {
+    pub(super) fn descend(&self, probe: &Probe<'_>, entry: u32, level: usize, visited: &mut Visited) -> Vec<Neighbor> {
         // A greedy descent, with one node, often ends in the wrong cluster.
-        let beam = Beam { query, ef: 4, accepts: &|_| true, visits_max: usize::MAX };
+        let beam = Beam { probe, ef: 4, accepts: &|_| true, visits_max: usize::MAX };
         let levels = (level + 1..=self.top_level(entry)).rev();
-        levels.fold(vec![self.points.neighbor(query, entry)], |starts, level| {
-            self.search_level(&beam, &starts, level, visited).unwrap_or(starts)
-        })
+        let mut starts = Vec::new();
+        probe.measure(&mut vec![entry], None, &mut starts);
+        levels.fold(starts, |starts, level| self.search_level(&beam, &starts, level, visited).unwrap_or(starts))
     }
 }

@@ -1,9 +1,14 @@
 //! The vectors of one field in one segment.
 
-use super::file::{FieldInfo, GRAPHS, VECTORS, component, sections};
-use super::graph::{Beam, Graph, Neighbor, Points, Visited};
+use super::file::{Encoding, FieldInfo, GRAPHS, VECTORS, component, sections};
+use super::graph::{Beam, Graph, Neighbor, Visited};
+use super::points::{Codes, Points, Probe};
+use super::quantizer::Quantizer;
+use super::rescore::{Wanted, rescore};
 use super::space::Point;
 use super::usage::GRAPH_SEARCHES;
+use std::borrow::Cow;
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicU32;
 use tandem_common::budget;
 use tandem_mapping::field_types::SpaceType;
@@ -14,15 +19,22 @@ use tantivy::{DocId, SegmentReader};
 
 /// The smallest page of memory.
 const PAGE_BYTES: usize = 4_096;
+/// A candidate from the graph is rescored unless its estimate is too large by this many standard errors.
+const SEARCH_MARGIN: f32 = 2.0;
+/// The same for a scan, which is expected to miss nothing.
+const SCAN_MARGIN: f32 = 3.5;
+/// A scan checks its budget once for this many vectors.
+const SCAN_STEP: u32 = 64;
 
 /// The vectors of one field in one segment, and their graph.
 pub struct SegmentVectors {
     pub(super) info: FieldInfo,
-    floats: OwnedBytes,
+    rows: OwnedBytes,
     docs: OwnedBytes,
+    codes: Option<(Quantizer, OwnedBytes)>,
     graph: Option<OwnedBytes>,
     /// See [`Points::squared_norms`]. They are in no file, so segments of every format have them.
-    squared_norms: Box<[AtomicU32]>,
+    squared_norms: OnceLock<Box<[AtomicU32]>>,
 }
 
 impl SegmentVectors {
@@ -33,19 +45,19 @@ impl SegmentVectors {
 
     /// As [`Self::open`], from the files that `open` returns for their extensions.
     pub(crate) fn of_files(open: &dyn Fn(&str) -> Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<Self>> {
-        let graphs = sections(open(GRAPHS))?;
-        let with_graph = |(info, bytes): (FieldInfo, OwnedBytes)| {
-            let graph = graphs.iter().find(|(of, _)| of.field == info.field).map(|(_, graph)| graph.clone());
-            Self { graph, ..Self::without_graph(info, bytes) }
-        };
-        Ok(sections(open(VECTORS))?.into_iter().map(with_graph).collect())
+        Ok(Self::from_sections(&sections(open(VECTORS))?, &sections(open(GRAPHS))?))
     }
 
-    pub(super) fn without_graph(info: FieldInfo, section: OwnedBytes) -> Self {
-        let float_bytes = section.len() / (info.width + 1) * info.width;
-        let (floats, docs) = section.split(float_bytes);
-        let norms = if info.space == SpaceType::Cosine { docs.len() / size_of::<DocId>() } else { 0 };
-        Self { info, floats, docs, graph: None, squared_norms: (0..norms).map(|_| AtomicU32::new(0)).collect() }
+    pub(super) fn from_sections(vectors: &[(FieldInfo, OwnedBytes)], graphs: &[(FieldInfo, OwnedBytes)]) -> Vec<Self> {
+        let open_field = |sections: &[(FieldInfo, OwnedBytes)]| {
+            let (info, section) = sections[0].clone();
+            let count = section.len() / (info.row_bytes() + size_of::<DocId>());
+            let (rows, docs) = section.split(count * info.row_bytes());
+            let codes = sections.get(1).and_then(|(_, section)| read_codes(info, section, count));
+            let graph = graphs.iter().find(|(other, _)| other.field == info.field).map(|(_, graph)| graph.clone());
+            Self { info, rows, docs, codes, graph, squared_norms: OnceLock::new() }
+        };
+        vectors.chunk_by(|a, b| a.0.field == b.0.field).map(open_field).collect()
     }
 
     /// Returns the field.
@@ -53,11 +65,18 @@ impl SegmentVectors {
         Field::from_field_id(self.info.field)
     }
 
-    fn sections(&self) -> impl Iterator<Item = &OwnedBytes> {
-        [&self.floats, &self.docs].into_iter().chain(&self.graph)
+    /// Whether searches compare codes, and read exact vectors only for rescoring.
+    pub fn is_quantized(&self) -> bool {
+        self.codes.is_some() && matches!(self.info.encoding, Encoding::Quantized(_))
     }
 
-    /// Returns the size of the vectors and the graph.
+    /// Returns the parts that searches need in memory.
+    fn sections(&self) -> impl Iterator<Item = &OwnedBytes> {
+        let rows = if self.is_quantized() { None } else { Some(&self.rows) };
+        [rows, Some(&self.docs), self.codes.as_ref().map(|(_, codes)| codes), self.graph.as_ref()].into_iter().flatten()
+    }
+
+    /// Returns the memory that searches need.
     pub(super) fn bytes(&self) -> u64 {
         self.sections().map(|section| section.len() as u64).sum()
     }
@@ -76,45 +95,96 @@ impl SegmentVectors {
     }
 
     /// Returns the vector of a document, if it has one.
-    pub fn of_doc(&self, doc: DocId) -> Option<&[f32]> {
+    pub fn of_doc(&self, doc: DocId) -> Option<Cow<'_, [f32]>> {
         self.ordinal_of(doc).map(|ordinal| self.of_ordinal(ordinal))
     }
 
-    /// Like [`Self::of_doc`], for computing a distance.
-    pub fn point_of_doc(&self, doc: DocId) -> Option<Point<'_>> {
-        self.ordinal_of(doc).map(|ordinal| self.points().point(ordinal))
+    /// Like [`Self::of_doc`], for computing a distance. Bytes are converted to floats in `buffer`.
+    pub fn point_of_doc<'p>(&'p self, doc: DocId, buffer: &'p mut Vec<f32>) -> Option<Point<'p>> {
+        let ordinal = self.ordinal_of(doc)?;
+        if self.info.encoding != Encoding::Bytes {
+            return Some(self.points().point(ordinal));
+        }
+        *buffer = self.of_ordinal(ordinal).into_owned();
+        Some(Point { floats: buffer, squared_norm: None })
     }
 
-    fn ordinal_of(&self, doc: DocId) -> Option<u32> {
+    pub(super) fn ordinal_of(&self, doc: DocId) -> Option<u32> {
         let docs = self.docs();
         if docs.get(doc as usize) == Some(&doc) { Some(doc) } else { docs.binary_search(&doc).ok().map(|ordinal| ordinal as u32) }
     }
 
     /// Returns the vector with this ordinal.
-    pub fn of_ordinal(&self, ordinal: u32) -> &[f32] {
-        self.points().get(ordinal)
+    pub fn of_ordinal(&self, ordinal: u32) -> Cow<'_, [f32]> {
+        self.info.to_floats(self.row(ordinal))
+    }
+
+    pub(super) fn row(&self, ordinal: u32) -> &[u8] {
+        Points { info: self.info, rows: &self.rows, codes: None, squared_norms: &[] }.row(ordinal)
     }
 
     pub(super) fn points(&self) -> Points<'_> {
-        Points { info: self.info, floats: bytemuck::cast_slice(&self.floats), squared_norms: &self.squared_norms }
+        let squared_norms = self.squared_norms.get_or_init(|| {
+            let keeps_norms = self.info.space == SpaceType::Cosine && self.info.encoding != Encoding::Bytes && !self.is_quantized();
+            if keeps_norms { self.docs().iter().map(|_| AtomicU32::new(0)).collect() } else { Box::default() }
+        });
+        let codes = self.codes.as_ref().map(|(quantizer, bytes)| Codes::new(quantizer, bytes));
+        Points { info: self.info, rows: &self.rows, codes, squared_norms }
     }
 
     pub(super) fn graph(&self) -> Option<(Graph<'_, u32>, u32)> {
         Graph::read(self.points(), bytemuck::cast_slice(self.graph.as_ref()?))
     }
 
-    /// Returns the distances of all accepted ordinals, in their order.
-    pub fn scan(&self, query: &[f32], accepts: &dyn Fn(u32) -> bool) -> Vec<Neighbor> {
-        let (points, query) = (self.points(), Point::with_norm(query));
-        (0..points.count() as u32).filter(|ordinal| accepts(*ordinal)).map(|ordinal| points.neighbor(query, ordinal)).collect()
+    /// Compares the query with every accepted vector. Returns at least the wanted ones, with exact distances and in any order.
+    pub fn scan(&self, query: &[f32], accepts: &dyn Fn(u32) -> bool, wanted: &Wanted<'_>) -> Vec<Neighbor> {
+        let points = self.points();
+        let probe = Probe::new(Points { codes: points.quantized(), ..points }, query);
+        let count = self.docs().len() as u32;
+        let mut found = Vec::new();
+        let mut ordinals: Vec<u32> = Vec::new();
+        for start in (0..count).step_by(SCAN_STEP as usize) {
+            budget::tick();
+            ordinals.clear();
+            ordinals.extend((start..count.min(start + SCAN_STEP)).filter(|ordinal| accepts(*ordinal)));
+            probe.measure(&mut ordinals, None, &mut found);
+        }
+        if probe.needs_rescoring() { rescore(&probe, found, wanted, SCAN_MARGIN) } else { found }
     }
 
-    /// Returns about the `ef` nearest accepted ordinals, nearest first. `None` without a graph, or after `visits_max` vectors.
-    pub fn search(&self, query: &[f32], ef: usize, accepts: &dyn Fn(u32) -> bool, visits_max: usize) -> Option<Vec<Neighbor>> {
+    /// Searches the graph for the `ef` nearest accepted vectors. Returns at least the wanted ones among them, with exact distances and
+    /// nearest first. `None` without a graph, if it leads to fewer, or after `visits_max` vectors.
+    pub fn search(
+        &self,
+        query: &[f32],
+        ef: usize,
+        accepts: &dyn Fn(u32) -> bool,
+        visits_max: usize,
+        wanted: &Wanted<'_>,
+    ) -> Option<Vec<Neighbor>> {
+        // Deleted vectors may be from a mapping that a resync has replaced.
+        if query.len() != self.info.width {
+            return None;
+        }
         let (graph, entry) = self.graph()?;
         GRAPH_SEARCHES.count();
-        let (query, mut visited) = (Point::with_norm(query), Visited::new(self.docs().len()));
-        let starts = graph.descend(query, entry, 0, &mut visited);
-        graph.search_level(&Beam { query, ef, accepts, visits_max }, &starts, 0, &mut visited)
+        let probe = Probe::new(graph.points, query);
+        let mut visited = Visited::new(self.docs().len());
+        let starts = graph.descend(&probe, entry, 0, &mut visited);
+        let beam = Beam { probe: &probe, ef, accepts, visits_max };
+        let nearest = graph.search_level(&beam, &starts, 0, &mut visited).filter(|nearest| nearest.len() == ef)?;
+        if !probe.needs_rescoring() {
+            return Some(nearest);
+        }
+        // A near vector with a poor estimate is not among the nearest, but the search has probably passed it.
+        visited.measured.retain(|found| accepts(found.ordinal));
+        Some(rescore(&probe, visited.measured, wanted, SEARCH_MARGIN))
     }
+}
+
+fn read_codes(info: FieldInfo, section: &OwnedBytes, count: usize) -> Option<(Quantizer, OwnedBytes)> {
+    let centroid: &[f32] = bytemuck::cast_slice(section.get(..info.row_bytes())?);
+    let quantizer = Quantizer::new(info.space, info.quantization()?, centroid.to_vec());
+    let codes = section.slice(info.row_bytes()..section.len());
+    (codes.len() == count * quantizer.code_bytes()).then_some((quantizer, codes))
 }

@@ -1,9 +1,7 @@
 //! Distances and scores of the space types.
 
+use super::kernels::{dot, dot_i8, hamming, sum, sum_i8};
 use tandem_mapping::field_types::SpaceType;
-
-/// The number of partial sums. It is the same for every instruction set, so that all copies compute the same scores.
-const LANES: usize = 16;
 
 /// A vector that is compared with many others.
 #[derive(Clone, Copy)]
@@ -27,19 +25,42 @@ impl<'v> Point<'v> {
             SpaceType::L2 => sum(a, b, |x, y| (x - y) * (x - y)),
             SpaceType::L1 => sum(a, b, |x, y| (x - y).abs()),
             SpaceType::Linf => a.iter().zip(b).map(|(x, y)| (x - y).abs()).fold(0.0, f32::max),
-            // If products of both signs overflow, the sum is NaN, whose place in a total order depends on the architecture.
-            SpaceType::InnerProduct => Some(-dot(a, b)).filter(|distance| !distance.is_nan()).unwrap_or(f32::INFINITY),
-            SpaceType::Cosine => {
-                let [of_a, of_b] = [self, other].map(|point| point.squared_norm.unwrap_or_else(|| squared_norm(point.floats)));
-                let (lengths, product) = if of_a.is_normal() && of_b.is_normal() {
-                    ((f64::from(of_a) * f64::from(of_b)).sqrt(), f64::from(dot(a, b)))
-                } else {
-                    ((wide_dot(a, a) * wide_dot(b, b)).sqrt(), wide_dot(a, b))
-                };
-                if lengths.is_normal() { (1.0 - product / lengths) as f32 } else { 1.0 }
-            }
+            SpaceType::InnerProduct | SpaceType::Cosine => self.distance_from_dot(space, other, dot(a, b)),
             SpaceType::Hamming => sum(a, b, |x, y| (x as i8 ^ y as i8).count_ones() as f32),
         }
+    }
+
+    /// Returns the distance by the inner product or the cosine, given the dot product.
+    #[inline]
+    pub(super) fn distance_from_dot(self, space: SpaceType, other: Point<'_>, product: f32) -> f32 {
+        if space == SpaceType::InnerProduct {
+            // If products of both signs overflow, the sum is NaN, whose place in a total order depends on the architecture.
+            return if product.is_nan() { f32::INFINITY } else { -product };
+        }
+        let own_norm = self.squared_norm.unwrap_or_else(|| squared_norm(self.floats));
+        let other_norm = other.squared_norm.unwrap_or_else(|| squared_norm(other.floats));
+        if own_norm.is_normal() && other_norm.is_normal() {
+            cosine_distance(f64::from(product), f64::from(own_norm) * f64::from(other_norm))
+        } else {
+            cosine_distance(wide_dot(self.floats, other.floats), wide_dot(self.floats, self.floats) * wide_dot(other.floats, other.floats))
+        }
+    }
+}
+
+fn cosine_distance(product: f64, squared_lengths: f64) -> f32 {
+    let lengths = squared_lengths.sqrt();
+    if lengths.is_normal() { (1.0 - product / lengths) as f32 } else { 1.0 }
+}
+
+/// As [`distance`], for vectors of signed bytes.
+pub(super) fn byte_distance(space: SpaceType, a: &[u8], b: &[u8]) -> f32 {
+    match space {
+        SpaceType::L2 => sum_i8(a, b, |x, y| x.wrapping_sub(y).wrapping_mul(x.wrapping_sub(y))) as f32,
+        SpaceType::L1 => sum_i8(a, b, |x, y| x.wrapping_sub(y).wrapping_abs()) as f32,
+        SpaceType::Linf => f32::from(a.iter().zip(b).map(|(x, y)| (*x as i8).abs_diff(*y as i8)).fold(0, u8::max)),
+        SpaceType::InnerProduct => -(dot_i8(a, b) as f32),
+        SpaceType::Cosine => cosine_distance(f64::from(dot_i8(a, b)), f64::from(dot_i8(a, a)) * f64::from(dot_i8(b, b))),
+        SpaceType::Hamming => hamming(a, b) as f32,
     }
 }
 
@@ -64,35 +85,9 @@ pub fn score(space: SpaceType, distance: f32) -> f32 {
     }
 }
 
-fn dot(a: &[f32], b: &[f32]) -> f32 {
-    sum(a, b, |x, y| x * y)
-}
-
 /// For elements whose squares are too large or too small for a float.
-fn wide_dot(a: &[f32], b: &[f32]) -> f64 {
+pub(super) fn wide_dot(a: &[f32], b: &[f32]) -> f64 {
     a.iter().zip(b).map(|(x, y)| f64::from(*x) * f64::from(*y)).sum()
-}
-
-fn sum(a: &[f32], b: &[f32], term: impl Fn(f32, f32) -> f32) -> f32 {
-    let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<LANES>(), b.as_chunks::<LANES>());
-    let rest = a_rest.iter().zip(b_rest).fold(0.0, |sum, (x, y)| sum + term(*x, *y));
-    if a.is_empty() {
-        return rest;
-    }
-    let sums = pulp::Arch::new().dispatch(
-        #[inline(always)]
-        || {
-            let mut sums = [0.0; LANES];
-            for (a, b) in a.iter().zip(b) {
-                for lane in 0..LANES {
-                    sums[lane] += term(a[lane], b[lane]);
-                }
-            }
-            sums
-        },
-    );
-    let quarter = |lane: usize| (sums[lane] + sums[lane + 4]) + (sums[lane + 8] + sums[lane + 12]);
-    (quarter(0) + quarter(2)) + (quarter(1) + quarter(3)) + rest
 }
 
 #[cfg(test)]

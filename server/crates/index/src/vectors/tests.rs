@@ -1,84 +1,196 @@
-//! Graph searches against exact ones.
+//! Graph searches and quantized searches against exact ones.
 
-use super::builder::{Base, build, build_in_parts};
-use super::file::FieldInfo;
-use super::graph::{Beam, Graph, Points, Visited};
-use super::space::{Point, distance};
+use super::base::Base;
+use super::builder::{build, build_in_parts};
+use super::file::{Encoding, FieldInfo};
+use super::quantizer::Quantizer;
+use super::{SegmentVectors, Wanted, distance};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
-use std::sync::atomic::{AtomicU32, Ordering};
-use tandem_mapping::field_types::SpaceType;
+use tandem_mapping::field_types::Quantization::{Bits1, Bits8, Bits16};
+use tandem_mapping::field_types::SpaceType::{self, Cosine, Hamming, InnerProduct, L1, L2, Linf};
+use tantivy::directory::OwnedBytes;
 
 const WIDTH: usize = 4;
+const QUERIES: usize = 20;
 
-fn floats(seed: u8, vectors: usize) -> Vec<f32> {
-    (0..vectors * WIDTH).map(|at| (BuildHasherDefault::<DefaultHasher>::default().hash_one((seed, at)) % 2001) as f32 - 1000.0).collect()
+/// Returns vectors of integers in the range of a byte.
+fn random(seed: u8, count: usize, width: usize) -> Vec<Vec<f32>> {
+    let element = |vector: usize, at: usize| f32::from(BuildHasherDefault::<DefaultHasher>::default().hash_one((seed, vector, at)) as i8);
+    (0..count).map(|vector| (0..width).map(|at| element(vector, at)).collect()).collect()
 }
 
-fn points(space: SpaceType, floats: &[f32]) -> Points<'_> {
-    Points { info: FieldInfo { field: 0, width: WIDTH, space, m: 8, ef_construction: 40 }, floats, squared_norms: &[] }
+fn top_ten() -> Wanted<'static> {
+    Wanted { count: 10, is_competitive: &|_| true, rescored_max: 120 }
 }
 
-fn recall(points: Points<'_>, words: &[u32], accepts: &dyn Fn(u32) -> bool) -> f64 {
-    let (graph, entry) = Graph::read(points, words).unwrap();
-    let (mut visited, mut right) = (Visited::new(points.count()), 0);
-    for query in floats(1, 30).chunks(WIDTH).map(Point::with_norm) {
-        let mut exact: Vec<_> = (0..points.count() as u32).filter(|node| accepts(*node)).map(|node| points.neighbor(query, node)).collect();
-        exact.sort();
-        let starts = graph.descend(query, entry, 0, &mut visited);
-        let found = graph.search_level(&Beam { query, ef: 30, accepts, visits_max: usize::MAX }, &starts, 0, &mut visited).unwrap();
-        right += found.iter().take(10).filter(|found| accepts(found.ordinal) && found.distance <= exact[9].distance).count();
+/// The sections of a segment with one field.
+struct Stored {
+    info: FieldInfo,
+    sections: Vec<(FieldInfo, OwnedBytes)>,
+}
+
+impl Stored {
+    fn new(space: SpaceType, encoding: Encoding, vectors: &[Vec<f32>]) -> Self {
+        let info = FieldInfo { field: 0, width: vectors[0].len(), space, m: 8, ef_construction: 40, encoding };
+        let mut rows: Vec<u8> = vectors.iter().flat_map(|vector| info.to_row(vector).into_owned()).collect();
+        rows.extend((0..vectors.len() as u32).flat_map(u32::to_le_bytes));
+        let mut sections = vec![(info, OwnedBytes::new(rows))];
+        if let Some(quantization) = info.quantization() {
+            let sample: Vec<&[f32]> = vectors.iter().map(Vec::as_slice).collect();
+            let quantizer = Quantizer::from_sample(space, quantization, &sample);
+            let mut codes = info.to_row(quantizer.centroid()).into_owned();
+            codes.extend(vectors.iter().map_while(|vector| quantizer.encode(vector)).flatten());
+            sections.push((info, OwnedBytes::new(codes)));
+        }
+        Self { info, sections }
     }
-    right as f64 / 300.0
+
+    fn without_graph(&self) -> SegmentVectors {
+        SegmentVectors::from_sections(&self.sections, &[]).remove(0)
+    }
+
+    fn with_graph(&self, base: Option<&Base<'_>>) -> SegmentVectors {
+        let words = build_in_parts(self.without_graph().points(), base, 200, &|| true).unwrap();
+        let graph: Vec<u8> = words.into_iter().flat_map(u32::to_le_bytes).collect();
+        SegmentVectors::from_sections(&self.sections, &[(self.info, OwnedBytes::new(graph))]).remove(0)
+    }
+}
+
+fn exact_distances(vectors: &SegmentVectors, query: &[f32], accepts: &dyn Fn(u32) -> bool) -> Vec<f32> {
+    let accepted = vectors.docs().iter().filter(|doc| accepts(**doc));
+    let mut distances: Vec<f32> = accepted.map(|doc| distance(vectors.info.space, query, &vectors.of_ordinal(*doc))).collect();
+    distances.sort_by(f32::total_cmp);
+    distances
+}
+
+fn recall(vectors: &SegmentVectors, accepts: &dyn Fn(u32) -> bool) -> f64 {
+    let mut right = 0;
+    for query in random(1, QUERIES, vectors.info.width) {
+        let tenth = exact_distances(vectors, &query, accepts)[9];
+        for found in &vectors.search(&query, 30, accepts, usize::MAX, &top_ten()).unwrap()[..10] {
+            assert_eq!(found.distance, distance(vectors.info.space, &query, &vectors.of_ordinal(found.ordinal)));
+            right += usize::from(accepts(found.ordinal) && found.distance <= tenth);
+        }
+    }
+    right as f64 / (10 * QUERIES) as f64
+}
+
+/// Merges the `live` vectors of `old` between two lists of new ones.
+fn merge(old: &SegmentVectors, live: Vec<u32>, before: &[Vec<f32>], after: &[Vec<f32>]) -> SegmentVectors {
+    let kept: Vec<Vec<f32>> = live.iter().map(|ordinal| old.of_ordinal(*ordinal).into_owned()).collect();
+    let (graph, entry) = old.graph().unwrap();
+    let base = Base::new(graph, entry, before.len() as u32, live).unwrap();
+    Stored::new(L2, Encoding::Floats, &[before, kept.as_slice(), after].concat()).with_graph(Some(&base))
 }
 
 #[test]
 fn a_graph_finds_the_nearest_accepted_vectors() {
-    let floats = floats(0, 800);
-    for space in [SpaceType::L2, SpaceType::Cosine] {
-        let points = points(space, &floats);
-        let words = build_in_parts(points, None, 100, &|| true).unwrap();
-        assert!(recall(points, &words, &|_| true) > 0.95, "{space:?}");
-        assert!(recall(points, &words, &|node| node % 5 == 0) > 0.95, "{space:?}");
+    for (space, encoding) in [(L2, Encoding::Bytes), (Cosine, Encoding::Floats)] {
+        let vectors = Stored::new(space, encoding, &random(0, 600, WIDTH)).with_graph(None);
+        assert!(recall(&vectors, &|_| true) > 0.95, "{space:?}");
+        assert!(recall(&vectors, &|node| node % 5 == 0) > 0.95, "{space:?}");
     }
 }
 
 #[test]
-fn a_merge_extends_the_graph_of_a_part() {
-    let floats = floats(0, 800);
-    let (all, part) = (points(SpaceType::L2, &floats), points(SpaceType::L2, &floats[100 * WIDTH..700 * WIDTH]));
-    let words = build(part, None, &|| true).unwrap();
-    let (graph, entry) = Graph::read(part, &words).unwrap();
-    assert!(recall(all, &build_in_parts(all, Some(&Base { graph, entry, first: 100 }), 100, &|| true).unwrap(), &|_| true) > 0.95);
+fn a_graph_with_codes_finds_the_nearest_vectors_with_their_exact_distances() {
+    for (space, encoding) in [(Cosine, Encoding::Screened), (L2, Encoding::Quantized(Bits1)), (InnerProduct, Encoding::Quantized(Bits8))] {
+        let vectors = Stored::new(space, encoding, &random(0, 200, 20)).with_graph(None);
+        assert!(vectors.points().codes.is_some());
+        assert!(recall(&vectors, &|node| node % 5 > 0) > 0.95, "{encoding:?}");
+    }
+}
+
+#[test]
+fn a_merge_after_one_delete_keeps_nearly_all_links() {
+    let old = Stored::new(L2, Encoding::Floats, &random(0, 500, WIDTH)).with_graph(None);
+    let merged = merge(&old, (1..500).collect(), &[], &[]);
+    let (before, _) = old.graph().unwrap();
+    let (after, _) = merged.graph().unwrap();
+    let is_unchanged = |node: &u32| after.linked(*node, 0).map(|target| target + 1).eq(before.linked(node + 1, 0));
+    assert!((0..499).filter(is_unchanged).count() > 450);
+}
+
+#[test]
+fn recall_survives_merges_that_delete_the_entry_point_and_whole_regions() {
+    let mut vectors = Stored::new(L2, Encoding::Floats, &random(0, 600, WIDTH)).with_graph(None);
+    for round in 0..4_u8 {
+        let (_, entry) = vectors.graph().unwrap();
+        let is_live = |node: &u32| *node != entry && node % 10 > 0 && vectors.of_ordinal(*node)[usize::from(round)].abs() > 35.0;
+        let live = vectors.docs().iter().copied().filter(is_live).collect();
+        vectors = merge(&vectors, live, &random(10 + round, 40, WIDTH), &random(20 + round, 40, WIDTH));
+        assert!(recall(&vectors, &|_| true) > 0.95, "{round}");
+        let (graph, entry) = vectors.graph().unwrap();
+        assert!(!graph.reachable(entry).contains(&false), "{round}");
+    }
 }
 
 #[test]
 fn duplicates_do_not_trap_a_search() {
-    let floats = [vec![0.0; 300 * WIDTH], floats(0, 500)].concat();
-    let points = points(SpaceType::L2, &floats);
-    assert!(recall(points, &build_in_parts(points, None, 100, &|| true).unwrap(), &|_| true) > 0.9);
+    let vectors = [vec![vec![0.0; WIDTH]; 300], random(0, 500, WIDTH)].concat();
+    assert!(recall(&Stored::new(L2, Encoding::Floats, &vectors).with_graph(None), &|_| true) > 0.9);
 }
 
 #[test]
 fn an_abandoned_build_returns_no_graph() {
-    assert!(build(points(SpaceType::L2, &floats(0, 10)), None, &|| false).is_none());
+    let vectors = Stored::new(L2, Encoding::Floats, &random(0, 10, WIDTH)).without_graph();
+    assert!(build(vectors.points(), None, &|| false).is_none());
 }
 
 #[test]
-fn stored_norms_change_no_bit_of_a_cosine() {
-    let floats = [vec![0.0; WIDTH], floats(0, 20)].concat();
-    let norms: Vec<_> = (0..21).map(|_| AtomicU32::new(0)).collect();
-    let points = Points { squared_norms: &norms, ..points(SpaceType::Cosine, &floats) };
-    for query in floats.chunks(WIDTH) {
-        for (ordinal, vector) in (0..).zip(floats.chunks(WIDTH)) {
-            let found = points.neighbor(Point::with_norm(query), ordinal).distance;
-            assert_eq!(found.to_bits(), distance(SpaceType::Cosine, query, vector).to_bits());
+fn a_scan_of_any_encoding_has_the_bits_of_single_distances() {
+    let integers = random(0, 51, 37);
+    let fractions: Vec<Vec<f32>> = integers.iter().map(|vector| vector.iter().map(|element| element / 7.0 + 9.0).collect()).collect();
+    let mut cases: Vec<_> = [L2, Cosine, InnerProduct, L1, Linf, Hamming].map(|space| (space, Encoding::Bytes, &integers)).into();
+    for encoding in [Bits1, Bits8, Bits16].map(Encoding::Quantized).into_iter().chain([Encoding::Floats]) {
+        cases.extend([L2, Cosine, InnerProduct].map(|space| (space, encoding, &fractions)));
+    }
+    for (space, encoding, stored) in cases {
+        let vectors = Stored::new(space, encoding, stored).without_graph();
+        assert_eq!(vectors.of_doc(50).unwrap(), stored[50]);
+        let mut found = vectors.scan(&stored[3], &|_| true, &top_ten());
+        found.sort();
+        let found: Vec<f32> = found.iter().map(|found| found.distance).collect();
+        assert_eq!(found[..10], exact_distances(&vectors, &stored[3], &|_| true)[..10], "{space:?}, {encoding:?}");
+    }
+}
+
+#[test]
+fn estimates_stay_within_their_errors_although_one_dimension_dominates() {
+    let mut vectors = random(0, 30, 150);
+    vectors.iter_mut().for_each(|vector| vector[7] = 10.0 * vector[7] + 500.0);
+    let sample: Vec<&[f32]> = vectors.iter().map(Vec::as_slice).collect();
+    for (quantization, bytes, relative_error) in [(Bits1, 40, 0.2), (Bits8, 168, 0.01), (Bits16, 320, 0.000_2)] {
+        for space in [L2, Cosine, InnerProduct] {
+            let quantizer = Quantizer::from_sample(space, quantization, &sample);
+            let query = quantizer.encode_query(sample[0]).unwrap();
+            for vector in &sample[1..] {
+                let code = quantizer.encode(vector).unwrap();
+                assert_eq!(code.len(), bytes);
+                let estimate = quantizer.estimate(&query, &code);
+                let exact = distance(space, sample[0], vector);
+                assert!((estimate.distance - exact).abs() < 3.5 * estimate.error, "{quantization:?}, {space:?}");
+                assert!(space != L2 || estimate.error < 2.0 * relative_error * exact, "{quantization:?}");
+            }
         }
     }
-    assert!(norms[1..].iter().all(|norm| norm.load(Ordering::Relaxed) != 0));
+}
+
+#[test]
+fn vectors_and_queries_that_are_too_large_for_a_code_are_compared_exactly() {
+    let mut stored = random(0, 20, WIDTH);
+    let huge = vec![1e18; WIDTH];
+    let vectors = Stored::new(L2, Encoding::Quantized(Bits8), &stored).without_graph();
+    assert!(vectors.is_quantized());
+    assert_eq!(vectors.scan(&huge, &|_| true, &top_ten()).len(), 20);
+    stored.push(huge);
+    let vectors = Stored::new(L2, Encoding::Quantized(Bits8), &stored).without_graph();
+    assert!(!vectors.is_quantized());
+    assert_eq!(vectors.scan(&stored[20], &|_| true, &top_ten()).into_iter().min().unwrap().ordinal, 20);
 }
 
 #[test]
 fn every_dimension_counts_once() {
     let vector: Vec<f32> = (1..=37_u8).map(f32::from).collect();
-    assert_eq!(distance(SpaceType::L1, &vector, &[0.0; 37]), 703.0);
+    assert_eq!(distance(L1, &vector, &[0.0; 37]), 703.0);
 }

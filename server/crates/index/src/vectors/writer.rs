@@ -1,13 +1,17 @@
 //! Writes the vector files of new and of merged segments.
 
-use super::builder::{Base, build};
-use super::file::{FieldInfo, GRAPHS, SectionWriter, VECTORS, component, sections};
+use super::base::Base;
+use super::builder::build;
+use super::file::{Encoding, FieldInfo, GRAPHS, SectionWriter, VECTORS, component, sections};
+use super::quantizer::Quantizer;
 use super::reader::SegmentVectors;
 use crate::index_document::{IndexDocument, IndexValue};
 use crate::schema::ShardSchema;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use tandem_mapping::field_types::{Quantization, VectorDataType, VectorOptions};
 use tantivy::{DocId, PluginMergeContext, PluginWriter, PluginWriterContext, Segment, SegmentPlugin, SegmentReader, TantivyError};
 
 /// The extensions of a segment's vector files.
@@ -18,19 +22,42 @@ const GRAPH_VECTORS_MIN: usize = 1_000;
 /// Larger values of `m` and `ef_construction` cost memory and time, and no longer improve recall.
 const M_MAX: usize = 128;
 const EF_CONSTRUCTION_MAX: usize = 4_096;
+/// Shorter vectors are compared about as quickly as their codes.
+const SCREENED_WIDTH_MIN: usize = 256;
+/// Shorter vectors get 8 bits instead of one, which would say too little about them.
+const ONE_BIT_WIDTH_MIN: usize = 64;
+/// The centroid is the mean of at most this many vectors.
+const CENTROID_SAMPLE: usize = 4_096;
 
 fn vector_fields(schema: &ShardSchema) -> impl Iterator<Item = FieldInfo> {
     (0..).zip(schema.mapping().leaves()).filter_map(|(number, leaf)| {
         let options = leaf.options().vector.as_ref()?;
         let m = options.m.clamp(2, M_MAX);
-        Some(FieldInfo {
+        let info = FieldInfo {
             field: schema.leaf_field(number)?.field_id(),
             width: options.elements(),
             space: options.space,
             m,
             ef_construction: options.ef_construction.clamp(m, EF_CONSTRUCTION_MAX),
-        })
+            encoding: Encoding::Floats,
+        };
+        Some(if schema.mapping().compact_vectors() { FieldInfo { encoding: compact_encoding(info, options), ..info } } else { info })
     })
+}
+
+fn compact_encoding(info: FieldInfo, options: &VectorOptions) -> Encoding {
+    if options.data_type != VectorDataType::Float {
+        return Encoding::Bytes;
+    }
+    if !info.is_dot_based() {
+        return Encoding::Floats;
+    }
+    match options.quantization {
+        Some(Quantization::Bits1) if info.width < ONE_BIT_WIDTH_MIN => Encoding::Quantized(Quantization::Bits8),
+        Some(quantization) => Encoding::Quantized(quantization),
+        None if info.width >= SCREENED_WIDTH_MIN => Encoding::Screened,
+        None => Encoding::Floats,
+    }
 }
 
 /// Whether the schema has a vector field.
@@ -80,9 +107,8 @@ impl VectorsWriter {
         }
         let mut file = SectionWriter::create(segment, VECTORS)?;
         for Buffered { info, float_bits, docs } in self.fields {
-            file.write(&float_bits)?;
-            file.write(&docs)?;
-            file.end_section(info)?;
+            let rows: Vec<_> = float_bits.chunks(info.width).map(|bits| info.to_row(bytemuck::cast_slice(bits))).collect();
+            self.plugin.write_field(&mut file, info, &rows, &docs)?;
         }
         file.finish()?;
         self.plugin.write_graphs(segment, &BTreeMap::new())
@@ -103,20 +129,49 @@ impl VectorsPlugin {
         Self { can_write: Box::new(can_write), graph_threshold: Arc::clone(graph_threshold) }
     }
 
+    fn needs_graph(&self, vectors: usize) -> bool {
+        vectors >= self.graph_threshold.load(Ordering::Relaxed).max(GRAPH_VECTORS_MIN)
+    }
+
+    /// Writes the vectors of a field, and their codes.
+    fn write_field(&self, file: &mut SectionWriter, info: FieldInfo, rows: &[Cow<'_, [u8]>], docs: &[DocId]) -> tantivy::Result<()> {
+        for row in rows {
+            file.write(row)?;
+        }
+        file.write(bytemuck::cast_slice(docs))?;
+        file.end_section(info)?;
+        let needs_codes = if info.encoding == Encoding::Screened { self.needs_graph(rows.len()) } else { rows.len() >= GRAPH_VECTORS_MIN };
+        match info.quantization() {
+            Some(quantization) if needs_codes => write_codes(file, info, quantization, rows),
+            _ => Ok(()),
+        }
+    }
+
     /// Builds the graphs from the segment's vector file, so that the vectors need no heap.
     fn write_graphs(&self, segment: &Segment, bases: &BTreeMap<u32, Base<'_>>) -> tantivy::Result<()> {
-        let threshold = self.graph_threshold.load(Ordering::Relaxed).max(GRAPH_VECTORS_MIN);
         let mut file = SectionWriter::create(segment, GRAPHS)?;
-        for (info, section) in sections(segment.open_read(component(VECTORS)))? {
-            let vectors = SegmentVectors::without_graph(info, section);
-            if vectors.docs().len() >= threshold {
+        for vectors in SegmentVectors::from_sections(&sections(segment.open_read(component(VECTORS)))?, &[]) {
+            let info = vectors.info;
+            if self.needs_graph(vectors.docs().len()) {
                 let graph = build(vectors.points(), bases.get(&info.field), &self.can_write);
-                file.write(&graph.ok_or_else(|| TantivyError::SystemError("the index was closed".to_owned()))?)?;
+                let graph = graph.ok_or_else(|| TantivyError::SystemError("the index was closed".to_owned()))?;
+                file.write(bytemuck::cast_slice(&graph))?;
                 file.end_section(info)?;
             }
         }
         file.finish()
     }
+}
+
+fn write_codes(file: &mut SectionWriter, info: FieldInfo, quantization: Quantization, rows: &[Cow<'_, [u8]>]) -> tantivy::Result<()> {
+    let sample: Vec<&[f32]> = rows.iter().step_by(rows.len().div_ceil(CENTROID_SAMPLE)).map(|row| bytemuck::cast_slice(row)).collect();
+    let quantizer = Quantizer::from_sample(info.space, quantization, &sample);
+    file.write(bytemuck::cast_slice(quantizer.centroid()))?;
+    // The section stays incomplete if a vector is too large for a code. Readers then ignore it, and search the exact vectors.
+    for code in rows.iter().map_while(|row| quantizer.encode(bytemuck::cast_slice(row))) {
+        file.write(&code)?;
+    }
+    file.end_section(info)
 }
 
 impl SegmentPlugin for VectorsPlugin {
@@ -129,40 +184,79 @@ impl SegmentPlugin for VectorsPlugin {
     }
 
     fn merge(&self, merge: PluginMergeContext<'_>) -> tantivy::Result<()> {
-        let sources = merge.readers.iter().map(SegmentVectors::open).collect::<tantivy::Result<Vec<_>>>()?;
-        let fields: BTreeMap<_, _> = sources.iter().flatten().map(|vectors| (vectors.info.field, vectors.info)).collect();
+        let sources = merge.readers.iter().map(open_live_fields).collect::<tantivy::Result<Vec<_>>>()?;
+        let mut infos: Vec<FieldInfo> = sources.iter().flatten().map(|vectors| vectors.info).collect();
+        // The last one of a field counts. If the sources differ, that is one with floats, which can hold the elements of all.
+        infos.sort_by_key(|info| info.encoding != Encoding::Bytes);
+        let mut fields: BTreeMap<u32, FieldInfo> = BTreeMap::new();
+        fields.extend(infos.into_iter().map(|info| (info.field, info)));
         if fields.is_empty() {
             return Ok(());
         }
         let (mut file, mut bases) = (SectionWriter::create(merge.target_segment, VECTORS)?, BTreeMap::new());
         for (field, info) in fields {
             let of_field = sources.iter().map(|all| all.iter().find(|vectors| vectors.info.field == field));
-            bases.extend(concatenate(&mut file, merge.readers.iter().zip(of_field))?.map(|base| (field, base)));
-            file.end_section(info)?;
+            let Concatenated { rows, docs, base } = concatenate(info, merge.readers.iter().zip(of_field))?;
+            self.write_field(&mut file, info, &rows, &docs)?;
+            bases.extend(base.map(|base| (field, base)));
         }
         file.finish()?;
         self.write_graphs(merge.target_segment, &bases)
     }
 }
 
-/// Writes the vectors of the live documents, which tantivy numbers in this order. Returns the largest graph that lost no node.
+/// Opens the fields that have a live vector. The others may be from a mapping that a resync has replaced.
+fn open_live_fields(reader: &SegmentReader) -> tantivy::Result<Vec<SegmentVectors>> {
+    let mut fields = SegmentVectors::open(reader)?;
+    fields.retain(|vectors| vectors.docs().iter().any(|doc| !reader.is_deleted(*doc)));
+    Ok(fields)
+}
+
+/// The live vectors of a field in the sources of a merge.
+#[derive(Default)]
+struct Concatenated<'v> {
+    rows: Vec<Cow<'v, [u8]>>,
+    docs: Vec<DocId>,
+    /// The graph that saves the most insertions.
+    base: Option<Base<'v>>,
+}
+
+/// Lists the vectors of the live documents, which tantivy numbers in this order.
 fn concatenate<'v>(
-    file: &mut SectionWriter,
+    info: FieldInfo,
     sources: impl Iterator<Item = (&'v SegmentReader, Option<&'v SegmentVectors>)>,
-) -> tantivy::Result<Option<Base<'v>>> {
-    let (mut docs, mut first_doc, mut bases) = (Vec::new(), 0, Vec::new());
+) -> tantivy::Result<Concatenated<'v>> {
+    let mut merged = Concatenated::default();
+    let mut next_doc = 0;
     for (reader, vectors) in sources {
-        let first = docs.len();
-        for (new, old) in (first_doc..).zip(reader.doc_ids_alive()) {
-            if let Some(vector) = vectors.and_then(|vectors| vectors.of_doc(old)) {
-                file.write(bytemuck::cast_slice(vector))?;
-                docs.push(new);
-            }
+        let first_doc = next_doc;
+        next_doc += reader.num_docs();
+        let Some(vectors) = vectors else { continue };
+        if vectors.info.width != info.width {
+            return Err(TantivyError::InternalError("the vectors of a field differ in length between segments".to_owned()));
         }
-        first_doc += reader.num_docs();
-        let whole = vectors.filter(|vectors| vectors.docs().len() == docs.len() - first);
-        bases.extend(whole.and_then(SegmentVectors::graph).map(|(graph, entry)| Base { graph, entry, first: first as u32 }));
+        let first = merged.docs.len() as u32;
+        let mut live = Vec::new();
+        for (new, old) in (first_doc..).zip(reader.doc_ids_alive()) {
+            let Some(ordinal) = vectors.ordinal_of(old) else { continue };
+            merged.rows.push(convert_row(vectors, ordinal, info));
+            merged.docs.push(new);
+            live.push(ordinal);
+        }
+        if live.len() > merged.base.as_ref().map_or(0, Base::live_count)
+            && let Some(base) = vectors.graph().and_then(|(graph, entry)| Base::new(graph, entry, first, live))
+        {
+            merged.base = Some(base);
+        }
     }
-    file.write(&docs)?;
-    Ok(bases.into_iter().max_by_key(|base| base.graph.points.count()))
+    Ok(merged)
+}
+
+/// Returns a vector in the encoding of `target`. A `byte` field may have segments that store it as floats.
+fn convert_row(vectors: &SegmentVectors, ordinal: u32, target: FieldInfo) -> Cow<'_, [u8]> {
+    if (vectors.info.encoding == Encoding::Bytes) == (target.encoding == Encoding::Bytes) {
+        Cow::Borrowed(vectors.row(ordinal))
+    } else {
+        Cow::Owned(target.to_row(&vectors.of_ordinal(ordinal)).into_owned())
+    }
 }

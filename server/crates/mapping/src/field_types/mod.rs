@@ -31,6 +31,7 @@ mod value_error;
 mod values;
 mod vector;
 mod vector_mapping;
+mod version;
 mod whole_numbers;
 
 pub(crate) use binary::read_base64;
@@ -67,9 +68,10 @@ pub(crate) use unsigned::{read_unsigned, unsigned_from_text};
 pub(crate) use value_error::ValueError;
 pub(crate) use values::{Number, number_from_text, read_bool, read_date, read_number, read_scaled, read_text};
 pub use values::{number_of_query, query_number, round_to_float, round_to_half_float, scaled};
-pub use vector::{SpaceType, VectorDataType, VectorEngine, VectorOptions};
+pub use vector::{Quantization, SpaceType, VectorDataType, VectorEngine, VectorOptions};
 pub(crate) use vector::{pack_vector, read_vector};
 pub(crate) use vector_mapping::{complete_vector, read_method};
+pub use version::version_sort_key;
 pub use whole_numbers::{plain_integer, with_plain_integers};
 
 use serde::{Deserialize, Serialize};
@@ -180,10 +182,12 @@ pub enum FieldType {
     XyShape,
     /// A point in the plane.
     XyPoint,
+    /// A semantic version.
+    Version,
 }
 
 impl FieldType {
-    const ALL: [(&'static str, FieldType); 41] = [
+    const ALL: [(&'static str, FieldType); 42] = [
         ("text", FieldType::Text),
         ("keyword", FieldType::Keyword),
         ("long", FieldType::Long),
@@ -225,6 +229,7 @@ impl FieldType {
         ("geo_shape", FieldType::GeoShape),
         ("xy_shape", FieldType::XyShape),
         ("xy_point", FieldType::XyPoint),
+        ("version", FieldType::Version),
     ];
 
     /// The type with this name, if there is one.
@@ -275,7 +280,7 @@ impl FieldType {
 
     /// Whether each value is indexed as one term.
     pub fn is_keyword(self) -> bool {
-        matches!(self, FieldType::Keyword | FieldType::Wildcard | FieldType::Completion | FieldType::Join)
+        matches!(self, FieldType::Keyword | FieldType::Wildcard | FieldType::Completion | FieldType::Join | FieldType::Version)
     }
 
     /// Points and shapes.
@@ -291,6 +296,12 @@ impl FieldType {
     /// Whether a document has at most one value of it.
     pub(crate) fn is_single_valued(self) -> bool {
         matches!(self, FieldType::KnnVector | FieldType::Join | FieldType::RankFeature | FieldType::RankFeatures | FieldType::Percolator)
+    }
+
+    /// Whether a JSON object can be one of its values.
+    pub fn takes_objects(self) -> bool {
+        use FieldType::{Completion, FlatObject, Join, Percolator, RankFeatures};
+        self.is_spatial() || self.is_range() || matches!(self, Completion | FlatObject | Join | Percolator | RankFeatures)
     }
 
     /// Whether it is a range type.

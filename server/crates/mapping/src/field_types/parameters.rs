@@ -105,6 +105,8 @@ const POSITION_GAP: Parameter = parameter("position_increment_gap", Kind::Int(-1
 const FIELDDATA: Parameter = parameter("fielddata", Kind::Bool(false), Update::Free);
 const FREQUENCIES: Parameter = parameter("fielddata_frequency_filter", Kind::Frequencies, Update::Free);
 const EAGER: Parameter = parameter("eager_global_ordinals", Kind::Bool(false), Update::Free);
+/// It has no effect: every column of numbers can be skipped by blocks.
+const SKIP_LIST: Parameter = parameter("skip_list", Kind::Bool(false), Update::Never);
 
 const TEXT: &[Parameter] = &[
     BOOST,
@@ -178,6 +180,7 @@ const TOKEN_COUNT: &[Parameter] = &[
     INDEX,
     DOC_VALUES,
     STORE,
+    SKIP_LIST,
     parameter("analyzer", Kind::Analyzer, Update::Free),
     NULL_VALUE,
     parameter("enable_position_increments", Kind::Bool(true), Update::Never),
@@ -193,6 +196,8 @@ const WILDCARD: &[Parameter] = &[
     META,
     FIELDS,
 ];
+
+const VERSION: &[Parameter] = &[parameter("index", Kind::ExplicitBool(true), Update::Never), DOC_VALUES, STORE, META, FIELDS];
 
 const IP: &[Parameter] = &[INDEX, DOC_VALUES, STORE, IGNORE_MALFORMED, NULL_VALUE, META, FIELDS];
 
@@ -233,6 +238,7 @@ const KNN_VECTOR: &[Parameter] = &[
     parameter("mode", Kind::Text(None), Update::Never),
     parameter("compression_level", Kind::Text(None), Update::Never),
     parameter("space_type", Kind::Text(None), Update::Never),
+    parameter("engine", Kind::Text(None), Update::Never),
     FIELDS,
 ];
 
@@ -249,6 +255,7 @@ const SCALED_FLOAT: &[Parameter] = &[
     INDEX,
     DOC_VALUES,
     STORE,
+    SKIP_LIST,
     parameter("ignore_malformed", Kind::ExplicitBool(false), Update::Free),
     META,
     parameter("scaling_factor", Kind::Positive, Update::Never),
@@ -322,8 +329,17 @@ const COLLATION: &[Parameter] = &[
 /// The default of `ignore_above`, which means no limit.
 pub(crate) const IGNORE_ABOVE_DEFAULT: i64 = 2_147_483_647;
 
-const NUMBER: &[Parameter] =
-    &[INDEX, DOC_VALUES, STORE, parameter("ignore_malformed", Kind::ExplicitBool(false), Update::Free), COERCE, NULL_VALUE, META, FIELDS];
+const NUMBER: &[Parameter] = &[
+    INDEX,
+    DOC_VALUES,
+    STORE,
+    SKIP_LIST,
+    parameter("ignore_malformed", Kind::ExplicitBool(false), Update::Free),
+    COERCE,
+    NULL_VALUE,
+    META,
+    FIELDS,
+];
 
 const BOOLEAN: &[Parameter] = &[META, BOOST, DOC_VALUES, INDEX, NULL_VALUE, STORE, FIELDS];
 
@@ -331,6 +347,7 @@ const DATE: &[Parameter] = &[
     INDEX,
     DOC_VALUES,
     STORE,
+    SKIP_LIST,
     FORMAT,
     parameter("print_format", Kind::Text(Some("strict_date_optional_time")), Update::Never),
     LOCALE,
@@ -356,6 +373,7 @@ pub(crate) fn parameters(field_type: FieldType) -> &'static [Parameter] {
         FieldType::Boolean => BOOLEAN,
         FieldType::Date | FieldType::DateNanos => DATE,
         FieldType::Ip => IP,
+        FieldType::Version => VERSION,
         FieldType::GeoPoint | FieldType::XyPoint => GEO_POINT,
         FieldType::GeoShape | FieldType::XyShape => SHAPE,
         FieldType::KnnVector => KNN_VECTOR,

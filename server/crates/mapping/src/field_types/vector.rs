@@ -59,6 +59,17 @@ pub enum VectorDataType {
 }
 
 impl VectorDataType {
+    /// Parses the value of `data_type`.
+    ///
+    /// # Errors
+    /// The name is unknown.
+    pub fn from_name(name: &str) -> Result<Self> {
+        let found = [Self::Float, Self::Byte, Self::Binary].into_iter().find(|known| known.name().eq_ignore_ascii_case(name));
+        found.ok_or_else(|| {
+            Error::illegal_argument("Invalid value provided for [data_type] field. Supported values are [binary,byte,float]")
+        })
+    }
+
     /// OpenSearch's name.
     pub fn name(self) -> &'static str {
         match self {
@@ -91,6 +102,17 @@ impl VectorEngine {
     }
 }
 
+/// The precision of the elements that a search compares before it rescores.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Quantization {
+    /// 32-fold compression.
+    Bits1,
+    /// 4-fold compression.
+    Bits8,
+    /// 2-fold compression.
+    Bits16,
+}
+
 /// The parameters of a `knn_vector` field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VectorOptions {
@@ -108,6 +130,8 @@ pub struct VectorOptions {
     pub ef_search: Option<usize>,
     /// The library that the mapping names.
     pub engine: VectorEngine,
+    /// What `mode`, `compression_level` or the encoder asks for.
+    pub quantization: Option<Quantization>,
 }
 
 impl VectorOptions {

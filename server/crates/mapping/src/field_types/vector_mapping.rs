@@ -1,8 +1,6 @@
 //! The mapping parameters of `knn_vector` fields.
-//!
-//! `mode`, `compression_level` and `encoder` are validated and have no effect: vectors are kept at full precision.
 
-use super::vector::{SpaceType, VectorDataType, VectorEngine, VectorOptions};
+use super::vector::{Quantization, SpaceType, VectorDataType, VectorEngine, VectorOptions};
 use crate::MappingRules;
 use crate::definition::java_value;
 use serde_json::{Map, Value, json};
@@ -46,7 +44,7 @@ impl VectorOptions {
             Some(Ok(dimension @ 1..)) => dimension,
             Some(_) => return Err(Error::illegal_argument(format!("Dimension value must be greater than 0 for vector: {name}"))),
         };
-        let data_type = read_data_type(get("data_type").as_str())?;
+        let data_type = get("data_type").as_str().map_or(Ok(VectorDataType::Float), VectorDataType::from_name)?;
         let space = |value: &Value| value.as_str().map(SpaceType::from_name).transpose();
         let space = match (space(&method["space_type"])?, space(get("space_type"))?) {
             (Some(inner), Some(outer)) if inner != outer => {
@@ -60,6 +58,12 @@ impl VectorOptions {
             _ if data_type == VectorDataType::Binary => SpaceType::Hamming,
             _ => SpaceType::L2,
         };
+        let engine = read_engine(method["engine"].as_str().or(get("engine").as_str()))?;
+        if let Some(outer) = get("engine").as_str()
+            && read_engine(Some(outer))? != engine
+        {
+            return Err(Error::mapper_parsing(format!("Cannot specify conflicting engines: [{}] and [{outer}]", engine.name())));
+        }
         let count = |key: &str| method["parameters"][key].as_u64().and_then(|count| usize::try_from(count).ok());
         Ok(VectorOptions {
             dimension,
@@ -68,7 +72,8 @@ impl VectorOptions {
             m: count("m").unwrap_or(M_DEFAULT),
             ef_construction: count("ef_construction").unwrap_or(EF_CONSTRUCTION_DEFAULT),
             ef_search: count("ef_search"),
-            engine: read_engine(method["engine"].as_str())?,
+            engine,
+            quantization: read_quantization(parameters, engine),
         })
     }
 
@@ -87,10 +92,23 @@ impl VectorOptions {
     }
 }
 
-fn read_data_type(name: Option<&str>) -> Result<VectorDataType> {
-    let all = [VectorDataType::Float, VectorDataType::Byte, VectorDataType::Binary];
-    let found = all.into_iter().find(|known| name.is_none_or(|name| known.name().eq_ignore_ascii_case(name)));
-    found.ok_or_else(|| Error::illegal_argument("Invalid value provided for [data_type] field. Supported values are [binary,byte,float]"))
+/// The encoder decides, then `compression_level`, then `mode`. Two and four bits become one, which needs no more memory than was asked for.
+fn read_quantization(parameters: &Map<String, Value>, engine: VectorEngine) -> Option<Quantization> {
+    let get = |key: &str| parameters.get(key).unwrap_or(&Value::Null);
+    let encoder = &get("method")["parameters"]["encoder"];
+    let bits = match (encoder["name"].as_str(), get("compression_level").as_str()) {
+        (Some("sq"), _) => encoder["parameters"]["bits"].as_u64().unwrap_or(if engine == VectorEngine::Lucene { 8 } else { 16 }),
+        (Some("binary"), _) | (_, Some("8x" | "16x" | "32x")) => 1,
+        (_, Some("4x")) => 8,
+        (_, Some("2x")) => 16,
+        (None, None) if get("mode") == "on_disk" => 1,
+        _ => return None,
+    };
+    Some(match bits {
+        0..=4 => Quantization::Bits1,
+        5..=8 => Quantization::Bits8,
+        _ => Quantization::Bits16,
+    })
 }
 
 fn read_engine(name: Option<&str>) -> Result<VectorEngine> {
@@ -170,4 +188,44 @@ fn check_method(name: &str, tuning: &Map<String, Value>, engine: VectorEngine) -
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(mut parameters: Value) -> Result<VectorOptions> {
+        parameters["dimension"] = json!(8);
+        VectorOptions::read(parameters.as_object().unwrap(), "v")
+    }
+
+    #[test]
+    fn every_way_to_ask_for_quantization_is_obeyed() {
+        use Quantization::{Bits1, Bits8, Bits16};
+        let encoded = |engine: &str, encoder: Value| json!({"engine": engine, "method": {"parameters": {"encoder": encoder}}});
+        for (parameters, expected) in [
+            (json!({"mode": "in_memory"}), None),
+            (json!({"mode": "on_disk"}), Some(Bits1)),
+            (json!({"mode": "on_disk", "compression_level": "1x"}), None),
+            (json!({"mode": "on_disk", "compression_level": "4x"}), Some(Bits8)),
+            (json!({"compression_level": "2x"}), Some(Bits16)),
+            (json!({"compression_level": "16x"}), Some(Bits1)),
+            (encoded("faiss", json!({"name": "flat"})), None),
+            (encoded("faiss", json!({"name": "sq", "parameters": {"type": "fp16"}})), Some(Bits16)),
+            (encoded("faiss", json!({"name": "sq", "parameters": {"bits": 1}})), Some(Bits1)),
+            (encoded("faiss", json!({"name": "binary"})), Some(Bits1)),
+            (encoded("lucene", json!({"name": "sq"})), Some(Bits8)),
+            (encoded("lucene", json!({"name": "sq", "parameters": {"bits": 7}})), Some(Bits8)),
+        ] {
+            assert_eq!(read(parameters.clone()).unwrap().quantization, expected, "{parameters}");
+        }
+    }
+
+    #[test]
+    fn the_engine_may_be_named_beside_the_dimension() {
+        assert_eq!(read(json!({"engine": "lucene"})).unwrap().engine, VectorEngine::Lucene);
+        assert!(read(json!({"engine": "lucene", "method": {"engine": "lucene"}})).is_ok());
+        assert!(read(json!({"engine": "lucene", "method": {"engine": "faiss"}})).is_err());
+        assert!(read(json!({"engine": "other"})).is_err());
+    }
 }

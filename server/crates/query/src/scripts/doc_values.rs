@@ -26,6 +26,8 @@ pub(super) struct DocValues {
     /// The sorted codes of the document `loaded`.
     codes: Vec<u64>,
     loaded: DocId,
+    /// The last vector of bytes, as floats.
+    floats: Vec<f32>,
 }
 
 /// Where the codes of a document come from.
@@ -114,7 +116,7 @@ impl DocValues {
     }
 
     fn new(source: Source, decoder: Decoder) -> Self {
-        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED }
+        DocValues { source, decoder, codes: Vec::new(), loaded: TERMINATED, floats: Vec::new() }
     }
 
     fn constant(text: &str) -> Self {
@@ -198,13 +200,13 @@ impl DocValues {
         })
     }
 
-    pub(super) fn vector(&self, doc: DocId) -> Option<&[f32]> {
-        if let Source::Vectors(vectors) = &self.source { vectors.of_doc(doc) } else { None }
+    pub(super) fn vector(&mut self, doc: DocId) -> Option<&[f32]> {
+        self.vector_with_norm(doc).map(|point| point.floats)
     }
 
     /// Like [`Self::vector`], with the stored norm.
-    pub(super) fn vector_with_norm(&self, doc: DocId) -> Option<Point<'_>> {
-        if let Source::Vectors(vectors) = &self.source { vectors.point_of_doc(doc) } else { None }
+    pub(super) fn vector_with_norm(&mut self, doc: DocId) -> Option<Point<'_>> {
+        if let Source::Vectors(vectors) = &self.source { vectors.point_of_doc(doc, &mut self.floats) } else { None }
     }
 
     /// Returns the first value of a `binary` field.

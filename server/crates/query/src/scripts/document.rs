@@ -141,7 +141,7 @@ impl Document for SegmentDocument {
     }
 
     fn vector(&mut self, field: usize) -> Option<&[f32]> {
-        self.fields.get(field)?.vector(self.doc)
+        self.fields.get_mut(field)?.vector(self.doc)
     }
 
     fn score(&mut self) -> f64 {

@@ -28,8 +28,10 @@ struct KnnQuery {
     /// The filter, with its JSON.
     filter: Option<(Query, Value)>,
     ef_search: Option<usize>,
-    /// Distances are always exact, so rescoring only widens the search.
+    /// Widens the search to this multiple of `k`.
     oversample_factor: Option<f64>,
+    /// With `"rescore": false`, the quantized vectors alone select the hits.
+    skips_rescoring: bool,
     ignore_unmapped: bool,
     expand_nested_docs: bool,
 }
@@ -46,6 +48,11 @@ pub enum KnnLimit {
 }
 
 impl Query {
+    /// Returns the field of a `knn` query.
+    pub(crate) fn knn_field(&self) -> Option<&str> {
+        self.downcast::<KnnQuery>().map(|knn| knn.field.as_str())
+    }
+
     /// Returns the limit of a `knn` query, and whether it has a filter.
     pub fn knn(&self) -> Option<(KnnLimit, bool)> {
         let knn = self.downcast::<KnnQuery>()?;

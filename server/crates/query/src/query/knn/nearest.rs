@@ -5,12 +5,13 @@ use super::filter::{VectorFilter, has};
 use crate::filter::SegmentContext;
 use crate::query::{Bits, QueryContext, around};
 use crate::sort::keys::index_error;
+use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::settings::catalogue::KNN_FILTERED_EXACT_THRESHOLD;
 use tandem_index::columns::{BlockBits, seq_no_of};
-use tandem_index::vectors::{Neighbor, SegmentVectors, distance, score};
+use tandem_index::vectors::{Neighbor, SegmentVectors, Wanted, cut_after_ties, distance, score};
 use tandem_mapping::field_types::SpaceType;
 use tantivy::index::SegmentId;
 use tantivy::schema::Field;
@@ -18,6 +19,9 @@ use tantivy::{DocId, Score};
 
 /// An unfiltered graph search visits about this many vectors for each candidate that it keeps.
 const VISITS_PER_CANDIDATE: usize = 10;
+
+/// A search of a quantized graph rescores at most this many vectors for each candidate that it keeps.
+const RESCORED_PER_CANDIDATE: usize = 4;
 
 /// This many copies of a vector among the hits, before a worse hit or the end of the radius, make the search exact.
 const DUPLICATES_MIN: usize = 8;
@@ -50,6 +54,10 @@ impl Candidates<'_> {
     }
 
     fn accepts(&self, ordinal: u32) -> bool {
+        // The doc id is rarely in the processor's cache.
+        if self.filtered.is_none() && self.leaf.segment.alive_bitset().is_none() {
+            return true;
+        }
         let doc = self.vectors.docs()[ordinal as usize];
         self.filtered.as_ref().map_or_else(|| !self.leaf.segment.is_deleted(doc), |blocks| has(blocks, doc))
     }
@@ -75,19 +83,26 @@ impl Candidates<'_> {
 
 impl<'n> Nearest<'n> {
     pub(super) fn find(&self) -> Result<Vec<(SegmentId, DocId, Score)>> {
-        let segments = self.candidates()?;
-        let mut best = Vec::new();
+        let mut segments = self.candidates()?;
+        // The hits of the large segments spare the small ones most of their rescoring.
+        segments.sort_by_key(|segment| Reverse(segment.vectors.docs().len()));
+        let mut best: Vec<(Neighbor, i64, &Candidates<'_>)> = Vec::new();
         for segment in &segments {
             let seq_nos = segment.leaf.view.numbers(segment.leaf.segment, "_seq_no")?;
-            let mut nearest = self.approximate(segment).unwrap_or_else(|| self.exact(segment));
+            let worst = best.get(self.limit.saturating_sub(1)).map_or(f32::INFINITY, |(worst, ..)| worst.distance);
+            // Rounding can make a cosine distance negative, but no lower bound of one.
+            let worst = if self.space == SpaceType::Cosine { worst.max(0.0) } else { worst };
+            let is_competitive = |distance: f32| distance <= worst && self.is_within_radius(distance);
+            let mut nearest = self.approximate(segment, &is_competitive).unwrap_or_else(|| self.exact(segment, &is_competitive));
             cut_after_ties(&mut nearest, self.limit);
             best.extend(nearest.into_iter().map(|found| (found, seq_no_of(seq_nos.as_deref(), segment.root(found.ordinal)), segment)));
+            best.sort_by(|(a, a_seq_no, _), (b, b_seq_no, _)| a.distance.total_cmp(&b.distance).then(a_seq_no.cmp(b_seq_no)));
+            best.truncate(self.limit);
         }
-        best.sort_by(|(a, a_seq_no, _), (b, b_seq_no, _)| a.distance.total_cmp(&b.distance).then(a_seq_no.cmp(b_seq_no)));
         let mut hits = Vec::new();
-        for (found, _, segment) in best.into_iter().take(self.limit) {
+        for (found, _, segment) in best {
             for ordinal in if self.query.expand_nested_docs { segment.siblings(found.ordinal) } else { vec![found.ordinal] } {
-                let distance = distance(self.space, &self.query.vector, segment.vectors.of_ordinal(ordinal));
+                let distance = distance(self.space, &self.query.vector, &segment.vectors.of_ordinal(ordinal));
                 hits.push((segment.leaf.segment.segment_id(), segment.vectors.docs()[ordinal as usize], score(self.space, distance)));
             }
         }
@@ -108,14 +123,13 @@ impl<'n> Nearest<'n> {
         Ok(segments)
     }
 
-    fn is_within_radius(&self, found: &Neighbor) -> bool {
-        self.max_distance.is_none_or(|max| found.distance <= max)
-            && self.query.min_score.is_none_or(|min| score(self.space, found.distance) >= min)
+    fn is_within_radius(&self, distance: f32) -> bool {
+        self.max_distance.is_none_or(|max| distance <= max) && self.query.min_score.is_none_or(|min| score(self.space, distance) >= min)
     }
 
     /// Searches the graph with growing `ef`, until it has enough root documents or leaves the radius. Returns `None` if an exact search is
     /// better.
-    fn approximate(&self, segment: &Candidates<'_>) -> Option<Vec<Neighbor>> {
+    fn approximate(&self, segment: &Candidates<'_>, is_competitive: &dyn Fn(f32) -> bool) -> Option<Vec<Neighbor>> {
         let (count, mut ef) = (segment.vectors.docs().len(), self.ef);
         let mut accepted = count;
         if let Some(blocks) = &segment.filtered {
@@ -126,13 +140,18 @@ impl<'n> Nearest<'n> {
                 return None;
             }
         }
+        let needs_one_search = self.query.k.is_some() && segment.roots.is_none();
         while ef < accepted {
-            let found = segment.vectors.search(&self.query.vector, ef, &|ordinal| segment.accepts(ordinal), accepted);
-            let mut found = found.filter(|found| found.len() == ef)?;
-            let has_left_radius = !self.is_within_radius(&found[ef / 2]);
+            let count = if needs_one_search { self.limit } else { ef };
+            let rescored_max = if self.query.skips_rescoring { count } else { RESCORED_PER_CANDIDATE * ef };
+            let wanted = Wanted { count, is_competitive, rescored_max };
+            let mut found = segment.vectors.search(&self.query.vector, ef, &|ordinal| segment.accepts(ordinal), accepted, &wanted)?;
+            let is_wide_enough = needs_one_search || found.get(ef / 2).is_none_or(|middle| !is_competitive(middle.distance));
             let mut roots = HashSet::new();
-            found.retain(|found| self.is_within_radius(found) && (segment.roots.is_none() || roots.insert(segment.root(found.ordinal))));
-            if has_left_radius || found.len() >= self.limit {
+            found.retain(|found| {
+                self.is_within_radius(found.distance) && (segment.roots.is_none() || roots.insert(segment.root(found.ordinal)))
+            });
+            if is_wide_enough || found.len() >= self.limit {
                 return (!segment.has_duplicates(&found, self.limit)).then_some(found);
             }
             ef *= 4;
@@ -140,22 +159,23 @@ impl<'n> Nearest<'n> {
         None
     }
 
-    /// Returns the nearest vector of every root.
-    fn exact(&self, segment: &Candidates<'_>) -> Vec<Neighbor> {
-        let mut found = segment.vectors.scan(&self.query.vector, &|ordinal| segment.accepts(ordinal));
-        found.retain(|found| self.is_within_radius(found));
-        if segment.roots.is_none() {
-            return found;
+    /// Returns the nearest vector of each root, at least for the nearest roots that are competitive.
+    fn exact(&self, segment: &Candidates<'_>, is_competitive: &dyn Fn(f32) -> bool) -> Vec<Neighbor> {
+        let mut wanted = Wanted { count: self.limit, is_competitive, rescored_max: usize::MAX };
+        loop {
+            let mut found = segment.vectors.scan(&self.query.vector, &|ordinal| segment.accepts(ordinal), &wanted);
+            found.retain(|found| is_competitive(found.distance));
+            if segment.roots.is_none() {
+                return found;
+            }
+            found.sort_unstable_by_key(|found| found.ordinal);
+            let families = found.chunk_by(|a, b| segment.root(a.ordinal) == segment.root(b.ordinal));
+            let nearest: Vec<Neighbor> = families.filter_map(|family| family.iter().min().copied()).collect();
+            // A quantized field returns only the wanted vectors, which may belong to too few roots.
+            if nearest.len() >= self.limit || found.len() < wanted.count || !segment.vectors.is_quantized() {
+                return nearest;
+            }
+            wanted.count *= 4;
         }
-        let families = found.chunk_by(|a, b| segment.root(a.ordinal) == segment.root(b.ordinal));
-        families.filter_map(|family| family.iter().min().copied()).collect()
-    }
-}
-
-/// Keeps the `limit` nearest neighbors, and any that tie with the last one.
-fn cut_after_ties(found: &mut Vec<Neighbor>, limit: usize) {
-    if found.len() > limit {
-        let worst = found.select_nth_unstable(limit.saturating_sub(1)).1.distance;
-        found.retain(|found| found.distance.total_cmp(&worst).is_le());
     }
 }

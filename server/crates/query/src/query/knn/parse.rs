@@ -2,7 +2,7 @@
 
 use super::KnnQuery;
 use crate::query::{Common, Query, flag, number, parsing_at, single_field, unknown_field, whole, wrong_kind};
-use tandem_common::json::Node;
+use tandem_common::json::{Node, NodeValue};
 use tandem_common::{Error, Result};
 
 const K_MAX: usize = 10_000;
@@ -19,7 +19,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     for field in options.fields() {
         let (key, value) = field?;
         match key {
-            "vector" if value.is_array() => query.vector = value.items().map(|item| Ok(number(item?)? as f32)).collect::<Result<_>>()?,
+            "vector" if value.is_array() => query.vector = value.items().map(|item| element(item?)).collect::<Result<_>>()?,
             "k" => query.k = Some(usize::try_from(whole(value)?).unwrap_or(0)),
             "min_score" => query.min_score = Some(number(value)? as f32),
             "max_distance" => query.max_distance = Some(number(value)? as f32),
@@ -27,7 +27,10 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
             "ignore_unmapped" => query.ignore_unmapped = flag(value)?,
             "expand_nested_docs" => query.expand_nested_docs = flag(value)?,
             "method_parameters" if value.is_object() => query.ef_search = Some(ef_search(value)?),
-            "rescore" => query.oversample_factor = oversample_factor(value)?,
+            "rescore" => {
+                query.oversample_factor = oversample_factor(value)?;
+                query.skips_rescoring = query.oversample_factor.is_none();
+            }
             _ if KEYS.contains(&key) => return Err(wrong_kind("knn", key, value)),
             _ if common.take(key, value)? => {}
             _ => return Err(unknown_field("knn", key, value, &KEYS)),
@@ -35,6 +38,16 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     }
     validate(&query)?;
     common.query("knn", query)
+}
+
+fn element(item: &Node<'_>) -> Result<f32> {
+    if let NodeValue::Number(text) = &item.value
+        && let Ok(element) = text.parse::<f32>()
+        && element.is_finite()
+    {
+        return Ok(element);
+    }
+    Ok(number(item)? as f32)
 }
 
 fn requires(what: &str) -> Error {
