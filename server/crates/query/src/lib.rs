@@ -63,6 +63,7 @@ pub use scripts::trial::ScriptTrial;
 pub use sort::index_sort::check_index_sort;
 pub use sort::{SortOrder, SortSpec, SortValue, check_sort_types};
 pub use source::{Awaited, Collapse, PointInTime, Rescorer, ScrollCursor, SearchSource, Slice, TRACK_TOTAL_HITS_DEFAULT, TrackTotalHits};
+pub use source::{Mmr, MmrReranker};
 pub use statistics::{Statistics, dfs_phase};
 pub use suggest::{Correction, CorrectionEntry, SuggestRequest, Suggested, Suggestion, reduce_suggestions, suggest};
 pub use term_vectors::{TermFilter, TermVectorOptions, term_vectors};

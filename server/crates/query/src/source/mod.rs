@@ -3,6 +3,7 @@
 mod check;
 mod collapse;
 mod inner_hits;
+mod mmr;
 mod paging;
 mod parse;
 mod rescore;
@@ -12,6 +13,7 @@ mod to_json;
 
 pub use collapse::Collapse;
 pub(crate) use inner_hits::InnerHitsRequest;
+pub use mmr::{Mmr, MmrReranker};
 pub use paging::{PointInTime, ScrollCursor, Slice};
 pub(crate) use parse::{at, text_of};
 pub use rescore::Rescorer;
@@ -164,6 +166,9 @@ pub struct SearchSource {
     /// Whether the response reports on each processor of the search pipeline.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub verbose_pipeline: bool,
+    /// `ext.mmr`, until the coordinating node has applied it.
+    #[serde(skip)]
+    pub mmr: Option<Mmr>,
     /// What the coordinating node has looked up for the shards.
     #[serde(default)]
     pub resolved: Arc<Resolved>,

@@ -1,6 +1,6 @@
 //! Parses the body of a search request.
 
-use super::{Collapse, PointInTime, Rescorer, SearchSource, Slice, TrackTotalHits};
+use super::{Collapse, Mmr, PointInTime, Rescorer, SearchSource, Slice, TrackTotalHits};
 use crate::highlight::Highlight;
 use crate::query::{failed_at, parsing_at, unknown_field};
 use crate::scripts::ScriptFields;
@@ -101,7 +101,7 @@ impl SearchSource {
             "aggs" | "aggregations" if node.is_object() => {
                 self.aggregations = Some(Aggregations::read(node)?).filter(|aggregations| !aggregations.is_empty());
             }
-            "ext" if matches!(&node.value, NodeValue::Object(fields) if fields.is_empty()) => {}
+            "ext" if node.is_object() => self.mmr = Mmr::read_ext(node)?,
             "derived" => self.derived = tandem_mapping::DerivedFields::parse(&node.to_value()?)?.into(),
             "ext" => return Err(Error::XContentParse { reason: "[ext] is not supported in a search".to_owned(), cause: None }),
             _ => return Err(unknown_key(key, node)),

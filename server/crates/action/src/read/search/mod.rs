@@ -6,6 +6,7 @@
 mod boosts;
 mod expand;
 mod merge;
+mod mmr;
 mod query;
 mod request;
 mod response;
@@ -60,7 +61,11 @@ async fn with_pipeline(services: &Services, context: &Context, request: SearchRe
     }
     let pipeline = search_pipelines::begin(services, &mut request).await?;
     let slow = SlowSearch::begin(services, &request);
-    let response = run(services, context, request).await?;
+    let reranker = request.source.begin_mmr()?;
+    let mut response = run(services, context, request).await?;
+    if let Some(reranker) = reranker {
+        response = mmr::rerank(services, reranker, response).await?;
+    }
     let response = search_pipelines::finish(pipeline, response).await?;
     let response = SearchResponse { took: clock::now().saturating_duration_since(began), ..response };
     if let Some(slow) = slow {

@@ -65,6 +65,7 @@ impl SearchRequest {
             (scroll && source.size() == 0, "[size] cannot be [0] in a scroll context"),
             (scroll && !source.rescore.is_empty(), "using [rescore] is not allowed in a scroll context"),
             (scroll && source.request_cache == Some(true), "[request_cache] cannot be used in a scroll context"),
+            (scroll && source.mmr.is_some(), "using [mmr] is not allowed in a scroll context"),
             (scroll && pit, "using [point in time] is not allowed in a scroll context"),
             (pit && !self.indices.names.is_empty(), "[indices] cannot be used with point in time"),
             (pit && self.indices.options != IndicesOptions::default(), "[indicesOptions] cannot be used with point in time"),

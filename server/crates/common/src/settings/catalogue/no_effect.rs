@@ -215,6 +215,9 @@ not_obeyed! {
         ClusterDynamic: "script.context.*.cache_max_size", "100", Text;
         ClusterDynamic: "script.context.*.max_compilations_rate", "75/5m", Text;
     }
+    "ext.mmr is always available." {
+        ClusterDynamic: "cluster.search.enabled_system_generated_factories", "", List;
+    }
     "Vectors and graphs are memory-mapped segment files, built on the node." {
         IndexDynamic: "index.knn.disk.vector.shard_level_rescoring_disabled", "false", Bool;
         IndexStatic: "index.knn.memory_optimized_search", "false", Bool;
