@@ -33,6 +33,7 @@ mod term_cache;
 mod token;
 mod tokenizers;
 mod updateable;
+mod version_key;
 mod word_files;
 
 pub use analyze::{AnalyzeDetail, AnalyzeOutcome, AnalyzeRequest, ComponentRef, FieldAnalysis, StageTokens};
@@ -45,6 +46,7 @@ pub use scoring::{Model, WordStatistics};
 pub use search_analyzers::DEFAULT_SEARCH;
 pub use similarity::{Similarities, Similarity, SimilarityScripts};
 pub use token::{Token, TokenKind};
+pub use version_key::VERSION_KEY_TOKENIZER;
 pub use word_files::{
     FileCopy, config_file, has_word_file, read_copies, read_word_file, set_config_folder, set_file_copies, word_file_checksum,
 };

@@ -15,6 +15,7 @@ use super::tokenizers::pattern::Pattern;
 use super::tokenizers::runs::{Keyword, Runs, Sort};
 use super::tokenizers::standard::{Standard, TOKEN_LENGTH_MAX};
 use super::updateable::{Updateable, index_analyzer_name};
+use super::version_key::{VERSION_KEY_TOKENIZER, VersionKeyTokenizer};
 use super::{languages, plugins};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
@@ -226,6 +227,7 @@ impl AnalyzerRegistry {
 
     /// Registers all analyzers and normalizers with tantivy. The tokenizer manager of an index's doc values needs the same names.
     pub fn register(&self, tokenizers: &TokenizerManager) {
+        tokenizers.register(VERSION_KEY_TOKENIZER, VersionKeyTokenizer::default());
         for name in self.analyzers.keys().chain(self.updateable.keys()) {
             self.register_analyzer(name, tokenizers);
         }

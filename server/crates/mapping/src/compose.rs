@@ -3,6 +3,7 @@
 //! Composable templates merge by structure: a field of a higher layer replaces one of the same name, and objects are merged. Legacy
 //! templates merge as plain JSON: the lower layer fills in what the higher one lacks.
 
+use super::disable_objects;
 use serde_json::{Map, Value};
 use tandem_common::error::{Error, Result};
 
@@ -11,9 +12,13 @@ use tandem_common::error::{Error, Result};
 /// # Errors
 /// A field would replace an object.
 pub fn merge_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
+    let keeps_dots = disable_objects::is_on(over.get(disable_objects::KEY).or(base.get(disable_objects::KEY)));
     for (key, value) in over {
         match (key.as_str(), base.get_mut(key), value) {
-            ("properties", Some(Value::Object(base)), Value::Object(over)) => lay_fields_over(base, over)?,
+            ("properties", Some(Value::Object(base)), Value::Object(over)) => {
+                let fields = if keeps_dots { Value::Object(over.clone()) } else { expand_dotted_names(value) };
+                lay_fields_over(base, fields)?;
+            }
             ("_meta", Some(base), over) => fill_in_reverse(base, over),
             ("dynamic_templates", Some(Value::Array(base)), Value::Array(over)) => {
                 for rule in over {
@@ -24,7 +29,7 @@ pub fn merge_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> R
                 }
             }
             _ => {
-                let value = if key == "properties" { expand_dotted_names(value) } else { value.clone() };
+                let value = if key == "properties" && !keeps_dots { expand_dotted_names(value) } else { value.clone() };
                 base.insert(key.clone(), value);
             }
         }
@@ -32,8 +37,8 @@ pub fn merge_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> R
     Ok(())
 }
 
-fn lay_fields_over(base: &mut Map<String, Value>, over: &Map<String, Value>) -> Result<()> {
-    let Value::Object(over) = expand_dotted_names(&Value::Object(over.clone())) else { return Ok(()) };
+fn lay_fields_over(base: &mut Map<String, Value>, over: Value) -> Result<()> {
+    let Value::Object(over) = over else { return Ok(()) };
     for (name, field) in over {
         match (base.get_mut(&name), field) {
             (Some(Value::Object(known)), Value::Object(field)) if is_object_field(known) => {

@@ -1,12 +1,15 @@
 //! Parses the JSON of a mapping into a definition, rejecting unknown keys and malformed values.
 
+use super::disable_objects::{self, DottedScopes, place_flat};
+use super::feature_level::level_12_feature;
 use super::field_types::{
     COLLATION_TYPE, DateFormat, FieldType, Kind, accepted_and_dropped, complete_vector, declared_parameters, is_strict_about_parameters,
     takes_fields,
 };
+use super::merge::join;
 use super::parameter_values::read_parameter;
 use super::rules::MappingRules;
-use super::{Dynamic, Nested, RootOptions, dynamic, star_tree, timestamp};
+use super::{Dynamic, Mapping, Nested, RootOptions, dynamic, star_tree, timestamp};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use tandem_common::budget;
@@ -21,6 +24,7 @@ pub(crate) struct Definition {
     pub(crate) mentions_source: bool,
     pub(crate) mentions_routing: bool,
     pub(crate) mentions_timestamp: bool,
+    pub(crate) dotted: DottedScopes,
 }
 
 #[derive(Debug)]
@@ -36,6 +40,7 @@ pub(crate) struct ObjectDefinition {
     pub(crate) nested: Option<Nested>,
     pub(crate) dynamic: Option<Dynamic>,
     pub(crate) enabled: Option<bool>,
+    pub(crate) disable_objects: Option<bool>,
     pub(crate) children: BTreeMap<String, NodeDefinition>,
 }
 
@@ -48,7 +53,7 @@ pub(crate) struct FieldDefinition {
 }
 
 /// How deep objects may nest during parsing, before the index's depth limit is checked.
-const DEPTH_MAX: usize = 100;
+pub(crate) const DEPTH_MAX: usize = 100;
 
 /// The metadata fields that every index has in addition to its mapped fields.
 pub(crate) const METADATA_FIELDS: [&str; 10] =
@@ -102,14 +107,20 @@ fn parse_dynamic(value: &Value, rules: &MappingRules) -> Result<Dynamic> {
     match value.as_str().map(|name| if rules.is_for_command { name.to_owned() } else { name.to_lowercase() }).as_deref() {
         Some("strict") => Ok(Dynamic::Strict),
         Some("strict_allow_templates") => Ok(Dynamic::StrictAllowTemplates),
+        Some("false_allow_templates") => Ok(Dynamic::FalseAllowTemplates),
         _ => Ok(if named_bool(value, "dynamic.dynamic")? { Dynamic::True } else { Dynamic::False }),
     }
 }
 
 impl Definition {
-    /// Reads the body of a mapping.
-    pub(crate) fn parse(body: &Value, rules: &MappingRules) -> Result<Definition> {
-        let mut definition = Definition::default();
+    /// Reads the body of a mapping, which is to be merged into `known`.
+    pub(crate) fn parse(body: &Value, known: &Mapping, rules: &MappingRules) -> Result<Definition> {
+        if rules.is_for_command
+            && let Some(feature) = level_12_feature(body)
+        {
+            return Err(Error::mapper_parsing(format!("{feature} is not supported by the node that received the request")));
+        }
+        let mut definition = Definition { dotted: DottedScopes::new(known, body), ..Definition::default() };
         let fields = match body {
             Value::Object(fields) => fields,
             Value::Null => return Ok(definition),
@@ -118,7 +129,8 @@ impl Definition {
         let mut unsupported = Vec::new();
         for (key, value) in fields {
             match key.as_str() {
-                "properties" => parse_properties(value, rules, "", &mut definition.root.children)?,
+                "properties" => parse_properties(value, rules, &definition.dotted, "", &mut definition.root.children)?,
+                disable_objects::KEY => definition.root.disable_objects = Some(named_bool(value, "disable_objects.disable_objects")?),
                 "dynamic" => definition.root.dynamic = Some(parse_dynamic(value, rules)?),
                 "enabled" => definition.root.enabled = Some(named_bool(value, "enabled.enabled")?),
                 "date_detection" => definition.options.date_detection = Some(named_bool(value, "date_detection")?),
@@ -188,7 +200,13 @@ pub(crate) fn sorted(value: &Value) -> Value {
     }
 }
 
-fn parse_properties(value: &Value, rules: &MappingRules, parent: &str, into: &mut BTreeMap<String, NodeDefinition>) -> Result<()> {
+fn parse_properties(
+    value: &Value,
+    rules: &MappingRules,
+    dotted: &DottedScopes,
+    parent: &str,
+    into: &mut BTreeMap<String, NodeDefinition>,
+) -> Result<()> {
     let fields = match value {
         Value::Object(fields) => fields,
         // OpenSearch's parser treats an empty list as an empty object.
@@ -215,18 +233,21 @@ fn parse_properties(value: &Value, rules: &MappingRules, parent: &str, into: &mu
             let reason = format!("Expected map for property [fields] on field [{name}] but got a class {package}.{class}");
             return Err(Error::mapper_parsing(reason));
         };
-        let node = parse_node(name, &path, body, rules)?;
-        place(into, name, node)?;
+        let node = parse_node(name, &path, body, rules, dotted)?;
+        place(into, parent, name, node, dotted)?;
     }
     Ok(())
 }
 
-/// Inserts a node under a name. Dots in the name become objects.
-fn place(into: &mut BTreeMap<String, NodeDefinition>, name: &str, node: NodeDefinition) -> Result<()> {
+/// Inserts a node under a name. Dots in the name become objects, unless those are disabled in `parent`.
+fn place(into: &mut BTreeMap<String, NodeDefinition>, parent: &str, name: &str, node: NodeDefinition, dotted: &DottedScopes) -> Result<()> {
+    if dotted.cover(parent) {
+        return place_flat(into, parent, name, node);
+    }
     match name.split_once('.') {
         None => {
             match (into.get_mut(name), node) {
-                (Some(NodeDefinition::Object(known)), NodeDefinition::Object(new)) => known.absorb(new)?,
+                (Some(NodeDefinition::Object(known)), NodeDefinition::Object(new)) => known.absorb(new, &join(parent, name), dotted)?,
                 (_, node) => drop(into.insert(name.to_owned(), node)),
             }
             Ok(())
@@ -236,7 +257,7 @@ fn place(into: &mut BTreeMap<String, NodeDefinition>, name: &str, node: NodeDefi
                 .entry(first.to_owned())
                 .or_insert_with(|| NodeDefinition::Object(ObjectDefinition { is_implied: true, ..ObjectDefinition::default() }));
             match entry {
-                NodeDefinition::Object(object) => place(&mut object.children, rest, node),
+                NodeDefinition::Object(object) => place(&mut object.children, &join(parent, first), rest, node, dotted),
                 NodeDefinition::Field(_) => {
                     Err(Error::illegal_argument(format!("can't merge a non object mapping [{first}] with an object mapping")))
                 }
@@ -247,19 +268,20 @@ fn place(into: &mut BTreeMap<String, NodeDefinition>, name: &str, node: NodeDefi
 
 impl ObjectDefinition {
     /// Merges in another definition of the same object.
-    fn absorb(&mut self, other: ObjectDefinition) -> Result<()> {
+    fn absorb(&mut self, other: ObjectDefinition, path: &str, dotted: &DottedScopes) -> Result<()> {
         self.is_implied &= other.is_implied;
         self.nested = other.nested.or(self.nested);
         self.dynamic = other.dynamic.or(self.dynamic);
         self.enabled = other.enabled.or(self.enabled);
+        self.disable_objects = other.disable_objects.max(self.disable_objects);
         for (name, node) in other.children {
-            place(&mut self.children, &name, node)?;
+            place(&mut self.children, path, &name, node, dotted)?;
         }
         Ok(())
     }
 }
 
-fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &MappingRules) -> Result<NodeDefinition> {
+fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &MappingRules, dotted: &DottedScopes) -> Result<NodeDefinition> {
     budget::spend(16);
     let is_left_out = |value: &Value| value.is_null() && body.contains_key("properties") && !rules.is_for_command;
     let type_name = match body.get("type").filter(|value| !is_left_out(value)) {
@@ -271,7 +293,7 @@ fn parse_node(name: &str, path: &str, body: &Map<String, Value>, rules: &Mapping
     };
     if type_name == "object" || type_name == "nested" {
         let nested = (type_name == "nested").then(Nested::default);
-        return parse_object(name, path, body, rules, nested).map(NodeDefinition::Object);
+        return parse_object(name, path, body, rules, dotted, nested).map(NodeDefinition::Object);
     }
     match declared_type(&type_name, rules) {
         Some(field_type) => parse_field(name, path, field_type, body, rules, false).map(NodeDefinition::Field),
@@ -288,6 +310,7 @@ fn parse_object(
     path: &str,
     body: &Map<String, Value>,
     rules: &MappingRules,
+    dotted: &DottedScopes,
     nested: Option<Nested>,
 ) -> Result<ObjectDefinition> {
     let mut object = ObjectDefinition { nested, ..ObjectDefinition::default() };
@@ -297,7 +320,8 @@ fn parse_object(
             "type" => {}
             "dynamic" => object.dynamic = Some(parse_dynamic(value, rules)?),
             "enabled" => object.enabled = Some(named_bool(value, "enabled.enabled")?),
-            "properties" => parse_properties(value, rules, path, &mut object.children)?,
+            "properties" => parse_properties(value, rules, dotted, path, &mut object.children)?,
+            disable_objects::KEY => object.disable_objects = Some(named_bool(value, "disable_objects.disable_objects")?),
             // These have no effect on an object that is not nested.
             "include_in_parent" | "include_in_root" => {
                 let included = named_bool(value, &format!("{name}.{key}"))?;
@@ -416,6 +440,7 @@ fn complete(field: &mut FieldDefinition, name: &str, rules: &MappingRules) -> Re
             parameters.entry("eager_global_ordinals").or_insert(true.into());
             parameters.entry("relations").or_insert(Map::new().into());
         }
+        FieldType::Version => drop(parameters.entry("index").or_insert(true.into())),
         FieldType::Wildcard => drop(parameters.entry("doc_values").or_insert(false.into())),
         FieldType::SearchAsYouType => {
             parameters.entry("doc_values").or_insert(false.into());

@@ -1,6 +1,7 @@
 //! Parses a document's source into the values of its leaf fields.
 
 mod completion;
+mod flatten;
 mod leaf_value;
 mod metadata;
 mod single_valued;
@@ -230,7 +231,7 @@ impl<'m> Reader<'m> {
             if context.path.is_empty() && self.is_metadata(key, value)? {
                 continue;
             }
-            if key.contains('.') {
+            if key.contains('.') || (context.object.has_dotted_names() && !key.is_empty()) {
                 self.dotted(key, value, context)?;
             } else if key.is_empty() {
                 self.refuse(|| failed_to_parse(Error::illegal_argument("field name cannot be an empty string")))?;
@@ -287,6 +288,9 @@ impl<'m> Reader<'m> {
     }
 
     fn descend(&mut self, name: &str, key: &str, value: &Json<'_>, context: ObjectContext<'_>) -> Result<()> {
+        if context.object.has_dotted_names() {
+            return self.flatten(name, value, context, 0);
+        }
         let Some((first, rest)) = name.split_once('.') else { return self.entry(name, key, value, context) };
         let path = path_of(context.path, first);
         let known = context.object.children.get(first).filter(|node| self.node_is_known(node));

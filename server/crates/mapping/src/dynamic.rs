@@ -2,7 +2,7 @@
 
 use super::RootOptions;
 use super::definition::java_value;
-use super::field_types::{DateFormat, Rounding};
+use super::field_types::{DateFormat, FieldType, Rounding};
 use regex::Regex;
 use serde_json::{Map, Value, json};
 use tandem_common::error::{Error, Result};
@@ -87,6 +87,12 @@ pub(crate) fn mapping_for_array(options: &RootOptions, name: &str, path: &str) -
         .filter(|mapping| matches!(mapping["type"].as_str(), Some("knn_vector" | "geo_point" | "xy_point")))
 }
 
+/// Whether a dynamic template gives a new field a type whose values are objects.
+pub(crate) fn template_takes_objects(options: &RootOptions, name: &str, path: &str) -> bool {
+    let mapping = from_template(options, name, path, Guess::Object).unwrap_or_default();
+    mapping["type"].as_str().and_then(FieldType::from_name).is_some_and(FieldType::takes_objects)
+}
+
 /// Returns the `format` and `print_format` parameters of a detected date; none for the default format.
 fn date_formats(format: Option<&str>) -> Map<String, Value> {
     let Some(format) = format else { return Map::new() };
@@ -95,7 +101,7 @@ fn date_formats(format: Option<&str>) -> Map<String, Value> {
 }
 
 /// The parameters that an object accepts. A template that matches every type may have others as well.
-const OF_OBJECTS: [&str; 6] = ["type", "dynamic", "enabled", "properties", "include_in_parent", "include_in_root"];
+const OF_OBJECTS: [&str; 7] = ["type", "dynamic", "enabled", "disable_objects", "properties", "include_in_parent", "include_in_root"];
 
 /// Detects the type of a value. Returns `None` for a value that has no type of its own.
 pub(crate) fn guess(options: &RootOptions, node: &Node<'_>) -> Option<Guessed> {

@@ -1,6 +1,6 @@
 //! Finds the parts of a mapping that nodes of an earlier release cannot read.
 
-use super::{FieldType, LeafField, Mapping};
+use super::{Dynamic, FieldType, LeafField, Mapping, Node, disable_objects};
 use serde_json::Value;
 use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 
@@ -9,6 +9,9 @@ pub const PLAIN_PATH_BYTES_MAX: usize = 65_000;
 
 /// The mapping parameters whose value is an integer.
 const INTEGER_PARAMETERS: &[&str] = &["dimension", "ignore_above", "max_input_length", "max_shingle_size", "position_increment_gap"];
+
+/// The parameters of fields that releases below feature level 12 refuse. OpenSearch 3.1 lacks them too, so their defaults are not shown.
+pub(crate) const LEVEL_12_PARAMETERS: [&str; 2] = ["skip_list", "engine"];
 
 /// Names the first field type or parameter in the JSON of a mapping that needs feature level 3.
 pub fn level_3_feature(body: &Value) -> Option<String> {
@@ -53,6 +56,24 @@ pub fn level_11_template_field(body: &Value) -> Option<String> {
     fatal.map(|name| format!("the field name [{name}]")).or_else(|| level_11_spelling(root))
 }
 
+/// Names the first part of the JSON of a mapping that needs feature level 12. A dynamic template counts only when it adds a field.
+pub fn level_12_feature(body: &Value) -> Option<String> {
+    let mut pending = vec![body.get("_doc").unwrap_or(body)];
+    while let Some(definition) = pending.pop() {
+        if let Some(name) = LEVEL_12_PARAMETERS.into_iter().chain([disable_objects::KEY]).find(|name| definition.get(name).is_some()) {
+            return Some(format!("the mapping parameter [{name}]"));
+        }
+        if definition["type"] == FieldType::Version.name() {
+            return Some("the field type [version]".to_owned());
+        }
+        if definition["dynamic"].as_str().is_some_and(|name| name.eq_ignore_ascii_case(Dynamic::FalseAllowTemplates.name())) {
+            return Some("the value [false_allow_templates] of [dynamic]".to_owned());
+        }
+        pending.extend(["properties", "fields"].into_iter().filter_map(|key| definition[key].as_object()).flat_map(|named| named.values()));
+    }
+    None
+}
+
 /// Visits the definitions of all fields and dynamic templates.
 fn find_in_fields(body: &Value, feature: impl Fn(&Value) -> Option<String>) -> Option<String> {
     let mut pending = vec![body];
@@ -77,6 +98,20 @@ pub fn plugin_analyzers(body: &Value) -> Vec<&'static str> {
 }
 
 impl Mapping {
+    /// As [`level_12_feature`]. Every pull of an older follower asks this, so only a mapping that has such a part is rendered.
+    pub fn level_12_feature(&self) -> Option<String> {
+        let is_new = |leaf: &LeafField| {
+            leaf.field_type == FieldType::Version || LEVEL_12_PARAMETERS.iter().any(|name| leaf.parameters.contains_key(*name))
+        };
+        let mut has_feature = self.leaves.iter().any(is_new);
+        let mut pending = vec![&self.root];
+        while let Some(object) = pending.pop() {
+            has_feature |= object.disable_objects.is_some() || object.dynamic == Some(Dynamic::FalseAllowTemplates);
+            pending.extend(object.children.values().filter_map(|child| if let Node::Object(inner) = child { Some(inner) } else { None }));
+        }
+        if has_feature { level_12_feature(&self.to_json()) } else { None }
+    }
+
     /// Names the first field that needs feature level 11, unless it needs that in `known` already. Earlier releases cannot open an index
     /// with such a field, lose its doc values, or mistake it for a field of their own.
     pub fn level_11_field(&self, known: &Mapping) -> Option<String> {

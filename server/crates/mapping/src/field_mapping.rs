@@ -1,6 +1,7 @@
 //! The response of `GET _mapping/field`: each field with its explicit parameters, or with all defaults too.
 
 use super::definition::METADATA_FIELDS;
+use super::feature_level::LEVEL_12_PARAMETERS;
 use super::field_types::{DATE_FORMAT_DEFAULT, FieldType, Kind, Parameter, declared_parameters};
 use super::{FieldNode, LeafField, Mapping, Node, ObjectNode};
 use serde_json::{Map, Value, json};
@@ -91,7 +92,7 @@ impl Mapping {
                 if !leaf.copy_to.is_empty() {
                     out.insert("copy_to".to_owned(), json!(leaf.copy_to));
                 }
-            } else {
+            } else if !LEVEL_12_PARAMETERS.contains(&parameter.name) || leaf.parameters.contains_key(parameter.name) {
                 out.insert(parameter.name.to_owned(), value_or_default(leaf, parameter));
             }
         }

@@ -25,7 +25,7 @@ impl Mapping {
         {
             return Err(Error::illegal_argument("The mapping definition cannot be nested under a type"));
         }
-        let mut definition = Definition::parse(body, rules).map_err(wrapped)?;
+        let mut definition = Definition::parse(body, &Mapping::default(), rules).map_err(wrapped)?;
         let composite = definition.options.composite.take();
         let mut mapping = Mapping::default().merge_definition(definition, rules, true)?;
         composite.iter().try_for_each(|composite| mapping.check_star_trees(composite)).map_err(wrapped)?;
@@ -39,7 +39,7 @@ impl Mapping {
     /// `mapper_parsing_exception` for a malformed body, `illegal_argument_exception` for one that conflicts with the mapping or exceeds a
     /// limit.
     pub fn merge(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
-        let definition = Definition::parse(body, rules)?;
+        let definition = Definition::parse(body, self, rules)?;
         self.merge_definition(definition, rules, false)
     }
 
@@ -49,7 +49,7 @@ impl Mapping {
     /// As [`Mapping::merge`].
     pub fn merge_or_begin(&self, body: &Value, rules: &MappingRules) -> Result<Mapping> {
         let is_first = self.root.children.is_empty() && self.to_json().as_object().is_some_and(|mapping| mapping.is_empty());
-        self.merge_definition(Definition::parse(body, rules)?, rules, is_first)
+        self.merge_definition(Definition::parse(body, self, rules)?, rules, is_first)
     }
 
     fn merge_definition(&self, definition: Definition, rules: &MappingRules, is_new: bool) -> Result<Mapping> {
@@ -58,11 +58,17 @@ impl Mapping {
                 "Composite fields must be specified during index creation, addition of new composite fields during update is not supported",
             ));
         }
+        if !is_new {
+            self.root.check_disable_objects(definition.root.disable_objects, "_doc")?;
+        }
         let mut merged = self.clone();
         let version = self.version + 1;
         let mut leaves = std::mem::take(&mut merged.leaves);
         merge_object(&mut merged.root, definition.root, "", version, &mut leaves)?;
         merged.leaves = leaves;
+        if !definition.dotted.is_empty() {
+            merged.check_unique_paths()?;
+        }
         merged.add_parent_ids(version)?;
         merged.merge_options(&definition.options, (definition.mentions_source, definition.mentions_routing), is_new)?;
         if is_new {
@@ -281,6 +287,7 @@ fn merge_object(
     if let Some(enabled) = definition.enabled {
         object.enabled = enabled;
     }
+    object.disable_objects = definition.disable_objects.or(object.disable_objects);
     for (name, child) in definition.children {
         budget::spend(16);
         let path = join(path, &name);
@@ -298,6 +305,7 @@ fn merge_object(
                     let reason = format!("the [enabled] parameter can't be updated for the object mapping [{path}]");
                     return Err(Error::illegal_argument(reason));
                 }
+                known.check_disable_objects(new.disable_objects, &path)?;
                 merge_object(known, new, &path, version, leaves)?;
             }
             (Some(Node::Field(known)), NodeDefinition::Field(new)) => merge_field(known, new, &path, version, leaves)?,

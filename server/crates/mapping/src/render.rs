@@ -1,7 +1,7 @@
 //! Renders a mapping as `GET _mapping` returns it: sorted by name and without defaults.
 
 use super::field_types::{Kind, declared_parameters};
-use super::{FieldNode, Mapping, Node, ObjectNode, star_tree, timestamp};
+use super::{FieldNode, Mapping, Node, ObjectNode, disable_objects, star_tree, timestamp};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -16,6 +16,7 @@ impl Mapping {
         if !self.root.enabled {
             out.insert("enabled".to_owned(), false.into());
         }
+        out.extend(self.root.disable_objects.map(|flag| (disable_objects::KEY.to_owned(), Value::from(flag))));
         if let Some(meta) = &options.meta {
             out.insert("_meta".to_owned(), meta.clone());
         }
@@ -98,6 +99,7 @@ impl Mapping {
         if !object.enabled {
             out.insert("enabled".to_owned(), false.into());
         }
+        out.extend(object.disable_objects.map(|flag| (disable_objects::KEY.to_owned(), Value::from(flag))));
         if !object.children.is_empty() {
             out.insert("properties".to_owned(), self.children_json(object));
         }

@@ -108,8 +108,8 @@ impl MappingRules {
     }
 
     /// Returns the rules for a merge inside a Raft command. The merge must give the same result on every release, and earlier releases
-    /// reject whitespace-only field names, trailing dots, [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`], `icu_collation_keyword`, and what
-    /// [`is_loosely_written`](crate::is_loosely_written).
+    /// reject whitespace-only field names, trailing dots, [`ANALYZERS_ADDED`], [`PLUGIN_ANALYZERS`], `icu_collation_keyword`, what
+    /// [`is_loosely_written`](crate::is_loosely_written), and each [`level_12_feature`](crate::level_12_feature).
     pub fn of_command(settings: &Settings) -> Self {
         MappingRules { is_for_command: true, ..Self::from_settings(settings) }
     }

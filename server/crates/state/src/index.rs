@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS};
+use tandem_common::settings::catalogue::{INDEX_HIDDEN, NUMBER_OF_REPLICAS, NUMBER_OF_ROUTING_SHARDS, PROVIDED_NAME};
 use tandem_common::{AllocationId, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, ShardId, feature_level};
 use tandem_mapping::Mapping;
 
@@ -151,8 +151,9 @@ impl IndexMetadata {
                 feature_level::COMPACT_VECTORS
             )));
         }
-        let needed = feature_level::FIELD_NAMES;
-        let field = (level < needed).then(|| find(&self.mapping)).flatten();
+        let level_12 = if level < feature_level::MAPPINGS_AFTER_3_1 { self.mapping.level_12_feature() } else { None };
+        let needed = if level_12.is_some() { feature_level::MAPPINGS_AFTER_3_1 } else { feature_level::FIELD_NAMES };
+        let field = level_12.or_else(|| if level < needed { find(&self.mapping) } else { None });
         let Some(field) = field.or_else(|| self.tokens_unknown_at(level)) else { return Ok(()) };
         Err(Error::illegal_argument(format!(
             "[{}] cannot be followed until all nodes of the follower cluster are upgraded: {field} requires feature level [{needed}]",
@@ -163,6 +164,11 @@ impl IndexMetadata {
     /// Whether [`Self::replace_mapping`] would change nothing.
     pub(crate) fn has_mapping(&self, mapping: &Mapping) -> bool {
         *self.mapping == *mapping || *self.mapping == mapping.with_rules_of(&self.mapping)
+    }
+
+    /// Returns the date math from which it got its name, such as `<logs-{now/d}-000001>`. A rollover evaluates that again.
+    pub fn date_math_name(&self) -> Option<&str> {
+        PROVIDED_NAME.explicit_text(&self.settings).filter(|name| name.starts_with('<') && name.ends_with('>'))
     }
 
     /// Returns the number of shards.

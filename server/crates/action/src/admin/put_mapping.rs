@@ -12,7 +12,7 @@ use tandem_common::settings::analysis::PLUGIN_ANALYZERS;
 use tandem_common::{Context, Error, IndexUuid, Result, ShardId, json};
 use tandem_index::schema::ShardSchema;
 use tandem_mapping::field_types::COLLATION_TYPE;
-use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules, is_loosely_written};
+use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules, is_loosely_written, level_12_feature};
 use tandem_shard::IndexShard;
 use tandem_state::command::{Command, PutMapping, ReplaceMapping};
 use tandem_state::resolve::{self, IndexNames, Purpose};
@@ -118,6 +118,9 @@ async fn submit(cluster: &ClusterService, context: &Context, uuids: Vec<IndexUui
 fn is_beyond_commands(body: &Value) -> bool {
     let is_blank = |part: &str| !part.is_empty() && part.trim().is_empty();
     let is_added = |name: &str| ANALYZERS_ADDED.contains(&name) || PLUGIN_ANALYZERS.contains(&name);
+    if level_12_feature(body).is_some() {
+        return true;
+    }
     has_entry(body, &|key, value| {
         key.ends_with('.')
             || key.split('.').any(is_blank)
@@ -138,7 +141,10 @@ fn has_entry(body: &Value, is_wanted: &dyn Fn(&str, &Value) -> bool) -> bool {
 /// Merges a body that [`MappingRules::of_command`] would refuse, and submits the result as a replacement mapping. A replacement is applied
 /// only if its version is above the current one, and a merge increments the version by one. This is therefore a compare-and-set, and nodes
 /// of every release apply it the same way.
-async fn merge_and_replace(cluster: &ClusterService, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
+///
+/// # Errors
+/// No such index, or a conflict with its mapping.
+pub async fn merge_and_replace(cluster: &ClusterService, context: &Context, uuids: &[IndexUuid], body: &Value) -> Result<()> {
     let mut state = cluster.state();
     for _ in 0..MERGE_TRIES_MAX {
         let mut replacements = Vec::new();

@@ -3,7 +3,7 @@
 use super::NestedFields;
 use super::names::{LATE_ROOT, NESTED_PATH, PRIMARY_TERM, ROOT, entries_name, escaped, is_unfit, suggestions_name, upper_name};
 use std::collections::HashMap;
-use tandem_analysis::AnalyzerRegistry;
+use tandem_analysis::{AnalyzerRegistry, VERSION_KEY_TOKENIZER};
 use tandem_mapping::{FieldType, IndexOptions, LeafField};
 use tantivy::schema::{
     Field, FieldEntry, FieldType as TypeOfField, IndexRecordOption, IpAddrOptions, NumericOptions, Schema, SchemaBuilder,
@@ -163,6 +163,8 @@ pub(super) fn type_of(leaf: &LeafField, has_room_for_norms: bool, analysis: &Ana
             }
             Str(text)
         }
+        // Ranges need the sort keys in the column, and all other queries need the terms.
+        FieldType::Version => Str(raw_text().set_fast(VERSION_KEY_TOKENIZER)),
         FieldType::FlatObject => Str(raw_text()),
         // Vectors are kept in segment files of their own.
         FieldType::KnnVector => U64(numeric(false, false)),

@@ -13,7 +13,7 @@ const ENTRIES_MAX: usize = 100_000;
 impl Reader<'_> {
     pub(super) fn completion(&mut self, number: u32, leaf: &LeafField, value: &Json<'_>, array_depth: usize) -> Result<()> {
         let inputs = read_completion(value, (array_depth == 0).then_some(&*leaf.path))?;
-        let is_multi_field = || leaf.path.rsplit_once('.').is_some_and(|(parent, _)| self.mapping.field(parent).is_some());
+        let is_multi_field = || self.mapping.multi_field_parent(&leaf.path).is_some();
         // A multi-field need not have the contexts of its parent.
         let given = value.get("contexts").filter(|_| !leaf.options().contexts.is_empty() || !is_multi_field());
         let contexts = given.map(|given| read_contexts(given, leaf)).transpose()?.unwrap_or_default();

@@ -4,7 +4,7 @@ use super::Reader;
 use crate::field_types::{
     FieldType, Number, RangeReader, Rounding, ValueError, pack_query, parse_ip, read_base64, read_bool, read_date, read_feature,
     read_features, read_flat_object, read_geo_point, read_number, read_range, read_scaled, read_text, read_unsigned, round_to_float,
-    shown_range,
+    shown_range, version_sort_key,
 };
 use crate::geometry::{Geometry, Shape, Surface};
 use crate::{FieldValue, LeafField, ParseMode};
@@ -77,6 +77,14 @@ impl Reader<'_> {
                 if options.ignore_above.is_some_and(|limit| text.len() > limit && text.encode_utf16().count() > limit) {
                     return Ok(None);
                 }
+                Some(FieldValue::Text(text.into_owned()))
+            }
+            FieldType::Version => {
+                let text = read_text(value, source)?;
+                if is_immense(leaf, &text) {
+                    return Err(immense_term(&leaf.path, &text).into());
+                }
+                version_sort_key(&text)?;
                 Some(FieldValue::Text(text.into_owned()))
             }
             FieldType::Boolean => Some(FieldValue::Bool(read_bool(value, source)?)),

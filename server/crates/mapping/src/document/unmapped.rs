@@ -16,7 +16,7 @@ impl Reader<'_> {
             return Ok(false);
         }
         match context.dynamic {
-            Dynamic::True | Dynamic::StrictAllowTemplates => Ok(true),
+            Dynamic::True | Dynamic::StrictAllowTemplates | Dynamic::FalseAllowTemplates => Ok(true),
             Dynamic::False => Ok(false),
             Dynamic::Strict => Err(self.strict_error(name, context)),
         }
@@ -33,7 +33,7 @@ impl Reader<'_> {
             Dynamic::Strict | Dynamic::StrictAllowTemplates => {
                 self.refuse(|| self.strict_error(name, ObjectContext { dynamic, ..context }))
             }
-            Dynamic::True | Dynamic::False => Ok(()),
+            Dynamic::True | Dynamic::False | Dynamic::FalseAllowTemplates => Ok(()),
         }
     }
 
@@ -68,7 +68,7 @@ impl Reader<'_> {
             }
             return Ok(());
         }
-        let templates_only = context.dynamic == Dynamic::StrictAllowTemplates;
+        let templates_only = matches!(context.dynamic, Dynamic::StrictAllowTemplates | Dynamic::FalseAllowTemplates);
         let guessed = guess(&self.mapping.options, value);
         if self.guessed.get(&path) != Some(&guessed) {
             let mapping = guessed.as_ref().and_then(|guessed| mapping_for(&self.mapping.options, name, &path, guessed, templates_only));
@@ -76,7 +76,7 @@ impl Reader<'_> {
                 (Some(mapping), Some(known)) => check_same_type(&path, known, &mapping)?,
                 (Some(mapping), None) => drop(self.additions.insert(path.clone(), mapping)),
                 (None, Some(_)) => {}
-                (None, None) if templates_only => return Err(self.strict_error(name, context)),
+                (None, None) if context.dynamic == Dynamic::StrictAllowTemplates => return Err(self.strict_error(name, context)),
                 (None, None) => return Ok(()),
             }
             self.guessed.insert(path.clone(), guessed);

@@ -112,7 +112,7 @@ pub(super) fn exact_term(context: &QueryContext<'_>, number: u32, leaf: &LeafFie
         return Ok(None);
     }
     Ok(match leaf.field_type {
-        FieldType::Keyword | FieldType::Wildcard | FieldType::Join => {
+        FieldType::Keyword | FieldType::Wildcard | FieldType::Join | FieldType::Version => {
             Some(Term::from_field_text(field, &normalized(context, leaf, &text_of(value))))
         }
         FieldType::Long | FieldType::Integer | FieldType::Short | FieldType::Byte | FieldType::TokenCount => {
@@ -199,6 +199,7 @@ fn leaf_query(context: &QueryContext<'_>, number: u32, leaf: &LeafField, value: 
     if let Some(term) = exact_term(context, number, leaf, value)? {
         return Ok(match leaf.field_type {
             FieldType::Join
+            | FieldType::Version
             | FieldType::Keyword
             | FieldType::Text
             | FieldType::SearchAsYouType

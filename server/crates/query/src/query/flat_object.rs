@@ -57,7 +57,12 @@ pub(super) fn takes_patterns(target: &FieldTarget<'_>) -> bool {
             leaf.field_type.is_text()
                 || matches!(
                     leaf.field_type,
-                    FieldType::Keyword | FieldType::Wildcard | FieldType::FlatObject | FieldType::ConstantKeyword | FieldType::Join
+                    FieldType::Keyword
+                        | FieldType::Wildcard
+                        | FieldType::FlatObject
+                        | FieldType::ConstantKeyword
+                        | FieldType::Join
+                        | FieldType::Version
                 )
         }
         FieldTarget::Flat(_) => true,

@@ -15,7 +15,7 @@ use std::ops::Bound;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_mapping::field_types::{
-    DateFormat, Moment, Rounding, number_of_query, parse_ip, parse_zone, query_number, query_unsigned, sortable_double,
+    DateFormat, Moment, Rounding, number_of_query, parse_ip, parse_zone, query_number, query_unsigned, sortable_double, version_sort_key,
 };
 use tandem_mapping::{FieldType, FieldValue, LeafField, RangeBounds};
 use tantivy::Term;
@@ -254,6 +254,21 @@ impl RangeQuery {
         constant(Box::new(Between::new(lower, upper)))
     }
 
+    /// A range of texts runs on the column, which has the sort keys.
+    fn version_range(&self, context: &QueryContext<'_>, field: Field) -> Result<Built> {
+        let bound = |value: Option<&Value>, is_included: bool| {
+            let Some(value) = value else { return Some(Bound::Unbounded) };
+            let term = Term::from_field_text(field, &version_sort_key(&text_of(value)).ok()?);
+            Some(if is_included { Bound::Included(term) } else { Bound::Excluded(term) })
+        };
+        if let Some((lower, upper)) = bound(self.lower.as_ref(), self.include_lower).zip(bound(self.upper.as_ref(), self.include_upper)) {
+            return Ok(constant(Box::new(Between::new(lower, upper))));
+        }
+        let [lower, upper] = [&self.lower, &self.upper].map(|value| value.as_ref().map_or_else(|| "null".to_owned(), text_of));
+        let reason = format!("Failed to create range query for field [{}]. Lower term: [{lower}], Upper term: [{upper}]", self.field);
+        Err(context.query_shard(reason, None))
+    }
+
     /// The lowest and highest integer in the range; `None` if it is empty.
     fn whole_bounds(&self, field_type: FieldType) -> Result<Option<(i64, i64)>> {
         let mut low = i64::MIN;
@@ -377,6 +392,7 @@ impl QueryBuilder for RangeQuery {
                 Ok(column_range(field, self.instant_bounds(self.date_ends(context.now_millis, leaf)?)))
             }
             FieldType::Ip => self.ip_range(field),
+            FieldType::Version => self.version_range(context, field),
             field_type if field_type.is_whole_number() => Ok(column_range(field, self.whole_bounds(field_type)?)),
             field_type if field_type.is_range() => self.range_field(context, leaf),
             _ => context.check_expensive(EXPENSIVE).map(|()| self.text_range(context, field, leaf)),

@@ -4,6 +4,7 @@ use super::groups::GroupCommand;
 use super::snapshots::SnapshotCommand;
 use super::{Command, NewTemplate, new_mappings};
 use crate::ClusterState;
+use crate::standby::follower_level::TemplateContent;
 use tandem_common::{IndexUuid, Result, feature_level};
 use tandem_mapping::{Mapping, level_3_feature, level_11_spelling};
 
@@ -59,7 +60,27 @@ impl Command {
         {
             state.require_feature_level(feature_level::TOKEN_RULE, &tokens)?;
         }
+        if let Some(feature) = level_12_feature(self, state) {
+            state.require_feature_level(feature_level::MAPPINGS_AFTER_3_1, &feature)?;
+        }
         level_11_field(self, state).map_or(Ok(()), |field| state.require_feature_level(feature_level::FIELD_NAMES, &field))
+    }
+}
+
+/// Names a part of a mapping or template of a command that needs level 12, in a cluster that is below it.
+fn level_12_feature(command: &Command, state: &ClusterState) -> Option<String> {
+    if state.feature_level >= feature_level::MAPPINGS_AFTER_3_1 {
+        return None;
+    }
+    match command {
+        Command::PutTemplate(command) => match &command.template {
+            NewTemplate::Component(component) => TemplateContent::from_parts(Some(&component.template)).level_12_feature(),
+            NewTemplate::Composable(composable) => TemplateContent::from_parts(composable.template.as_ref()).level_12_feature(),
+            NewTemplate::Legacy(legacy) => TemplateContent::from_legacy(legacy).level_12_feature(),
+        },
+        // Its merge refuses them at every level.
+        Command::PutMapping(_) => None,
+        _ => new_mappings::of(command, state).into_iter().find_map(|(mapping, _)| mapping.level_12_feature()),
     }
 }
 
@@ -198,6 +219,26 @@ mod tests {
                 .apply(&mut state, &mut facts())
                 .unwrap();
             assert_eq!(state.indices["b"].mapping.discounts_overlaps(), expected, "{level} {:?}", index.origin);
+        }
+    }
+
+    #[test]
+    fn mappings_of_level_12_wait_for_the_last_node_and_for_the_follower() {
+        for field in [
+            serde_json::json!({"type": "version"}),
+            serde_json::json!({"type": "long", "skip_list": true}),
+            serde_json::json!({"type": "object", "disable_objects": true}),
+            serde_json::json!({"type": "object", "dynamic": "false_allow_templates"}),
+        ] {
+            let body = serde_json::json!({"properties": {"f": field}});
+            let mapping = Mapping::parse(&body, &tandem_mapping::MappingRules::default()).unwrap();
+            let created = Command::CreateIndex(CreateIndex { mapping, ..create("b", 1, 0) });
+            assert_eq!([11, 12].map(|level| created.check_feature_level(&cluster_at(level)).is_ok()), [false, true], "{body}");
+            let mut state = cluster_at(12);
+            created.apply(&mut state, &mut facts()).unwrap();
+            assert_eq!([11, 12].map(|level| state.indices["b"].check_follower_level(level).is_ok()), [false, true], "{body}");
+            let logged = Command::PutMapping(PutMapping { uuids: vec![create("a", 1, 0).uuid], body: body.to_string() });
+            assert!(logged.apply(&mut cluster_at(11), &mut facts()).is_err(), "{body}");
         }
     }
 

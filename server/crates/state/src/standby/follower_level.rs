@@ -1,10 +1,45 @@
 //! Keeps templates from a follower whose release could make no working index from them.
 
-use crate::Templates;
 use crate::definitions::{Definitions, Kind};
+use crate::{LegacyTemplate, TemplateParts, Templates};
 use serde_json::Value;
-use tandem_common::{Error, Result, feature_level};
-use tandem_mapping::level_11_template_field;
+use tandem_common::{Error, Result, Settings, feature_level};
+use tandem_mapping::{level_11_template_field, level_12_feature};
+
+/// The settings and the mappings of a template of any kind.
+#[derive(Clone, Copy)]
+pub(crate) struct TemplateContent<'t> {
+    settings: Option<&'t Settings>,
+    mappings: Option<&'t Value>,
+}
+
+impl<'t> TemplateContent<'t> {
+    pub(crate) fn from_parts(parts: Option<&'t TemplateParts>) -> Self {
+        Self { settings: parts.and_then(|parts| parts.settings.as_ref()), mappings: parts.and_then(|parts| parts.mappings.as_ref()) }
+    }
+
+    pub(crate) fn from_legacy(legacy: &'t LegacyTemplate) -> Self {
+        Self { settings: Some(&legacy.settings), mappings: Some(&legacy.mappings) }
+    }
+
+    /// Names the first part for which a release below feature level 12 would refuse to create an index.
+    pub(crate) fn level_12_feature(self) -> Option<String> {
+        let is_new = |key: &str| key.trim_start_matches("index.").starts_with("derived_source.");
+        let setting = self.settings.and_then(|settings| settings.iter().find(|(key, _)| is_new(key)));
+        setting.map(|(key, _)| format!("the setting [{key}]")).or_else(|| self.mappings.and_then(level_12_feature))
+    }
+
+    /// Names a part that is unknown at `level`, which is below 12, with the level that it needs.
+    fn unknown_at(self, level: u32) -> Option<(String, u32)> {
+        if let Some(feature) = self.level_12_feature() {
+            return Some((feature, feature_level::MAPPINGS_AFTER_3_1));
+        }
+        if level >= feature_level::FIELD_NAMES {
+            return None;
+        }
+        Some((level_11_template_field(self.mappings?)?, feature_level::FIELD_NAMES))
+    }
+}
 
 impl Templates {
     /// Returns the templates that the rules of a follower of feature level `level` may copy. A rule deletes none, so the others are left
@@ -12,15 +47,15 @@ impl Templates {
     #[must_use]
     pub fn for_rule_at(&self, level: u32) -> Self {
         let mut sent = self.clone();
-        if level >= feature_level::FIELD_NAMES {
+        if level >= feature_level::MAPPINGS_AFTER_3_1 {
             return sent;
         }
-        let is_safe = |mappings: Option<&Value>| mappings.and_then(level_11_template_field).is_none();
-        sent.components.retain(|_, component| is_safe(component.template.mappings.as_ref()));
-        sent.legacy.retain(|_, legacy| is_safe(Some(&legacy.mappings)));
+        let is_safe = |content: TemplateContent<'_>| content.unknown_at(level).is_none();
+        sent.components.retain(|_, component| is_safe(TemplateContent::from_parts(Some(&component.template))));
+        sent.legacy.retain(|_, legacy| is_safe(TemplateContent::from_legacy(legacy)));
         let withheld: Vec<&String> = self.components.keys().filter(|name| !sent.components.contains_key(*name)).collect();
         sent.composable.retain(|_, composable| {
-            is_safe(composable.template.as_ref().and_then(|parts| parts.mappings.as_ref()))
+            is_safe(TemplateContent::from_parts(composable.template.as_ref()))
                 && !composable.composed_of.iter().flatten().any(|name| withheld.contains(&name))
         });
         sent
@@ -31,24 +66,23 @@ impl Templates {
     /// # Errors
     /// A template needs a higher level. It cannot be left out: the standby would take it for deleted.
     pub fn check_follower_level(&self, sent: &Definitions, level: u32) -> Result<()> {
-        let needed = feature_level::FIELD_NAMES;
-        if level >= needed {
+        if level >= feature_level::MAPPINGS_AFTER_3_1 {
             return Ok(());
         }
-        let check = |kind: Kind, name: &str, mappings: Option<&Value>| -> Result<()> {
-            let Some(field) = sent.get(kind, name).and(mappings).and_then(level_11_template_field) else { return Ok(()) };
+        let check = |kind: Kind, name: &str, content: TemplateContent<'_>| -> Result<()> {
+            let Some((field, needed)) = sent.get(kind, name).and_then(|_| content.unknown_at(level)) else { return Ok(()) };
             Err(Error::illegal_argument(format!(
                 "template [{name}] cannot be replicated until the standby is upgraded: {field} requires feature level [{needed}]"
             )))
         };
         for (name, component) in &self.components {
-            check(Kind::ComponentTemplate, name, component.template.mappings.as_ref())?;
+            check(Kind::ComponentTemplate, name, TemplateContent::from_parts(Some(&component.template)))?;
         }
         for (name, composable) in &self.composable {
-            check(Kind::IndexTemplate, name, composable.template.as_ref().and_then(|parts| parts.mappings.as_ref()))?;
+            check(Kind::IndexTemplate, name, TemplateContent::from_parts(composable.template.as_ref()))?;
         }
         for (name, legacy) in &self.legacy {
-            check(Kind::LegacyTemplate, name, Some(&legacy.mappings))?;
+            check(Kind::LegacyTemplate, name, TemplateContent::from_legacy(legacy))?;
         }
         Ok(())
     }
@@ -58,9 +92,22 @@ impl Templates {
 mod tests {
     use super::*;
     use crate::groups::Group;
-    use crate::{ClusterState, ComponentTemplate, IndexTemplate, LegacyTemplate, TemplateParts};
+    use crate::{ClusterState, ComponentTemplate, IndexTemplate};
     use serde_json::json;
     use std::sync::Arc;
+
+    #[test]
+    fn a_template_with_a_feature_of_level_12_is_not_sent_to_an_earlier_release() {
+        let settings = Settings::from_json(&json!({"index.derived_source.enabled": true})).unwrap();
+        for legacy in [
+            LegacyTemplate { mappings: json!({"disable_objects": true}), ..LegacyTemplate::default() },
+            LegacyTemplate { settings, ..LegacyTemplate::default() },
+        ] {
+            let templates = Templates { legacy: [("t".to_owned(), Arc::new(legacy))].into(), ..Templates::default() };
+            assert_eq!(templates.for_rule_at(11), Templates::default());
+            assert_eq!(templates.for_rule_at(12), templates);
+        }
+    }
 
     #[test]
     fn a_template_with_a_fatal_name_is_not_sent_to_an_earlier_release() {

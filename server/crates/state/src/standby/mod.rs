@@ -1,7 +1,7 @@
 //! A standby of the whole cluster: the follower of a group with the option `standby`, which also has its leader's
 //! [definitions](crate::definitions).
 
-mod follower_level;
+pub(crate) mod follower_level;
 mod member;
 mod own;
 mod taking;
