@@ -1,7 +1,9 @@
 //! Parses the documents of a run on their primary, with the dynamic mapping updates that they need.
 
+use super::permissions;
 use crate::Services;
 use crate::admin::put_mapping;
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
@@ -19,51 +21,110 @@ const PARSE_INLINE_BYTES_MAX: usize = 256 << 10;
 /// The maximum rounds of dynamic mapping updates before a document fails. Concurrent mapping changes can require several.
 const MAPPING_ROUNDS_MAX: usize = 8;
 
-/// For each document that has new fields, commits a dynamic mapping update and parses the document again.
-pub(super) async fn map_fields(
-    services: &Services,
-    context: &Context,
-    shard: &Arc<IndexShard>,
-    index: &IndexMetadata,
-    mut parsed: Vec<Result<ParsedOperation>>,
-) -> Vec<Result<ParsedOperation>> {
-    for _ in 0..MAPPING_ROUNDS_MAX {
-        let mut again = Vec::new();
-        let mut bodies: Vec<serde_json::Value> = Vec::new();
-        for (position, outcome) in parsed.iter().enumerate() {
-            if let Some(update) = outcome.as_ref().ok().and_then(ParsedOperation::dynamic_update) {
-                again.push(position);
-                if !bodies.contains(update) {
-                    bodies.push(update.clone());
+/// Parses documents in order, each under the mapping that the ones before it have left.
+pub(super) struct RunParser<'a> {
+    pub(super) services: &'a Services,
+    pub(super) context: &'a Context,
+    pub(super) shard: &'a Arc<IndexShard>,
+    pub(super) index: &'a IndexMetadata,
+    /// Whether the user may not add fields.
+    pub(super) fixed_mapping: bool,
+}
+
+impl RunParser<'_> {
+    /// Returns an outcome for each operation. `predecessors` maps operation ids. What was computed from a refused document is not parsed,
+    /// so that it adds no field to the mapping.
+    pub(super) async fn parse_all(
+        &self,
+        operations: Vec<WriteOperation>,
+        predecessors: BTreeMap<u64, u64>,
+    ) -> Vec<Result<ParsedOperation>> {
+        let count = operations.len();
+        let limits = self.services.background_limits();
+        let mut run =
+            ParseProgress { pending: operations.into_iter(), predecessors, refused: BTreeSet::new(), parsed: Vec::with_capacity(count) };
+        let mut refused_updates = Vec::new();
+        loop {
+            let unmapped = if run.is_small() {
+                run.parse_mapped(self.shard, limits)
+            } else {
+                let shard = Arc::clone(self.shard);
+                match blocking::run(move || Ok((run.parse_mapped(&shard, limits), run))).await {
+                    Ok((unmapped, advanced)) => {
+                        run = advanced;
+                        unmapped
+                    }
+                    Err(error) => return (0..count).map(|_| Err(error.clone())).collect(),
                 }
-            }
-        }
-        if again.is_empty() {
-            break;
-        }
-        let added = add_fields(services, context, shard, index, bodies).await;
-        for position in again {
-            let slot = &mut parsed[position];
-            let Ok(operation) = std::mem::replace(slot, Err(Error::internal("taken"))) else { continue };
-            let refused = operation.dynamic_update().and_then(|update| added.iter().find(|(body, _)| body == update));
-            let parsed_again = parse(shard, operation.into_operation(), services.background_limits());
-            *slot = match (refused, parsed_again) {
-                // If another document has mapped some of the fields meanwhile, the rest is a new update, which may succeed.
-                (Some((body, error)), Ok(still)) if still.dynamic_update() == Some(body) => Err(error.clone()),
-                (_, parsed_again) => parsed_again,
             };
+            let Some((operation_id, operation)) = unmapped else { break };
+            let outcome = Box::pin(self.map_fields(operation, &mut refused_updates)).await;
+            run.record(operation_id, outcome);
+        }
+        check_percolator_fields(&self.services.cluster, self.shard, self.index, run.parsed).await
+    }
+
+    /// Commits the dynamic mapping update of a document, and parses it again. An update that was `refused` is not submitted twice.
+    async fn map_fields(&self, mut operation: ParsedOperation, refused: &mut Vec<(Value, Error)>) -> Result<ParsedOperation> {
+        if self.fixed_mapping {
+            return Err(permissions::mapping_refusal());
+        }
+        for _ in 0..=MAPPING_ROUNDS_MAX {
+            let Some(update) = operation.dynamic_update() else { return Ok(operation) };
+            if let Some((_, error)) = refused.iter().find(|(body, _)| body == update) {
+                return Err(error.clone());
+            }
+            // If another request has mapped some of the fields meanwhile, the rest is a new update, which may succeed.
+            if let Err(error) = put_mapping::add_fields(self.services, self.context, self.index, update).await {
+                refused.push((update.clone(), error));
+            }
+            put_mapping::apply_to_shard(&self.services.cluster.state(), self.shard);
+            operation = parse(self.shard, operation.into_operation(), self.services.background_limits())?;
+        }
+        Err(Error::Timeout { reason: "the mapping was changed too often while the document was parsed".into() })
+    }
+}
+
+struct ParseProgress {
+    pending: std::vec::IntoIter<WriteOperation>,
+    predecessors: BTreeMap<u64, u64>,
+    /// The ids of the operations that have failed.
+    refused: BTreeSet<u64>,
+    parsed: Vec<Result<ParsedOperation>>,
+}
+
+impl ParseProgress {
+    /// Whether the rest is parsed without the blocking pool.
+    fn is_small(&self) -> bool {
+        let is_small = |operation: &WriteOperation| match &operation.kind {
+            WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
+                source.len() <= PARSE_INLINE_BYTES_MAX
+            }
+            WriteKind::Delete => true,
+        };
+        self.pending.len() <= PARSE_INLINE_MAX && self.pending.as_slice().iter().all(is_small)
+    }
+
+    /// Parses up to the first document that has new fields, and returns that one with its operation id.
+    fn parse_mapped(&mut self, shard: &IndexShard, limits: Limits) -> Option<(u64, ParsedOperation)> {
+        loop {
+            let operation = self.pending.next()?;
+            let operation_id = operation.operation_id;
+            let is_void = self.predecessors.get(&operation_id).is_some_and(|predecessor| self.refused.contains(predecessor));
+            let outcome = if is_void { Err(Error::internal("the write before it was refused")) } else { parse(shard, operation, limits) };
+            match outcome {
+                Ok(parsed) if parsed.dynamic_update().is_some() => return Some((operation_id, parsed)),
+                outcome => self.record(operation_id, outcome),
+            }
         }
     }
-    check_percolator_fields(&services.cluster, shard, index, parsed)
-        .await
-        .into_iter()
-        .map(|outcome| match outcome {
-            Ok(operation) if operation.dynamic_update().is_some() => {
-                Err(Error::Timeout { reason: "the mapping was changed too often while the document was parsed".into() })
-            }
-            other => other,
-        })
-        .collect()
+
+    fn record(&mut self, operation_id: u64, outcome: Result<ParsedOperation>) {
+        if outcome.is_err() {
+            self.refused.insert(operation_id);
+        }
+        self.parsed.push(outcome);
+    }
 }
 
 /// Fails the operations whose stored queries are invalid.
@@ -96,64 +157,4 @@ async fn check_percolator_fields(
 fn parse(shard: &IndexShard, operation: WriteOperation, limits: Limits) -> Result<ParsedOperation> {
     let guarded = || budget::guarded(|| shard.parse(operation));
     if budget::limits().is_some() { guarded() } else { Budget::new(limits).enter(guarded) }
-}
-
-/// Parses the operations in order. `predecessors` maps operation ids. What was computed from a refused document is not parsed, so that it
-/// adds no field to the mapping.
-fn parse_each(
-    shard: &IndexShard,
-    operations: Vec<WriteOperation>,
-    predecessors: &BTreeMap<u64, u64>,
-    limits: Limits,
-) -> Vec<Result<ParsedOperation>> {
-    let mut refused: BTreeSet<u64> = BTreeSet::new();
-    let parse_next = |operation: WriteOperation| {
-        let operation_id = operation.operation_id;
-        let is_void = predecessors.get(&operation_id).is_some_and(|predecessor| refused.contains(predecessor));
-        let parsed = if is_void { Err(Error::internal("the write before it was refused")) } else { parse(shard, operation, limits) };
-        if parsed.is_err() {
-            refused.insert(operation_id);
-        }
-        parsed
-    };
-    operations.into_iter().map(parse_next).collect()
-}
-
-pub(super) async fn parse_all(
-    shard: &Arc<IndexShard>,
-    operations: Vec<WriteOperation>,
-    predecessors: BTreeMap<u64, u64>,
-    limits: Limits,
-) -> Vec<Result<ParsedOperation>> {
-    let is_small = |operation: &WriteOperation| match &operation.kind {
-        WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
-            source.len() <= PARSE_INLINE_BYTES_MAX
-        }
-        WriteKind::Delete => true,
-    };
-    if operations.len() <= PARSE_INLINE_MAX && operations.iter().all(is_small) {
-        return parse_each(shard, operations, &predecessors, limits);
-    }
-    let count = operations.len();
-    let worker = Arc::clone(shard);
-    let parsed = blocking::run(move || Ok(parse_each(&worker, operations, &predecessors, limits))).await;
-    parsed.unwrap_or_else(|error| (0..count).map(|_| Err(error.clone())).collect())
-}
-
-/// Submits dynamic mapping updates. Returns the rejected ones with their errors.
-async fn add_fields(
-    services: &Services,
-    context: &Context,
-    shard: &IndexShard,
-    index: &IndexMetadata,
-    bodies: Vec<serde_json::Value>,
-) -> Vec<(serde_json::Value, Error)> {
-    let mut refused = Vec::new();
-    for body in bodies {
-        if let Err(error) = put_mapping::add_fields(services, context, index, &body).await {
-            refused.push((body, error));
-        }
-    }
-    put_mapping::apply_to_shard(&services.cluster.state(), shard);
-    refused
 }

@@ -6,11 +6,11 @@
 use super::chains::{ChainPlanner, Link};
 use super::failures::FailureLimit;
 use super::followers::FollowerWait;
-use super::parsing::{map_fields, parse_all};
+use super::parsing::RunParser;
 use super::runs::{PendingItem, Run, RunQueue};
 use super::update::Planned;
 use super::update_script::UpdateScripts;
-use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult, permissions, pipelines, refresh};
+use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult, pipelines, refresh};
 use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
@@ -392,13 +392,14 @@ impl Writer<'_> {
         let slow = SlowWrites::begin(&self.index, self.number, &operations);
         let _running = self.shard.running_writes(&operations);
         put_mapping::apply_to_shard(&self.services.cluster.state(), &self.shard);
-        let mut parsed = parse_all(&self.shard, operations, predecessors, self.services.background_limits()).await;
-        if self.fixed_mapping {
-            for outcome in parsed.iter_mut().filter(|outcome| outcome.as_ref().is_ok_and(|parsed| parsed.dynamic_update().is_some())) {
-                *outcome = Err(permissions::mapping_refusal());
-            }
-        }
-        let parsed = map_fields(self.services, self.context, &self.shard, &self.index, parsed).await;
+        let parser = RunParser {
+            services: self.services,
+            context: self.context,
+            shard: &self.shard,
+            index: &self.index,
+            fixed_mapping: self.fixed_mapping,
+        };
+        let parsed = parser.parse_all(operations, predecessors).await;
         let mut sequenced = Vec::with_capacity(parsed.len());
         let mut waiting = Vec::with_capacity(parsed.len());
         let mut refused = Vec::new();
