@@ -3,8 +3,10 @@
 use super::statistics::Statistics;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeMap;
 use tandem_common::script::StoredScripts;
 use tandem_common::{Error, Result};
+use tandem_mapping::LeafField;
 
 /// A document that a query refers to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +19,9 @@ pub struct Lookup {
     pub routing: Option<String>,
     /// The version that it must have.
     pub version: Option<i64>,
+    /// The body of a search that takes the place of the id. The "document" is then the array of the sources of all its hits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub search: Option<Box<Value>>,
     pub(crate) purpose: LookupPurpose,
 }
 
@@ -66,6 +71,12 @@ pub struct Resolved {
     pub refuses_expensive: bool,
     /// Whether `search.derived_field.enabled` is false.
     pub refuses_derived: bool,
+    /// The fields that an aggregation has a `missing` value for and that only some of the indices map, as one of those maps them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub partly_mapped: BTreeMap<String, LeafField>,
+    /// The number of searches that wait for this one as their lookup.
+    #[serde(skip)]
+    pub lookup_depth: usize,
 }
 
 impl Resolved {
@@ -75,6 +86,9 @@ impl Resolved {
     /// The query runs in a request that does not look documents up.
     pub(crate) fn document(&self, lookup: &Lookup) -> Result<Option<&Value>> {
         let found = self.documents.iter().find(|(known, _)| known == lookup).map(|(_, source)| source.as_ref());
-        found.ok_or_else(|| Error::illegal_argument(format!("a query cannot refer to the document [{}] here", lookup.id)))
+        found.ok_or_else(|| match lookup.search {
+            Some(_) => Error::illegal_argument("a query cannot look up terms here"),
+            None => Error::illegal_argument(format!("a query cannot refer to the document [{}] here", lookup.id)),
+        })
     }
 }

@@ -1,7 +1,7 @@
 //! Resolves the references of a search once for all its shards: documents, stored scripts and cluster settings.
 
 use super::get::{self, GetRequest};
-use super::{permission, shards};
+use super::{lookup_search, partly_mapped, permission, shards};
 use crate::Services;
 use crate::vectors::VectorQueries;
 use serde_json::Value;
@@ -56,7 +56,9 @@ pub(super) async fn resolve_in(
         named_scripts(&request, &stored, &mut scripts);
     }
     source.clauses_max = shards::clauses_max(services);
+    let partly_mapped = partly_mapped::find(services, context, searched, source)?;
     let resolved = Arc::make_mut(&mut source.resolved);
+    resolved.partly_mapped = partly_mapped;
     resolved.scripts = scripts;
     resolved.refuses_expensive = !ALLOW_EXPENSIVE_QUERIES.get(&services.cluster_settings());
     resolved.refuses_derived = !DERIVED_FIELDS.get(&services.cluster_settings());
@@ -65,7 +67,10 @@ pub(super) async fn resolve_in(
         if resolved.documents.iter().any(|(known, _)| *known == lookup) {
             continue;
         }
-        let document = lookup.accept(document(services, context, searched, &lookup).await)?;
+        let document = match (&lookup.index, &lookup.search) {
+            (Some(index), Some(body)) => Some(lookup_search::sources(services, context, index, body, resolved.lookup_depth).await?),
+            _ => lookup.accept(document(services, context, searched, &lookup).await)?,
+        };
         bytes += document.as_ref().map_or(0, bytes::Bytes::len);
         if resolved.documents.len() >= LOOKUPS_MAX || bytes > LOOKUP_BYTES_MAX {
             let reason = format!("a search can refer to at most [{LOOKUPS_MAX}] documents with [{LOOKUP_BYTES_MAX}] bytes in total");

@@ -263,6 +263,21 @@ impl Aggregations {
         self.has_scripts
     }
 
+    /// Returns the fields that have a `missing` value, and maybe others.
+    pub fn fields_with_missing(&self) -> Vec<&str> {
+        let mut fields = Vec::new();
+        let mut pending = vec![&*self.json];
+        while let Some(value) = pending.pop() {
+            budget::tick();
+            if value.get("missing").is_some() {
+                fields.extend(value["field"].as_str());
+            }
+            pending.extend(value.as_array().into_iter().flatten());
+            pending.extend(value.as_object().into_iter().flat_map(|object| object.values()));
+        }
+        fields
+    }
+
     /// Whether a shard without matches still contributes to the result.
     pub fn sees_all_documents(&self) -> bool {
         self.tree.entries.iter().any(|entry| entry.aggregation.sees_all_documents())

@@ -253,7 +253,11 @@ impl ValuesParams {
             }
             ("_seq_no" | "_version", _) => Some(plain(Some(name.to_owned()), ValuesKind::Long, Format::Long)),
             (_, None) => None,
-            (_, Some(_)) => Some(self.declared(aggregation, accepts)),
+            (_, Some(_)) => Some(match context.resolved.partly_mapped.get(name) {
+                // The value must have the same type in all indices, or their buckets cannot be merged.
+                Some(leaf) if self.value_type.is_none() => ValuesField { column: None, ..of_leaf(name, leaf, context)? },
+                _ => self.declared(aggregation, accepts),
+            }),
         })
     }
 

@@ -24,7 +24,7 @@ pub(super) enum ValueType {
     Bitmap,
 }
 
-pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
+pub(super) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     let (mut common, mut found, mut value_type) = (Common::new(), None, ValueType::Default);
     for field in body.fields() {
         let (key, value) = field?;
@@ -48,7 +48,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
     let missing = "[terms] query requires a field name, followed by array of terms or a document lookup specification";
     let (field, list) = found.ok_or_else(|| parsing_at(body.close, missing))?;
     if list.is_object() {
-        return common.query("terms", TermsLookupQuery::parse(field, list, value_type)?);
+        return common.query("terms", TermsLookupQuery::parse(field, list, value_type, depth)?);
     }
     let read = |item: &Node<'_>| {
         if item.is_null() { Err(parsing_at(item.location, "No value specified for terms query")) } else { item.to_value() }

@@ -1,14 +1,14 @@
-//! `terms` with the values that a field has in another document.
+//! `terms` with the values that a field has in another document, or in all documents that match a query.
 
 use super::terms::{TermsQuery, ValueType};
 use super::terms_bitmap::BitmapQuery;
-use super::{Built, QueryBuilder, QueryContext, flag, nothing, unknown_field, wrong_kind};
+use super::{Built, Query, QueryBuilder, QueryContext, failed_clause, flag, nothing, unknown_field, wrong_kind};
 use crate::Lookup;
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 
-const OPTIONS: [&str; 5] = ["index", "id", "path", "routing", "store"];
+const OPTIONS: [&str; 6] = ["index", "id", "path", "routing", "store", "query"];
 
 #[derive(Debug)]
 pub(super) struct TermsLookupQuery {
@@ -19,21 +19,34 @@ pub(super) struct TermsLookupQuery {
 }
 
 impl TermsLookupQuery {
-    pub(super) fn parse(field: &str, body: &Node<'_>, value_type: ValueType) -> Result<Self> {
+    pub(super) fn parse(field: &str, body: &Node<'_>, value_type: ValueType, depth: usize) -> Result<Self> {
+        let mut query = None;
         for option in body.fields() {
             match option? {
                 // Stored fields are read from the source as well.
                 ("store", value) => drop(flag(value)?),
+                ("query", value) => {
+                    Query::parse_at(value, depth + 1).map_err(|cause| failed_clause("terms_lookup", "query", value, cause))?;
+                    query = Some(value.to_value()?);
+                }
                 (key, value) if !OPTIONS.contains(&key) => return Err(unknown_field("terms_lookup", key, value, &OPTIONS)),
                 (key, value) if value.as_str().is_none() => return Err(wrong_kind("terms_lookup", key, value)),
                 _ => {}
             }
         }
-        let [index @ Some(_), Some(id), Some(path), routing, _] = OPTIONS.map(|key| Some(body.get(key)?.as_str()?.to_owned())) else {
-            let missing: Vec<&str> = OPTIONS.into_iter().take(3).filter(|key| body.get(key).is_none()).collect();
+        let is_missing = |key: &&str| body.get(key).is_none() && (*key != "id" || query.is_none());
+        let missing: Vec<&str> = OPTIONS.into_iter().take(3).filter(is_missing).collect();
+        if !missing.is_empty() {
             return Err(Error::illegal_argument(format!("Required [{}]", missing.join(", "))));
-        };
-        Ok(TermsLookupQuery { field: field.to_owned(), document: Lookup { index, id, routing, ..Lookup::default() }, path, value_type })
+        }
+        let [index, id, path, routing, ..] = OPTIONS.map(|key| Some(body.get(key)?.as_str()?.to_owned()));
+        if id.is_some() && query.is_some() {
+            return Err(Error::illegal_argument("[terms] query lookup element cannot specify both id and query."));
+        }
+        let path = path.unwrap_or_default();
+        let search = query.map(|query| Box::new(Value::from_iter([("query", query), ("_source", Value::from(vec![path.as_str()]))])));
+        let document = Lookup { index, id: id.unwrap_or_default(), routing, search, ..Lookup::default() };
+        Ok(TermsLookupQuery { field: field.to_owned(), document, path, value_type })
     }
 }
 

@@ -155,7 +155,7 @@ impl Choice {
                 return Err(Error::AggregationExecution { reason, cause: None });
             }
             Choice::Values(values) => match field.kind {
-                ValuesKind::Text => Choice::Texts(values.iter().map(crate::sort::keys::text_of).collect()),
+                _ if is_text || field.as_text => Choice::Texts(values.iter().map(crate::sort::keys::text_of).collect()),
                 ValuesKind::Ip => Choice::Texts(values.iter().map(|value| Ok(ip_of(value)?.to_string())).collect::<Result<_>>()?),
                 _ => {
                     let integer = |value: &Value| crate::sort::keys::text_of(value).parse().ok();
@@ -165,11 +165,14 @@ impl Choice {
                         return Ok(Choice::Integers(integers));
                     }
                     let is_whole = !matches!(field.kind, ValuesKind::Double | ValuesKind::Scaled(_));
-                    let number = |value: &Value| {
-                        let number = field.number_of(value, now_millis, None)?;
-                        Ok(if is_whole { number.trunc() } else { number }.to_bits())
-                    };
-                    Choice::Numbers(values.iter().map(number).collect::<Result<_>>()?)
+                    let mut numbers = HashSet::new();
+                    for value in values {
+                        let number = field.number_of(value, now_millis, field.format.zone())?;
+                        let number = if is_whole { number.trunc() } else { number };
+                        // The values of documents are rounded to the precision of the field, and `missing` is not.
+                        numbers.extend([number, field.as_stored(number)].map(f64::to_bits));
+                    }
+                    Choice::Numbers(numbers)
                 }
             },
             other => other.clone(),

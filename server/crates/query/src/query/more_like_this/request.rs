@@ -127,7 +127,10 @@ impl Item {
         match (&id, &item.artificial) {
             (Some(_), Some(_)) => refuse("either [id] or [doc] can be specified, but not both!"),
             (None, None) => refuse("neither [id] nor [doc] is specified!"),
-            _ => Ok(Item { lookup: id.map(|id| Lookup { index, id, routing, version, purpose: LookupPurpose::MoreLikeThis }), ..item }),
+            _ => Ok(Item {
+                lookup: id.map(|id| Lookup { index, id, routing, version, search: None, purpose: LookupPurpose::MoreLikeThis }),
+                ..item
+            }),
         }
     }
 }

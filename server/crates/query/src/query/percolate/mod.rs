@@ -60,7 +60,7 @@ pub(super) fn parse(body: &Node<'_>) -> Result<Query> {
         }
     }
     check_required(body)?;
-    query.lookup = id.map(|id| Lookup { index, id, routing, version, purpose: LookupPurpose::Percolate });
+    query.lookup = id.map(|id| Lookup { index, id, routing, version, search: None, purpose: LookupPurpose::Percolate });
     if query.sources.is_empty() && query.lookup.is_none() {
         return Err(Error::ActionRequestValidation { reasons: vec!["index is missing".to_owned(), "id is missing".to_owned()] });
     }

@@ -17,6 +17,7 @@ mod formula;
 mod function;
 pub(super) mod function_score;
 mod guard;
+pub(super) mod neural_sparse;
 mod numeric;
 mod random_score;
 pub(super) mod rank_feature;

@@ -9,6 +9,7 @@ use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::FieldType;
+use tantivy::schema::Field;
 use tantivy::{DocId, Score, TERMINATED, Term};
 
 /// The name of the query in parse errors.
@@ -138,6 +139,12 @@ impl QueryBuilder for RankFeatureQuery {
         context.count_leaves(1)?;
         Ok(FeatureQuery::of(context.shard, feature, Arc::new(Rank { function, field: field.to_owned(), feature: name.to_owned() })))
     }
+}
+
+/// Builds the query that scores by the value of one feature of the `rank_features` field at `path`.
+pub(super) fn linear_feature(shard: &ShardSearcher, field: Field, path: &str, name: &str) -> Built {
+    let rank = Rank { function: Function::Linear, field: path.to_owned(), feature: name.to_owned() };
+    FeatureQuery::of(shard, Feature::Positions(Term::from_field_text(field, name)), Arc::new(rank))
 }
 
 fn decode(code: u64) -> f32 {

@@ -84,5 +84,7 @@ fn read_indexed(object: &Node<'_>) -> Result<Option<Source>> {
             _ => return Err(unsupported(key, value)),
         }
     }
-    Ok(id.map(|id| Source::Indexed(Lookup { index: Some(index), id, routing, version: None, purpose: LookupPurpose::Shape }, path)))
+    Ok(id.map(|id| {
+        Source::Indexed(Lookup { index: Some(index), id, routing, version: None, search: None, purpose: LookupPurpose::Shape }, path)
+    }))
 }
