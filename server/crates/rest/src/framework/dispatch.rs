@@ -3,6 +3,7 @@
 use super::body::{self, Shared};
 use super::hosts::Hosts;
 use super::params::{Params, decode};
+use super::path_params::PathParams;
 use super::respond::{Outcome, Response, View, response};
 use super::routes::router;
 use crate::App;
@@ -45,6 +46,7 @@ pub struct Dispatcher {
     secured: Option<Arc<Services>>,
     cors: Arc<Cors>,
     hosts: Arc<Hosts>,
+    path_params: Arc<PathParams>,
 }
 
 impl Dispatcher {
@@ -55,6 +57,7 @@ impl Dispatcher {
         routes.retain(|route| secured.is_some() || !route.action.0.starts_with(security::ACTIONS));
         let cors = Arc::new(Cors::new(Services::clone(&app.services)));
         Self {
+            path_params: Arc::new(PathParams::new(&routes)),
             router: router(&app, routes),
             services: Services::clone(&app.services),
             head_bytes_max: app.head_bytes_max,
@@ -122,6 +125,10 @@ impl Dispatcher {
         }
         let mut params = Params::parse(head.uri.query().unwrap_or_default())?;
         view.read(&params)?;
+        if let Some(rewritten) = self.path_params.rewrite(&head.method, &head.uri, &params) {
+            params = Params::parse(rewritten.query().unwrap_or_default())?;
+            head.uri = rewritten;
+        }
         let Ok(routed) = routed(&head.uri) else {
             return Ok(Response::refusal(400, "invalid uri has been requested".into(), false));
         };

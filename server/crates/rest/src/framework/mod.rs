@@ -13,6 +13,7 @@ pub(crate) mod hosts;
 pub(crate) mod listen;
 pub(crate) mod pace;
 pub(crate) mod params;
+mod path_params;
 pub(crate) mod render;
 pub(crate) mod request_target;
 pub(crate) mod respond;
