@@ -118,7 +118,9 @@ fn follower_index(request: &StartRequest, alias: &str, leader: &str, leader_meta
         }
     }
     settings.set(LEADER_INDEX.key, format!("{alias}:{leader}"));
-    create_index::complete(&mut settings, &request.follower_index, &uuid);
+    // After a promotion it rolls over as its leader would have.
+    let date_math = if request.follower_index == leader_metadata.name { leader_metadata.date_math_name() } else { None };
+    create_index::complete(&mut settings, date_math.unwrap_or(&request.follower_index), &uuid);
     let origin = IndexOrigin::Leader { alias: alias.to_owned(), index: leader.to_owned(), uuid: leader_metadata.uuid.clone() };
     let mapping = tandem_mapping::Mapping::clone(&leader_metadata.mapping);
     create_index::new_index(request.follower_index.clone(), uuid, settings, mapping, leader_metadata.replicated_aliases(), origin)

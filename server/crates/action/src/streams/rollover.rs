@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::{INDEX_HIDDEN, PROVIDED_NAME, warnings};
+use tandem_common::settings::catalogue::{INDEX_HIDDEN, warnings};
 use tandem_common::{Context, Error, IndexUuid, Result};
 use tandem_mapping::field_types::date_math_names;
 use tandem_security::access;
@@ -153,8 +153,7 @@ fn refuse_alias_in_templates(templates: &Templates, index: &CreateIndex, alias: 
 
 /// Returns the name of the next index. Date math in the provided name of the old index is preserved.
 fn next_name(old: &IndexMetadata) -> Result<String> {
-    let dated = PROVIDED_NAME.explicit_text(&old.settings).filter(|name| name.starts_with('<') && name.ends_with('>'));
-    increment_suffix(dated.unwrap_or(&old.name))
+    increment_suffix(old.date_math_name().unwrap_or(&old.name))
 }
 
 fn increment_suffix(name: &str) -> Result<String> {

@@ -7,8 +7,9 @@ use crate::{Connection, encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tandem_action::admin::put_mapping::merge_and_replace;
 use tandem_analysis::rule_for_new_index;
-use tandem_common::settings::catalogue::{NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS};
+use tandem_common::settings::catalogue::{NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, PROVIDED_NAME};
 use tandem_common::{Action, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 use tandem_following::{CcrServices, analysis, mapping_trial, roles};
 use tandem_mapping::{Mapping, MappingRules};
@@ -58,6 +59,9 @@ pub(super) async fn describe(connection: &Connection, name: &str, accepts_filter
     let translated = translate::index(version, &shown["settings"], &shown["mappings"], accepts_filtered_source);
     let translated = translated.accepted().map_err(refused)?;
     let mut settings = Settings::from_json(&Value::Object(translated.settings)).map_err(refused)?;
+    if let Some(provided) = shown["settings"][PROVIDED_NAME.key].as_str() {
+        settings.set(PROVIDED_NAME.key, provided);
+    }
     if let Some(slots) = metadata["routing_num_shards"].as_u64() {
         settings.set(NUMBER_OF_ROUTING_SHARDS.key, slots.to_string());
     }
@@ -158,9 +162,13 @@ pub(super) async fn sync(services: &CcrServices, connection: &Connection, name: 
     }
     let state = services.cluster.state();
     let follower = state.index_by_uuid(&entry.follower_uuid).ok_or_else(|| super::not_here(name))?;
-    let merged = follower.mapping.merge(&mappings, &MappingRules::of_command(&follower.settings)).map_err(refused)?;
+    let merged = follower.mapping.merge(&mappings, &MappingRules::from_settings(&follower.settings)).map_err(refused)?;
     if merged != *follower.mapping {
         mapping_trial::of_added(Arc::new(merged), Arc::clone(&follower.mapping)).await.map_err(refused)?;
+        if follower.mapping.merge(&mappings, &MappingRules::of_command(&follower.settings)).is_err() {
+            merge_and_replace(&services.cluster, &context, std::slice::from_ref(&follower.uuid), &mappings).await.map_err(refused)?;
+            return Ok(versions);
+        }
         let command = PutMapping { uuids: vec![follower.uuid.clone()], body: mappings.to_string() };
         services.cluster.submit(&context, Command::PutMapping(command)).await.map_err(refused)?;
     }

@@ -7,7 +7,7 @@ use super::last_writes::{self, Marks};
 use super::phases::{Attempt, Work, failed, is_lasting};
 use super::step::Step;
 use super::survey::{self, OldIndex, Survey, Update, counterpart};
-use super::{definition_sync, following, index_settings, inventory, peculiar, unreadable, way_back};
+use super::{deferred_settings, definition_sync, following, index_settings, inventory, peculiar, unreadable, way_back};
 use crate::follower::{self, lists};
 use crate::push::{self, Found, target};
 use crate::{Connection, Method, encode};
@@ -114,6 +114,7 @@ async fn note(work: &Work<'_>, name: &str, there: &OldIndex) -> Result<MigratedI
     if work.migration.pushes {
         former_settings.extend(there.target.settings_that_stall().1);
     }
+    former_settings.extend(deferred_settings::among(&there.target.settings));
     let mut policy = None;
     if !work.migration.policies.is_empty() {
         let explained = work.connection.fetch(&format!("/_plugins/_ism/explain/{}", encode(&there.name))).await?;
@@ -279,6 +280,7 @@ pub(super) async fn promote(work: &Work<'_>) -> Result<Attempt> {
             commands.push(LifecycleCommand::Attach { indices, policy, user, is_inherited: false });
         }
     }
+    deferred_settings::apply(work).await?;
     write_aliases::hand_over(&services.cluster, context, &write_indices).await?;
     if !blocked.is_empty() {
         block::add(services, context, IndexNames { names: blocked, ..IndexNames::default() }, "write").await?;

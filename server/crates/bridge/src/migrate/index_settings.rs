@@ -1,10 +1,10 @@
 //! Gives the old indices the settings that the indices here get after the cut-over.
 
-use super::analysis;
 use super::peculiar::was_read_only;
 use super::phases::{Work, is_lasting};
 use super::survey::{self, OldIndex, Survey, counterpart};
 use super::way_back::present;
+use super::{analysis, deferred_settings};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 use tandem_common::Result;
@@ -52,7 +52,8 @@ fn is_sent(key: &str) -> bool {
 
 /// Returns the settings whose changes are sent. Pure.
 fn changeable(index: &IndexMetadata) -> Map<String, Value> {
-    shared(index).into_iter().filter(|(key, _)| is_sent(key)).collect()
+    let deferred = deferred_settings::KEYS.into_iter().filter_map(|key| Some((key.to_owned(), index.settings.get(key)?.to_json())));
+    shared(index).into_iter().chain(deferred).filter(|(key, _)| is_sent(key)).collect()
 }
 
 /// Returns what to note for a new old index, which may or may not have taken the settings of `index`. Each of them then counts as

@@ -1,7 +1,7 @@
 //! Lists the indices of an old cluster, and judges each.
 
 use super::plan::Item;
-use super::{blocks, deleted, only_blocked, peculiar, restored_there, unreadable};
+use super::{blocks, deferred_settings, deleted, only_blocked, peculiar, restored_there, unreadable};
 use crate::streams::Streams;
 use crate::translate::{self, Note, Verdict};
 use crate::{Connection, backing, encode};
@@ -137,6 +137,7 @@ pub(super) async fn judge(services: &CcrServices, connection: &Connection, accep
         ask(connection, &format!("/_cluster/state/metadata/{path}?filter_path=cluster_uuid"), "reading the cluster state", &mut notes)
             .await?;
     }
+    notes.extend(deferred_settings::notes(&services.cluster.state(), &described["settings"]));
     notes.extend(peculiar::notes(&described["settings"]));
     notes.extend(restored_there::refuse_fence(&described["settings"]));
     let state = services.cluster.state();

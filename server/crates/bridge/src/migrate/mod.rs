@@ -16,6 +16,7 @@ mod counts;
 mod creating;
 pub mod cutover;
 mod dashboards;
+mod deferred_settings;
 mod definition_commands;
 mod definition_sync;
 mod definitions;

@@ -3,11 +3,13 @@
 use crate::{Connection, Method, encode};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
+use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{
     AUTO_EXPAND_REPLICAS, BLOCKS_READ_ONLY, BLOCKS_WRITE, GC_DELETES, INDEX_ALLOCATION_ENABLE, NUMBER_OF_REPLICAS,
     NUMBER_OF_ROUTING_SHARDS, NUMBER_OF_SHARDS, WAIT_FOR_ACTIVE_SHARDS,
 };
 use tandem_common::{Error, ErrorKind, Result, log};
+use tandem_mapping::field_types::date_math_names;
 use tandem_state::IndexMetadata;
 use tandem_state::push::Push;
 
@@ -29,6 +31,14 @@ const STALLING: [&str; 4] = [
 
 pub(super) fn refused(reason: String) -> Error {
     ErrorKind::PushRefused.because(reason)
+}
+
+/// Returns the date math of an index if it still gives `name`, so that the target rolls over with the date too. The target evaluates it by
+/// its own clock, so it must give that name for a while before and after.
+fn name_to_create<'n>(name: &'n str, date_math: Option<&'n str>, now_millis: i64) -> &'n str {
+    const CLOCK_SKEW_MILLIS: i64 = 300_000;
+    let gives_name = |math: &str, skew: i64| date_math_names(math.to_owned(), || now_millis + skew).is_ok_and(|resolved| resolved == name);
+    date_math.filter(|math| [-CLOCK_SKEW_MILLIS, 0, CLOCK_SKEW_MILLIS].into_iter().all(|skew| gives_name(math, skew))).unwrap_or(name)
 }
 
 /// An index of another cluster.
@@ -80,7 +90,8 @@ impl Target {
         settings.insert(NUMBER_OF_ROUTING_SHARDS.key.into(), like.number_of_routing_shards().into());
         let mappings = like.mapping.to_json();
         let mappings = if connection.version().await?.has_types() { json!({"_doc": mappings}) } else { mappings };
-        connection.json(Method::PUT, &format!("/{}", encode(name)), Some(&json!({"settings": settings, "mappings": mappings}))).await?;
+        let provided = name_to_create(name, like.date_math_name(), clock::wall_millis());
+        connection.json(Method::PUT, &format!("/{}", encode(provided)), Some(&json!({"settings": settings, "mappings": mappings}))).await?;
         Self::describe(connection, name).await
     }
 

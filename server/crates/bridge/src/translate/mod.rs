@@ -128,6 +128,7 @@ pub fn index(version: ServerVersion, settings: &Value, mappings: &Value, accepts
 /// settings of the parts before it. Pure.
 pub fn template(version: ServerVersion, settings: &Value, mappings: &Value, inherited: Settings) -> Translated {
     let mut translated = read(settings, mappings);
+    settings::note_blocks(&mut translated);
     CATALOGUE.iter().for_each(|translate| translate(version, &mut translated));
     validation::check_mappings(&mut translated, inherited);
     translated.notes.retain(|note| note.subject != validation::WHOLE);

@@ -18,6 +18,12 @@ const BOOKKEEPING: [&str; 9] = [
     "index.routing.allocation.include._tier_preference",
 ];
 
+/// The values of such keys that somebody has chosen, each with the reason why it is dropped all the same.
+const NOTED: [(&str, &str, &str); 2] = [
+    ("index.replication.type", "SEGMENT", "every replica indexes the documents itself"),
+    ("index.blocks.search_only", "true", "there are no search replicas, so the index takes writes"),
+];
+
 /// The beginnings of the keys that are dropped, each with the reason.
 const DROPPED: [(&str, &str); 9] = [
     ("index.lifecycle.", "ILM is not moved; write a policy of index state management"),
@@ -31,10 +37,20 @@ const DROPPED: [(&str, &str); 9] = [
     ("index.plugins.replication.", "it is about the replication of the old cluster"),
 ];
 
+/// Notes the blocks of a template, which are dropped. Those of an index are left to the cut-over.
+pub(super) fn note_blocks(template: &mut Translated) {
+    for (key, _) in template.settings.iter().filter(|(key, value)| key.starts_with("index.blocks.") && **value == "true") {
+        template.notes.push(Note::new(Verdict::WithoutEffect, format!("setting [{key}]"), "the blocks of a template are not moved"));
+    }
+}
+
 pub(super) fn translate(_: ServerVersion, index: &mut Translated) {
     for (key, value) in index.flat_settings().iter() {
         let definition = catalogue::find(key).filter(|definition| definition.scope.is_index());
         let is_private = definition.is_some_and(|definition| definition.scope == SettingScope::IndexPrivate);
+        if let Some((.., reason)) = NOTED.iter().find(|(noted, text, _)| *noted == key && value.to_json() == *text) {
+            index.note(Verdict::WithoutEffect, format!("setting [{key}]"), *reason);
+        }
         if is_private || BOOKKEEPING.iter().any(|start| key.starts_with(start)) {
             index.settings.shift_remove(key);
             continue;

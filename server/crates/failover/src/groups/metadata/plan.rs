@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::BLOCK_START;
+use tandem_common::settings::catalogue::{BLOCK_START, PROVIDED_NAME};
 use tandem_common::{Context, Error, IndexUuid, Result, Settings, join_in_batches};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::resync::{self, Leader};
@@ -184,8 +184,9 @@ pub(super) fn first_step(state: &ClusterState, group: &Group, wanted: &Wanted<'_
     }
     let mut start = api::new_follower(state, &request, rule.leader_alias.clone(), leader.name.clone(), response, leader);
     start.index.aliases.clear();
-    // It was built with its real name, which stays its `index.provided_name`.
     if let Here::Predecessor(held) = &wanted.here {
+        // A held index keeps its real name in this setting.
+        start.index.settings.set(PROVIDED_NAME.key, start.follower_index.as_str());
         (start.follower_index, start.index.name) = (held.clone(), held.clone());
     }
     let opens_empty = wanted.listed.awaited.as_ref().is_some_and(String::is_empty);
