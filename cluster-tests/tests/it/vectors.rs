@@ -92,3 +92,58 @@ fn all_copies_of_a_vector_are_found_before_any_other() {
         assert_eq!(node.must(200, "POST", "/v/_search", Some(&search))["hits"]["total"]["value"], 1_000, "{radius}");
     }
 }
+
+/// Returns 64 elements in the range of a byte.
+fn long_vector(id: u32) -> Vec<i32> {
+    (0..64).map(|at: u32| (id * (at % 8 * 14 + 17) % (101 + at % 8 * 6)) as i32 - 60).collect()
+}
+
+#[test]
+#[ignore = "ci"]
+fn quantized_and_byte_fields_need_less_memory_and_find_the_nearest_vectors() {
+    let node = TestNode::start(NODE, "quantized");
+    let method = json!({"name": "hnsw", "parameters": {"m": 6, "ef_construction": 20}});
+    let field = |key: &str, value: &str| json!({"type": "knn_vector", "dimension": 64, "method": method, key: value});
+    let parts = json!({"type": "nested", "properties": {"v": field("compression_level", "4x")}});
+    let properties = json!({"bit": field("mode", "on_disk"), "byte": field("data_type", "byte"), "parts": parts});
+    let settings = json!({"index.knn": true, "refresh_interval": -1});
+    node.must(200, "PUT", "/v", Some(&json!({"settings": settings, "mappings": {"properties": properties}})));
+    let line = |id: u32| {
+        let vector = long_vector(id);
+        let source = json!({"bit": vector, "byte": vector, "parts": [{"v": vector}, {"v": vector}], "third": id % 3});
+        format!("{}\n{source}\n", json!({"index": {"_id": id.to_string()}}))
+    };
+    node.bulk("v", &(0..1_100).map(line).collect::<String>()).unwrap();
+    node.must(200, "POST", "/v/_refresh", None);
+    node.bulk("v", &(0..50).map(|id| format!("{}\n", json!({"delete": {"_id": id.to_string()}}))).collect::<String>()).unwrap();
+    node.must(200, "POST", "/v/_forcemerge?max_num_segments=1", None);
+    node.must(200, "POST", "/v/_refresh", None);
+
+    for name in ["bit", "byte", "parts.v"] {
+        let mut right = 0;
+        for query in (2_000..2_004).map(long_vector) {
+            let distance = |id: &u32| long_vector(*id).iter().zip(&query).map(|(a, b)| (a - b).pow(2)).sum::<i32>();
+            let mut exact: Vec<u32> = (50..1_100).collect();
+            exact.sort_by_cached_key(distance);
+            let radial = json!({"max_distance": distance(&exact[9])});
+            for (mut knn, step) in [(json!({"k": 10}), 1), (json!({"k": 10, "filter": {"term": {"third": 0}}}), 3), (radial, 1)] {
+                knn["vector"] = json!(query);
+                let knn = json!({"knn": {name: knn}});
+                let search = if name == "parts.v" { json!({"nested": {"path": "parts", "query": knn}}) } else { knn };
+                let answer = node.must(200, "POST", "/v/_search", Some(&json!({"query": search})));
+                let tenth = distance(exact.iter().filter(|id| id.is_multiple_of(step)).nth(9).unwrap());
+                for hit in answer["hits"]["hits"].as_array().unwrap() {
+                    let id: u32 = hit["_id"].as_str().unwrap().parse().unwrap();
+                    assert!((hit["_score"].as_f64().unwrap() * f64::from(1 + distance(&id)) - 1.0).abs() < 1e-5, "{name}: {hit}");
+                    assert_eq!(hit["_source"]["byte"], json!(long_vector(id)));
+                    right += usize::from(id >= 50 && id.is_multiple_of(step) && distance(&id) <= tenth);
+                }
+            }
+        }
+        assert!(right >= 110, "{name}: {right} of 120");
+    }
+    // As floats, the vectors of any one field would add 190 kB or more.
+    let stats = node.must(200, "GET", "/_plugins/_knn/stats", None);
+    let kilobytes = stats["nodes"].as_object().unwrap().values().next().unwrap()["graph_memory_usage"].as_u64().unwrap();
+    assert!((400..600).contains(&kilobytes), "{kilobytes}");
+}
