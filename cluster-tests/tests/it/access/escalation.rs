@@ -75,6 +75,7 @@ fn listings_show_only_permitted_indices(low: &Client) {
 
 fn names_are_refused_whether_or_not_they_exist(low: &Client) {
     let requests = "GET /@/_search,GET /a1%2C@/_search,GET /%3C@%3E/_search,GET /@/_doc/1,GET /@,GET /_analyze?index=@,GET /_cluster/health/@,\
+        GET /_search?index=@,POST /_cache/clear?index=@,DELETE /?index=@,PUT /_alias?index=@&name=a-mine,\
         GET /_cluster/state/metadata/@,GET /_cat/indices/@,PUT /@,DELETE /@,DELETE /@*,POST /@/_close,PUT /@/_alias/a-mine,PUT /a1/_alias/@";
     for request in requests.split(',') {
         let [there, aliased, missing] =
@@ -100,6 +101,8 @@ fn request_bodies_cannot_bypass_permissions(node: &TestNode, low: &Client) {
     }
     let lookup = json!({"query": {"terms": {"open": {"index": "b-secret", "id": "1", "path": SECRET}}}});
     refused(low, "POST /a1/_search", Some(lookup), NO_PERMISSIONS);
+    let by_query = json!({"query": {"terms": {"open": {"index": "b-secret", "query": {"match_all": {}}, "path": SECRET}}}});
+    refused(low, "POST /a1/_search", Some(by_query), NO_PERMISSIONS);
     refused(low, "POST /_reindex", Some(json!({"source": {"index": "b-secret"}, "dest": {"index": "a2"}})), NO_PERMISSIONS);
     refused(low, "POST /_aliases", Some(json!({"actions": [{"add": {"index": "b*", "alias": "a-door"}}]})), NO_PERMISSIONS);
     refused(low, "POST /_aliases", Some(json!({"actions": [{"remove_index": {"index": "b-secret"}}]})), NO_PERMISSIONS);

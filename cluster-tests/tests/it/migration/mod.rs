@@ -13,6 +13,7 @@ mod old;
 mod planted;
 mod push;
 mod restored;
+mod settings;
 mod streams;
 mod undone;
 mod untidy;

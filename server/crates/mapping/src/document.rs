@@ -321,7 +321,7 @@ impl<'m> Reader<'m> {
                 })
             }
             None => {
-                if value.is_absent() || !self.may_add(first, &path, context)? {
+                if value.is_absent() || !self.may_add(first, &path, context)? || self.skips_object(first, &path, context) {
                     return Ok(());
                 }
                 self.descend(

@@ -234,3 +234,17 @@ pub(crate) fn max_seq_nos_in(index: &Value, name: &str, uuid: &str) -> Result<BT
     };
     Ok(index["shards"].as_object().into_iter().flatten().filter_map(of_primary).collect())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_target_is_created_with_date_math_only_while_that_gives_its_name() {
+        let name = "logs-1970.01.01-000002";
+        let math = "<logs-{now/d}-000002>";
+        for (minute, expected) in [(720, math), (1_439, name), (2_000, name)] {
+            assert_eq!(name_to_create(name, Some(math), minute * 60_000), expected, "{minute}");
+        }
+    }
+}

@@ -2,7 +2,7 @@
 
 use super::{ObjectContext, Reader, UNKNOWN_OBJECT};
 use crate::Dynamic;
-use crate::dynamic::{guess, mapping_for, mapping_for_array};
+use crate::dynamic::{Guess, guess, mapping_for, mapping_for_array};
 use crate::merge::join;
 use serde_json::Value;
 use tandem_common::budget;
@@ -20,6 +20,12 @@ impl Reader<'_> {
             Dynamic::False => Ok(false),
             Dynamic::Strict => Err(self.strict_error(name, context)),
         }
+    }
+
+    /// Whether `false_allow_templates` leaves out a new object, with all that is in it.
+    pub(super) fn skips_object(&self, name: &str, path: &str, context: ObjectContext<'_>) -> bool {
+        context.dynamic == Dynamic::FalseAllowTemplates
+            && mapping_for(&self.mapping.options, name, path, &(Guess::Object, None), true).is_none()
     }
 
     fn strict_error(&self, name: &str, context: ObjectContext<'_>) -> Error {

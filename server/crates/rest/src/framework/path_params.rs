@@ -69,7 +69,11 @@ impl PathParams {
             return None;
         }
         let is_moved = |pair: &str| decode(pair.split('=').next().unwrap_or(pair), true).is_ok_and(|name| moved.contains(&name.as_str()));
-        let rest: Vec<&str> = uri.query()?.split(['&', ';']).filter(|pair| !is_moved(pair)).collect();
+        let mut rest: Vec<&str> = uri.query()?.split(['&', ';']).filter(|pair| !is_moved(pair)).collect();
+        // This route replaces no document by default, also if it is given an id.
+        if params.get("op_type").is_none() && self.find(method, uri.path()).is_some_and(|route| route.path == "/{index}/_doc") {
+            rest.push("op_type=create");
+        }
         let mut parts = uri.clone().into_parts();
         parts.path_and_query = Some(format!("/{}?{}", path.strip_prefix('/').unwrap_or(&path), rest.join("&")).parse().ok()?);
         Uri::from_parts(parts).ok()
