@@ -35,6 +35,7 @@ mod sort;
 mod source;
 mod statistics;
 pub mod suggest;
+mod term_lookups;
 mod term_search;
 pub mod term_vectors;
 #[cfg(test)]

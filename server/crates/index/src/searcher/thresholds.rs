@@ -3,8 +3,6 @@
 /// The thresholds of one searcher. A test gives its small segments low ones, so that it reaches every method.
 #[derive(Clone, Copy, Debug)]
 pub struct Thresholds {
-    /// A pass over a segment defers the documents that tie at the worst score, once it has met this many.
-    pub frequent_ties: u32,
     /// If a sorted search has not ended this many blocks after it had enough top docs, the block bounds are too loose to help. The
     /// remaining blocks are visited in doc id order, which is the order of the postings.
     pub best_first_blocks: usize,
@@ -35,7 +33,6 @@ pub struct Thresholds {
 impl Thresholds {
     /// Those of every shard.
     pub const DEFAULT: Self = Self {
-        frequent_ties: 32,
         best_first_blocks: 64,
         parallel_documents_min: 200_000,
         parallel_hits_min: 500,

@@ -23,6 +23,7 @@ pub(crate) enum FilterKey {
     Slice(SliceKey),
     Every(Vec<Arc<FilterKey>>),
     Any(Vec<Arc<FilterKey>>),
+    AtLeast(Vec<Arc<FilterKey>>, usize),
     Not(Arc<FilterKey>),
 }
 
@@ -31,7 +32,7 @@ impl FilterKey {
     pub(super) fn of(filter: &Filter) -> Option<Arc<Self>> {
         let all = |parts: &[Filter]| parts.iter().map(Self::of).collect::<Option<Vec<_>>>();
         Some(Arc::new(match filter {
-            Filter::Same(_) | Filter::Library(_) | Filter::Terms(_) => return None,
+            Filter::Same(_) | Filter::Library(_) | Filter::Phrase(..) | Filter::Terms(_) => return None,
             Filter::Recurring(_, key) => return Some(Arc::clone(key)),
             Filter::Term(term) => Self::Term(term.clone()),
             Filter::Numbers(path, bounds) => Self::Numbers(path.clone(), *bounds),
@@ -43,6 +44,7 @@ impl FilterKey {
             Filter::Pattern(pattern) => Self::Pattern(pattern.field, Arc::clone(&pattern.key)),
             Filter::Every(parts) => Self::Every(all(parts)?),
             Filter::Any(parts) => Self::Any(all(parts)?),
+            Filter::AtLeast(parts, minimum) => Self::AtLeast(all(parts)?, *minimum),
             Filter::Not(inner) => Self::Not(Self::of(inner)?),
         }))
     }

@@ -108,8 +108,13 @@ pub(super) fn block_of(doc: DocId) -> usize {
     if doc == TERMINATED { NO_BLOCK } else { doc as usize / BLOCK }
 }
 
+/// The blocks that have any of these documents.
+pub(crate) fn blocks_in(docs: &Range<DocId>) -> Range<usize> {
+    docs.start as usize / BLOCK..(docs.end as usize).div_ceil(BLOCK)
+}
+
 pub(super) fn is_empty(bits: &BlockBits) -> bool {
-    bits.iter().all(|word| *word == 0)
+    bits.iter().fold(0_u64, |any, word| any | word) == 0
 }
 
 pub(super) fn count(bits: &BlockBits) -> u32 {
@@ -148,18 +153,26 @@ impl Matcher for Same {
 }
 
 /// A conjunction.
-pub(super) struct Every<'s>(Vec<Box<dyn Matcher + 's>>);
+pub(super) struct Every<'s> {
+    parts: Vec<Box<dyn Matcher + 's>>,
+    /// The blocks that [`Matcher::next`] has last passed over. Asking the parts about them would rewind their postings.
+    gap: Range<usize>,
+}
 
 impl<'s> Every<'s> {
     pub(super) fn new(mut parts: Vec<Box<dyn Matcher + 's>>) -> Self {
         parts.sort_by_key(|part| part.most());
-        Every(parts)
+        Every { parts, gap: 0..0 }
     }
 }
 
 impl Matcher for Every<'_> {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
-        for part in &mut self.0 {
+        if self.gap.contains(&block) {
+            bits.fill(0);
+            return Ok(());
+        }
+        for part in &mut self.parts {
             budget::spend(16);
             part.keep(block, bits)?;
             if is_empty(bits) {
@@ -169,10 +182,15 @@ impl Matcher for Every<'_> {
         Ok(())
     }
 
-    fn next(&mut self, mut block: usize) -> usize {
+    fn next(&mut self, first: usize) -> usize {
+        if self.gap.contains(&first) {
+            return self.gap.end;
+        }
+        let mut block = first;
         loop {
-            let next = self.0.iter_mut().fold(block, |block, part| if block == NO_BLOCK { block } else { part.next(block) });
+            let next = self.parts.iter_mut().fold(block, |block, part| if block == NO_BLOCK { block } else { part.next(block) });
             if next == block || next == NO_BLOCK {
+                self.gap = first..next;
                 return next;
             }
             block = next;
@@ -180,16 +198,36 @@ impl Matcher for Every<'_> {
     }
 
     fn rules_out(&self, blocks: Range<usize>) -> bool {
-        self.0.iter().any(|part| part.rules_out(blocks.clone()))
+        self.parts.iter().any(|part| part.rules_out(blocks.clone()))
     }
 
     fn most(&self) -> u32 {
-        self.0.iter().map(|part| part.most()).min().unwrap_or(0)
+        self.parts.iter().map(|part| part.most()).min().unwrap_or(0)
     }
 }
 
 /// A disjunction.
-pub(super) struct Any<'s>(pub(super) Vec<Box<dyn Matcher + 's>>);
+pub(super) struct Any<'s>(Vec<Box<dyn Matcher + 's>>);
+
+impl<'s> Any<'s> {
+    /// The parts with the most matches come first, and leave the fewest candidates to the others.
+    pub(super) fn new(mut parts: Vec<Box<dyn Matcher + 's>>) -> Self {
+        parts.sort_by_key(|part| std::cmp::Reverse(part.least()));
+        Any(parts)
+    }
+}
+
+/// Returns the first block from `block` on in which any of `parts` may have a match.
+pub(super) fn next_in_any(parts: &mut [Box<dyn Matcher + '_>], block: usize) -> usize {
+    let mut first = NO_BLOCK;
+    for part in parts {
+        first = first.min(part.next(block));
+        if first == block {
+            break;
+        }
+    }
+    first
+}
 
 impl Matcher for Any<'_> {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
@@ -208,7 +246,7 @@ impl Matcher for Any<'_> {
     }
 
     fn next(&mut self, block: usize) -> usize {
-        self.0.iter_mut().map(|part| part.next(block)).min().unwrap_or(NO_BLOCK)
+        next_in_any(&mut self.0, block)
     }
 
     fn rules_out(&self, blocks: Range<usize>) -> bool {

@@ -72,12 +72,14 @@ pub(crate) struct Matches<'s> {
     /// The blocks before `counted_end` that have a match, in order, as `count` has found them.
     counted: Vec<(usize, BlockBits)>,
     counted_end: usize,
+    /// The number of matches in `counted`.
+    counted_total: u32,
 }
 
 impl<'s> Matches<'s> {
     pub(super) fn new(matcher: Box<dyn Matcher + 's>, leaf: SegmentContext<'s>) -> Self {
         let (live_docs, deleted, documents) = (leaf.shard.live_docs(leaf.ord), leaf.segment.num_deleted_docs(), leaf.segment.max_doc());
-        Matches { matcher, live_docs, deleted, documents, counted: Vec::new(), counted_end: 0 }
+        Matches { matcher, live_docs, deleted, documents, counted: Vec::new(), counted_end: 0, counted_total: 0 }
     }
 
     /// Lets deleted documents match too.
@@ -104,6 +106,9 @@ impl<'s> Matches<'s> {
     pub(crate) fn next(&mut self, block: usize) -> usize {
         if let Some((found, _)) = self.counted_from(block) {
             return *found;
+        }
+        if block.max(self.counted_end) >= self.blocks() {
+            return NO_BLOCK;
         }
         let next = self.matcher.next(block.max(self.counted_end));
         if next < self.blocks() { next } else { NO_BLOCK }
@@ -140,6 +145,33 @@ impl<'s> Matches<'s> {
         self.matcher.most()
     }
 
+    /// Estimates the number of matches from the blocks that have been counted, if any. It is 0 only if there are none.
+    pub(crate) fn estimate(&self) -> u32 {
+        match self.counted_end {
+            0 => self.most(),
+            end if end >= self.blocks() => self.counted_total,
+            end => ((u64::from(self.counted_total) + 1) * self.blocks() as u64 / end as u64).min(self.most().into()) as u32,
+        }
+    }
+
+    /// Returns the number of matches in these blocks, if all of them have been counted.
+    pub(crate) fn counted_in(&self, blocks: Range<usize>) -> Option<u32> {
+        if blocks.end > self.counted_end {
+            return None;
+        }
+        let from_start = &self.counted[self.counted.partition_point(|(block, _)| *block < blocks.start)..];
+        Some(from_start.iter().take_while(|(block, _)| *block < blocks.end).map(|(_, bits)| count(bits)).sum())
+    }
+
+    /// Estimates the number of matches from those in one of `one_in` blocks.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(crate) fn sample(&mut self, one_in: usize) -> Result<u64> {
+        let sampled = (one_in / 2..self.blocks()).step_by(one_in);
+        sampled.map(|block| Ok(u64::from(count(&self.block(block)?)) * one_in as u64)).sum()
+    }
+
     /// Returns a lower bound on the number of matches.
     pub(crate) fn least(&self) -> u32 {
         self.matcher.least().saturating_sub(self.deleted)
@@ -158,12 +190,17 @@ impl<'s> Matches<'s> {
         let mut block = self.next(0);
         while block != NO_BLOCK && total <= limit && !deadline.ends() {
             let found = self.block(block)?;
-            total += u64::from(count(&found));
+            let matches = count(&found);
+            total += u64::from(matches);
             if block >= self.counted_end {
                 self.counted_end = block + 1;
+                self.counted_total += matches;
                 self.counted.extend((!is_empty(&found)).then_some((block, found)));
             }
             block = self.next(block + 1);
+        }
+        if block == NO_BLOCK {
+            self.counted_end = self.blocks();
         }
         Ok(total)
     }

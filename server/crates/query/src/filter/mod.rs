@@ -3,26 +3,36 @@
 //! A [`Filter`] is a non-scoring query for one shard. [`Filter::open`] returns its [`Matches`] in one segment, which give random access to
 //! blocks of 512 documents. Unsupported queries fall back to a tantivy scorer, which finds documents one by one.
 
+mod at_least;
 mod column;
 mod key;
 mod matcher;
 mod matches;
+mod phrase;
 mod postings;
+mod probed;
 mod scorer;
 
 pub(crate) use column::keep_between;
 pub(crate) use key::FilterKey;
-pub(crate) use matcher::NO_BLOCK;
+pub(crate) use matcher::{NO_BLOCK, blocks_in};
 pub(crate) use matches::{Matches, Segment, are_rare, count_matches};
+pub(crate) use phrase::Phrase;
 pub(crate) use scorer::ColumnRange;
 
 use super::query::{Between, ColumnPredicate, ColumnRanges, DisMax, Fitting, Glob, matching};
 use crate::query::automaton::AutomatonQuery;
+use crate::query::combined_fields::CombinedTerm;
+use crate::query::scoring::FormulaQuery;
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
+use crate::term_lookups::term_info;
+use at_least::AtLeast;
 use column::{Accepted, AmongTexts, InColumn};
 use matcher::{Any, Every, Found, Matcher, Not, Same, scan};
+use phrase::VerifiedPhrase;
 use postings::Postings;
+use probed::Probed;
 use std::net::Ipv6Addr;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -69,7 +79,11 @@ pub(crate) enum Filter {
     Every(Vec<Filter>),
     Any(Vec<Filter>),
     Not(Box<Filter>),
-    Library(Box<dyn Weight>),
+    /// At least this many of the parts: more than one, and not all.
+    AtLeast(Vec<Filter>, usize),
+    /// A phrase, with the filter for the documents that have all its words.
+    Phrase(Arc<Phrase>, Box<Filter>),
+    Library(Arc<dyn Weight>),
 }
 
 /// The order in which a segment's blocks will be accessed.
@@ -79,6 +93,8 @@ pub(crate) enum Order {
     Ascending,
     /// Sequential access by one of several readers in a search. It does not count as a use of the filter for the cache.
     Sliced,
+    /// Sequential access that skips most documents.
+    Probing,
     /// Random access.
     Any,
 }
@@ -186,15 +202,22 @@ impl Filter {
             return Self::of(shard, &*fitting.inner);
         }
         if let Some(best) = query.downcast_ref::<DisMax>() {
-            return Ok(Filter::Any(best.clauses.iter().map(|clause| Self::of(shard, &**clause)).collect::<Result<_>>()?));
+            return Ok(Self::union(best.clauses.iter().map(|clause| Self::of(shard, &**clause)).collect::<Result<_>>()?));
         }
-        if let Some(boolean) = query.downcast_ref::<BooleanQuery>()
-            && let Some(filter) = Self::boolean(shard, boolean)?
-        {
-            return Ok(filter);
+        if let Some(boolean) = query.downcast_ref::<BooleanQuery>() {
+            return Self::boolean(shard, boolean);
+        }
+        if let Some(word) = CombinedTerm::within(query) {
+            return Ok(Self::union(word.terms().cloned().map(Filter::Term).collect()));
+        }
+        if let Some((phrase, words)) = Phrase::with_words(query) {
+            return Ok(Filter::Phrase(Arc::new(phrase), Box::new(words)));
+        }
+        if let Some(inner) = query.downcast_ref::<FormulaQuery>().and_then(FormulaQuery::plain_matches) {
+            return Self::of(shard, inner);
         }
         let scoring = EnableScoring::disabled_from_searcher(&shard.searcher);
-        Ok(Filter::Library(query.weight(scoring).map_err(index_error)?))
+        Ok(Filter::Library(query.weight(scoring).map_err(index_error)?.into()))
     }
 
     /// Whether the filter has no `Library` clause, which always needs a tantivy scorer.
@@ -209,8 +232,9 @@ impl Filter {
             | Filter::Pattern(_)
             | Filter::Ranges(_)
             | Filter::Predicate(_)
+            | Filter::Phrase(..)
             | Filter::Terms(_) => true,
-            Filter::Every(parts) | Filter::Any(parts) => parts.iter().all(Filter::is_known),
+            Filter::Every(parts) | Filter::Any(parts) | Filter::AtLeast(parts, _) => parts.iter().all(Filter::is_known),
             Filter::Not(inner) | Filter::Recurring(inner, _) => inner.is_known(),
             Filter::Library(_) => false,
         }
@@ -278,41 +302,44 @@ impl Filter {
         Some(Filter::Numbers(path, bounds))
     }
 
-    fn boolean(shard: &ShardSearcher, query: &BooleanQuery) -> Result<Option<Filter>> {
-        let (mut every, mut any, mut has_must) = (Vec::new(), Vec::new(), false);
-        let wanted = query.get_minimum_number_should_match();
-        let optional = query.clauses().iter().filter(|(occur, _)| *occur == Occur::Should).count();
-        if wanted > 1 && wanted < optional {
-            return Ok(None);
-        }
-        if wanted > optional {
-            return Ok(Some(Filter::Same(false)));
-        }
-        for (occur, clause) in query.clauses() {
-            let filter = Self::of(shard, &**clause)?;
-            match occur {
-                Occur::Must => {
-                    has_must = true;
-                    every.push(filter);
-                }
-                Occur::Should if wanted > 1 => {
-                    has_must = true;
-                    every.push(filter);
-                }
-                Occur::Should => any.push(filter),
-                Occur::MustNot => every.push(Filter::Not(Box::new(filter))),
+    /// Returns the disjunction of `parts`, with the parts of nested disjunctions as its own.
+    fn union(parts: Vec<Filter>) -> Filter {
+        let mut flat = Vec::with_capacity(parts.len());
+        for part in parts {
+            match part {
+                Filter::Any(nested) => flat.extend(nested),
+                part => flat.push(part),
             }
         }
-        if !any.is_empty() && (wanted == 1 || !has_must) {
-            every.push(if any.len() == 1 { any.remove(0) } else { Filter::Any(any) });
-        } else if !has_must {
-            // A boolean query without a positive clause matches nothing.
-            return Ok(Some(Filter::Same(false)));
+        if flat.len() == 1 { flat.remove(0) } else { Filter::Any(flat) }
+    }
+
+    fn boolean(shard: &ShardSearcher, query: &BooleanQuery) -> Result<Filter> {
+        let count = |wanted: Occur| query.clauses().iter().filter(|(occur, _)| *occur == wanted).count();
+        // A boolean query without a positive clause matches nothing.
+        let minimum = query.get_minimum_number_should_match().max(usize::from(count(Occur::Must) == 0));
+        if minimum > count(Occur::Should) {
+            return Ok(Filter::Same(false));
+        }
+        let mut every = Vec::new();
+        let mut optional = Vec::new();
+        for (occur, clause) in query.clauses() {
+            match occur {
+                Occur::Must => every.push(Self::of(shard, &**clause)?),
+                Occur::Should if minimum == 0 => {}
+                Occur::Should => optional.push(Self::of(shard, &**clause)?),
+                Occur::MustNot => every.push(Filter::Not(Box::new(Self::of(shard, &**clause)?))),
+            }
+        }
+        match minimum {
+            _ if minimum == optional.len() => every.extend(optional),
+            1 => every.push(Self::union(optional)),
+            _ => every.push(Filter::AtLeast(optional, minimum)),
         }
         if every.len() == 1 {
-            return Ok(Some(every.remove(0)));
+            return Ok(every.remove(0));
         }
-        Ok(Some(Filter::Every(every.into_iter().map(Filter::cacheable).collect())))
+        Ok(Filter::Every(every.into_iter().map(Filter::cacheable).collect()))
     }
 
     /// Returns the matches in one segment, excluding deleted documents.
@@ -336,10 +363,9 @@ impl Filter {
                 {
                     return Ok(Box::new(InColumn::new(column, (number, number), documents)));
                 }
-                let index = leaf.segment.inverted_index(term.field()).map_err(index_error)?;
-                match index.get_term_info(term)? {
+                match term_info(leaf, term)? {
                     Some(info) if info.doc_freq == documents => same(true),
-                    Some(info) => Ok(Box::new(Postings::open(index, info)?)),
+                    Some(info) => Ok(Box::new(Postings::open(leaf.segment, term.field(), info)?)),
                     None => same(false),
                 }
             }
@@ -392,8 +418,21 @@ impl Filter {
                 None => inner.matcher(leaf, order),
             },
             Filter::Every(parts) => Ok(Box::new(Every::new(Self::cheapest(parts, all(parts)?, leaf)?))),
-            Filter::Any(parts) => Ok(Box::new(Any(all(parts)?))),
+            Filter::Any(parts) => {
+                let (rare, others) = postings::merge_rare_terms(parts, leaf)?;
+                let mut opened = others.into_iter().map(|part| part.matcher(leaf, order)).collect::<Result<Vec<_>>>()?;
+                if let Some(rare) = rare {
+                    opened.push(Box::new(rare));
+                }
+                if opened.len() == 1 {
+                    return Ok(opened.remove(0));
+                }
+                Ok(Box::new(Any::new(opened)))
+            }
+            Filter::AtLeast(parts, minimum) => Ok(Box::new(AtLeast::new(all(parts)?, *minimum))),
+            Filter::Phrase(phrase, words) => Ok(Box::new(VerifiedPhrase::new(phrase, words.matcher(leaf, order)?, leaf))),
             Filter::Not(inner) => Ok(Box::new(Not { inner: inner.matcher(leaf, order)?, documents })),
+            Filter::Library(weight) if order == Order::Probing => Ok(Box::new(Probed::open(weight, leaf.segment)?)),
             Filter::Library(weight) => scan(&**weight, leaf.segment),
         }
     }
@@ -402,7 +441,7 @@ impl Filter {
     fn is_rare_term(&self, leaf: SegmentContext<'_>) -> Result<bool> {
         let Filter::Term(term) = self else { return Ok(false) };
         let documents = leaf.segment.max_doc();
-        Ok(documents >= LARGE && leaf.segment.inverted_index(term.field()).map_err(index_error)?.doc_freq(term)? < documents / BLOCK as u32)
+        Ok(documents >= LARGE && term_info(leaf, term)?.is_none_or(|info| info.doc_freq < documents / BLOCK as u32))
     }
 
     /// Switches a conjunction's frequent terms from postings to doc values, which are faster when a rare clause leaves few candidates.
@@ -414,7 +453,7 @@ impl Filter {
         let rarest = opened.iter().map(|part| part.most()).min().unwrap_or(0);
         for (part, opened) in parts.iter().zip(&mut opened) {
             let part = if let Filter::Recurring(inner, _) = part { inner } else { part };
-            if matches!(part, Filter::Term(_)) && !opened.is_kept() && opened.most() / FREQUENT > rarest {
+            if matches!(part, Filter::Term(term) if number_of(term).is_some()) && !opened.is_kept() && opened.most() / FREQUENT > rarest {
                 *opened = part.matcher(leaf, Order::Any)?;
             }
         }

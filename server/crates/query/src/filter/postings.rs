@@ -1,16 +1,29 @@
 //! The documents that have a term, from its postings.
 
-use super::matcher::{Found, Matcher, NO_BLOCK, block_of};
+use super::matcher::{Found, Matcher, NO_BLOCK, block_of, count};
+use super::{Filter, SegmentContext};
 use crate::index_error;
+use crate::term_lookups::term_info;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tandem_index::columns::{BLOCK, BlockBits};
+use tandem_index::columns::{BLOCK, BlockBits, set_bits};
 use tantivy::postings::{BlockSegmentPostings, TermInfo};
-use tantivy::schema::IndexRecordOption;
+use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, InvertedIndexReader, SegmentReader, Term};
 
 /// The number of documents in a full block of postings. Only the last block can be partial.
 const POSTINGS: usize = 128;
+
+/// Seeking to a document costs as much as reading this many postings.
+const POSTINGS_PER_SEEK: u64 = 8;
+
+/// A term is rare if it is in at most one of this many documents.
+const RARE: u32 = 64;
+
+/// The rare terms of a disjunction are merged into one bitset if there are three, and one more for each this many documents. In a large
+/// segment the bitset costs more than a search that ends early.
+const DOCUMENTS_PER_MERGED_TERM: usize = 1 << 16;
 
 pub(super) struct Postings {
     index: Arc<InvertedIndexReader>,
@@ -18,12 +31,18 @@ pub(super) struct Postings {
     cursor: BlockSegmentPostings,
     /// Documents before this one have been skipped.
     start: DocId,
+    /// Blocks that are known to have no posting. One follows them, or the end.
+    gap: Range<usize>,
+    /// With fewer candidates than this in a block, each is sought on its own.
+    seeks_max: u32,
 }
 
 impl Postings {
-    pub(super) fn open(index: Arc<InvertedIndexReader>, term: TermInfo) -> Result<Postings> {
+    pub(super) fn open(segment: &SegmentReader, field: Field, term: TermInfo) -> Result<Postings> {
+        let index = segment.inverted_index(field).map_err(index_error)?;
         let cursor = index.read_block_postings_from_terminfo(&term, IndexRecordOption::Basic)?;
-        Ok(Postings { index, term, cursor, start: 0 })
+        let seeks_max = (u64::from(term.doc_freq) * BLOCK as u64 / u64::from(segment.max_doc()) / POSTINGS_PER_SEEK) as u32;
+        Ok(Postings { index, term, cursor, start: 0, gap: 0..0, seeks_max })
     }
 
     /// Seeks to the first document at or after `doc`, and returns its index in the loaded postings.
@@ -41,18 +60,27 @@ impl Postings {
         let mut bits = [0; BLOCK / 64];
         let first = u32::try_from(block * BLOCK).unwrap_or(DocId::MAX);
         let mut at = self.seek(first)?;
+        let mut word = 0_u64;
+        let mut word_index = 0;
         loop {
             let docs = self.cursor.docs();
             for doc in docs.get(at..).unwrap_or_default() {
-                let position = (doc - first) as usize;
-                match bits.get_mut(position / 64) {
-                    Some(word) => *word |= 1 << (position % 64),
-                    None => return Ok(bits),
+                let position = doc.wrapping_sub(first) as usize;
+                if position >= BLOCK {
+                    self.gap = block + 1..block_of(*doc);
+                    return Ok(bits);
                 }
+                // The word is built in a register, so that no posting waits for the store of the one before.
+                word = (word & u64::from(position / 64 == word_index).wrapping_neg()) | 1 << (position % 64);
+                word_index = position / 64;
+                bits[word_index] = word;
             }
             match docs.last() {
                 Some(last) if docs.len() == POSTINGS => self.start = last + 1,
-                _ => return Ok(bits),
+                _ => {
+                    self.gap = block + 1..NO_BLOCK;
+                    return Ok(bits);
+                }
             }
             self.cursor.advance();
             at = 0;
@@ -68,28 +96,83 @@ pub(super) fn of_any(terms: &[Term], segment: &SegmentReader) -> Result<Found> {
         let index = segment.inverted_index(terms[0].field()).map_err(index_error)?;
         for term in terms {
             budget::spend(16);
-            let Some(mut postings) = index.read_block_postings(term, IndexRecordOption::Basic)? else { continue };
-            while !postings.docs().is_empty() {
-                budget::tick();
-                postings.docs().iter().for_each(|doc| words[*doc as usize / 64] |= 1 << (doc % 64));
-                postings.advance();
+            if let Some(mut postings) = index.read_block_postings(term, IndexRecordOption::Basic)? {
+                set_all(&mut postings, words);
             }
         }
     }
     Ok(Found::new(blocks))
 }
 
+fn set_all(postings: &mut BlockSegmentPostings, words: &mut [u64]) {
+    while !postings.docs().is_empty() {
+        budget::tick();
+        postings.docs().iter().for_each(|doc| words[*doc as usize / 64] |= 1 << (doc % 64));
+        postings.advance();
+    }
+}
+
+/// Returns the matches of the rare terms of a disjunction, and its other parts. A fuzzy word has dozens of rare terms, and asking each
+/// about each block costs more than reading them all.
+pub(super) fn merge_rare_terms<'f>(parts: &'f [Filter], leaf: SegmentContext<'_>) -> Result<(Option<Found>, Vec<&'f Filter>)> {
+    let documents = leaf.segment.max_doc();
+    let terms_min = 3 + documents as usize / DOCUMENTS_PER_MERGED_TERM;
+    if parts.len() < terms_min {
+        return Ok((None, parts.iter().collect()));
+    }
+    let mut rare = Vec::new();
+    let mut others = Vec::new();
+    for part in parts {
+        budget::spend(16);
+        match part {
+            Filter::Term(term) => match term_info(leaf, term)? {
+                Some(info) if info.doc_freq <= documents / RARE => rare.push((part, term.field(), info)),
+                Some(_) => others.push(part),
+                None => {}
+            },
+            _ => others.push(part),
+        }
+    }
+    if rare.len() < terms_min {
+        others.extend(rare.into_iter().map(|(part, ..)| part));
+        return Ok((None, others));
+    }
+    let mut blocks = vec![[0; BLOCK / 64]; (documents as usize).div_ceil(BLOCK)];
+    for (_, field, info) in rare {
+        let index = leaf.segment.inverted_index(field).map_err(index_error)?;
+        set_all(&mut index.read_block_postings_from_terminfo(&info, IndexRecordOption::Basic)?, blocks.as_flattened_mut());
+    }
+    Ok((Some(Found::new(blocks)), others))
+}
+
 impl Matcher for Postings {
     fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
-        let found = self.find(block)?;
-        bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
+        if self.gap.contains(&block) {
+            bits.fill(0);
+        } else if self.seeks_max > 1 && bits[0] != u64::MAX && count(bits) < self.seeks_max {
+            let candidates = std::mem::take(bits);
+            for position in set_bits(&candidates) {
+                let doc = (block * BLOCK + position) as DocId;
+                let at = self.seek(doc)?;
+                bits[position / 64] |= u64::from(self.cursor.doc(at) == doc) << (position % 64);
+            }
+        } else {
+            let found = self.find(block)?;
+            bits.iter_mut().zip(found).for_each(|(bits, found)| *bits &= found);
+        }
         Ok(())
     }
 
     fn next(&mut self, block: usize) -> usize {
+        if self.gap.contains(&block) || (block > 0 && block == self.gap.end) {
+            return self.gap.end;
+        }
         let Ok(first) = u32::try_from(block * BLOCK) else { return NO_BLOCK };
         match self.seek(first) {
-            Ok(at) => block_of(self.cursor.doc(at)),
+            Ok(at) => {
+                self.gap = block..block_of(self.cursor.doc(at));
+                self.gap.end
+            }
             // The error is reported when the block is read.
             Err(_) => block,
         }

@@ -5,7 +5,7 @@ use super::match_::MatchOptions;
 use super::multi_match::{expanded, field_and_boost};
 use super::similarity::{TermScoring, norms};
 use super::text::{field_counts, term_counts, words};
-use super::{Built, Common, Query, QueryBuilder, QueryContext, nothing, text, texts, unknown_field};
+use super::{Built, Common, Query, QueryBuilder, QueryContext, SynonymQuery, nothing, text, texts, unknown_field};
 use crate::explain::Explain;
 use crate::statistics::Counts;
 use tandem_analysis::{Model, Similarity, WordStatistics};
@@ -126,6 +126,21 @@ pub(crate) struct CombinedTerm {
 }
 
 impl CombinedTerm {
+    /// Returns `query` if it is such a word, or the word that its synonyms are scored as.
+    pub(crate) fn within(query: &dyn IndexQuery) -> Option<&Self> {
+        query.downcast_ref::<Self>().or_else(|| Some(&query.downcast_ref::<SynonymQuery>()?.word))
+    }
+
+    /// A document matches if it has any of these.
+    pub(crate) fn terms(&self) -> impl Iterator<Item = &Term> {
+        self.terms.iter().map(|(term, _)| term)
+    }
+
+    /// Returns an upper bound on its scores, which may be infinite.
+    pub(crate) fn max_score(&self, boost: Score) -> Score {
+        self.model.max_score(&[self.statistics], boost)
+    }
+
     /// Returns `None` if the document does not match.
     pub(super) fn frequency_and_score(&self, reader: &SegmentReader, boost: Score, doc: DocId) -> tantivy::Result<Option<(f32, Score)>> {
         let mut scorer = self.open(reader, boost)?;

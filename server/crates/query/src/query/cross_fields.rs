@@ -12,6 +12,7 @@ use super::token_graph::{Clauses, TokenGraph};
 use super::{Built, QueryContext, boosted, nothing, text_of};
 use crate::index_error;
 use crate::scripts::Derived;
+use crate::term_lookups::doc_freq;
 use serde_json::Value;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -139,7 +140,7 @@ fn blended<'w>(
         let scored = schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() && !is_constant(context, leaf));
         if let Some((leaf, field)) = scored.and_then(|(number, leaf)| Some((leaf, schema.leaf_field(number)?))) {
             let term = Term::from_field_text(field, word);
-            terms.push((context.shard.doc_freq(&term).map_err(index_error)?, field_counts(context, leaf, field), leaf, term, boost));
+            terms.push((doc_freq(context.shard, &term).map_err(index_error)?, field_counts(context, leaf, field), leaf, term, boost));
             continue;
         }
         match term_query(context, name, &word.into()) {

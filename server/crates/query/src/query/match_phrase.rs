@@ -107,6 +107,7 @@ pub(super) fn phrase_of_terms(
     } else if leaf.options().index_options != IndexOptions::Positions {
         return without_positions(field, options);
     } else if options.slop == 0 && terms.windows(2).all(|pair| pair[0].0 + 1 == pair[1].0) {
+        // A `PhraseQuery` does not show its offsets or its slop, so filters and score plans take each for an exact phrase.
         by_similarity(context, leaf, &all, Box::new(PhraseQuery::new_with_offset(terms)))
     } else {
         return Ok(Box::new(PositionalQuery::of_phrase(context, (leaf, all[0].field()), terms, options.slop)?));

@@ -87,7 +87,7 @@ pub use nulls::drop_null_options;
 pub(crate) use percolate::Percolations;
 pub use percolate::StoredQueryCheck;
 pub(crate) use shapes::touching;
-pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1};
+pub(crate) use similarity::{Rescored, TermScoring, WITHOUT_K1_PLUS_1, norms};
 pub(crate) use synonym::SynonymQuery;
 pub(crate) use tandem_common::json::{failed_at, unknown_field, wrong_kind};
 pub(crate) use text::FieldScored;

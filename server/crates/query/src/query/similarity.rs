@@ -45,6 +45,16 @@ impl TermScoring {
         !matches!(self, TermScoring::Model(model) if !model.needs_occurrences())
     }
 
+    /// Returns an upper bound on [`TermScoring::score`]. It is infinite for any model but BM25.
+    pub(super) fn max_score(&self, words: &[WordStatistics], boost: Score) -> Score {
+        /// Allows for rounding.
+        const MARGIN: Score = 1.000_01;
+        match self {
+            TermScoring::Model(Model::Bm25 { .. }) => self.score(words, f32::MAX.into(), 0.0, boost).max(0.0) * MARGIN,
+            _ => Score::INFINITY,
+        }
+    }
+
     /// Scores terms that occur together `frequency` times in a field of `length` tokens.
     pub(super) fn score(&self, words: &[WordStatistics], frequency: f64, length: f64, boost: Score) -> Score {
         match self {
@@ -88,7 +98,7 @@ fn damping(length: Score) -> Score {
 }
 
 /// Returns the norms of a field, or a length of 1 for every document if it has none.
-pub(super) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<FieldNormReader> {
+pub(crate) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<FieldNormReader> {
     Ok(reader.fieldnorms_readers().get_field(field)?.unwrap_or_else(|| FieldNormReader::constant(reader.max_doc(), 1)))
 }
 

@@ -19,7 +19,7 @@ use tantivy::schema::Field;
 
 #[derive(Clone, Debug)]
 pub(crate) struct SynonymQuery {
-    word: CombinedTerm,
+    pub(super) word: CombinedTerm,
     field: Counts,
     /// The highest document frequency of its terms.
     documents: u64,

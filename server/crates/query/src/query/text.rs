@@ -3,11 +3,12 @@
 use super::similarity::{TermScoring, is_constant};
 use super::{Built, EXPANSIONS_MAX, QueryContext};
 use crate::statistics::Counts;
+use crate::term_lookups::doc_freq;
 use crate::{Resolved, index_error};
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
 use tandem_common::Result;
-use tandem_index::searcher::VisibleCounts;
+use tandem_index::searcher::{ShardSearcher, VisibleCounts};
 use tandem_mapping::field_types::split_typed_analyzer;
 use tandem_mapping::{FieldType, LeafField, Mapping};
 use tantivy::query::{Bm25StatisticsProvider, BooleanQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
@@ -46,6 +47,20 @@ impl FieldScored {
     /// The average field length that the query is scored with.
     pub(crate) fn average_length(&self) -> Score {
         self.tokens as Score / self.documents as Score
+    }
+
+    /// Returns the document frequency that a term is scored with. `local` reads that of the shard.
+    fn doc_freq(&self, searcher: &Searcher, term: &Term, local: impl FnOnce() -> tantivy::Result<u64>) -> tantivy::Result<u64> {
+        let shared = self.resolved.statistics.as_ref().and_then(|sums| sums.term(searcher.schema(), term));
+        let frequency = shared.map(|counts| counts.documents).or(self.frequency).map_or_else(local, Ok)?;
+        // IDF is undefined if a document frequency exceeds the document count.
+        Ok(frequency.min(self.documents))
+    }
+
+    /// Returns the inverse document frequency of a term, as tantivy computes it.
+    pub(crate) fn idf(&self, shard: &ShardSearcher, term: &Term) -> Result<Score> {
+        let frequency = self.doc_freq(&shard.searcher, term, || doc_freq(shard, term)).map_err(index_error)?;
+        Ok((1.0 + ((self.documents - frequency) as Score + 0.5) / (frequency as Score + 0.5)).ln())
     }
 
     /// Returns the BM25 statistics that the query is scored with.
@@ -94,11 +109,8 @@ impl Bm25StatisticsProvider for FieldStatistics<'_> {
     }
 
     fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        let shared = self.query.resolved.statistics.as_ref().and_then(|sums| sums.term(self.searcher.schema(), term));
         let local = || self.query.visible.as_ref().map_or_else(|| self.searcher.doc_freq(term), |visible| visible.doc_freq(term));
-        let frequency = shared.map(|counts| counts.documents).or(self.query.frequency).map_or_else(local, Ok)?;
-        // IDF is undefined if a document frequency exceeds the document count.
-        Ok(frequency.min(self.query.documents))
+        self.query.doc_freq(self.searcher, term, local)
     }
 }
 
@@ -107,7 +119,7 @@ pub(super) fn field_documents(context: &QueryContext<'_>, leaf: &LeafField) -> u
     if context.shard.schema.is_counted(&leaf.path) {
         return context.shard.column_counts(&leaf.path).map_or(0, |(documents, _)| documents);
     }
-    let frequency = |term: &Term| context.shard.doc_freq(term).unwrap_or(0);
+    let frequency = |term: &Term| doc_freq(context.shard, term).unwrap_or(0);
     let (present, wordless) = context.shard.schema.field_name_terms(&leaf.path);
     frequency(&present).saturating_sub(frequency(&wordless))
 }
@@ -117,7 +129,7 @@ pub(super) fn scored(context: &QueryContext<'_>, leaf: &LeafField, terms: &[Term
     let Some(field) = terms.first().map(Term::field).filter(|_| !is_constant(context, leaf)) else { return inner };
     let mut counts = field_counts(context, leaf, field);
     for term in terms {
-        let documents = context.shard.doc_freq(term).unwrap_or(0);
+        let documents = doc_freq(context.shard, term).unwrap_or(0);
         context.shared_term_counts(term, Counts { documents, occurrences: 0 });
         counts.documents = counts.documents.max(documents);
     }
@@ -142,7 +154,7 @@ pub(super) fn with_frequency<'t>(
 pub(super) fn term_counts(context: &QueryContext<'_>, term: &Term, model: &TermScoring) -> Result<Counts> {
     let shard = context.shard;
     let occurrences = if model.needs_occurrences() { shard.occurrences(term).map_err(index_error)? } else { 0 };
-    Ok(context.shared_term_counts(term, Counts { documents: shard.doc_freq(term).map_err(index_error)?, occurrences }))
+    Ok(context.shared_term_counts(term, Counts { documents: doc_freq(shard, term).map_err(index_error)?, occurrences }))
 }
 
 /// Returns the counts of a field on this shard.

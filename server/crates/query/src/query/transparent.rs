@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::query::doc_predicate_query::{DocPredicateQuery, FunctionPredicate};
-use tantivy::query::{BooleanQuery, BoostQuery, ConstScoreQuery, EnableScoring, Occur, Query as IndexQuery, RangeQuery, TermQuery, Weight};
+use tantivy::query::{BoostQuery, ConstScoreQuery, EnableScoring, Query as IndexQuery, RangeQuery, Weight};
 use tantivy::schema::Field;
 use tantivy::{Score, SegmentReader, Term};
 
@@ -86,19 +86,7 @@ impl IndexQuery for Boosted {
         if !scoring.is_scoring_enabled() {
             return self.inner.weight(scoring);
         }
-        if let Some(feature) = self.inner.downcast_ref::<FeatureQuery>() {
-            return Ok(feature.boosted_weight(self.boost));
-        }
-        // tantivy skips non-competitive documents only for a term query or a disjunction of them, and not if a boost wraps it.
-        let boosted = |query: &dyn IndexQuery| Box::new(BoostQuery::new(query.box_clone(), self.boost)) as Built;
-        if self.inner.is::<TermQuery>() {
-            return BooleanQuery::with_minimum_required_clauses(vec![(Occur::Should, boosted(&*self.inner))], 0).weight(scoring);
-        }
-        if let Some(boolean) = self.inner.downcast_ref::<BooleanQuery>() {
-            let clauses = boolean.clauses().iter().map(|(occur, clause)| (*occur, boosted(&**clause))).collect();
-            return BooleanQuery::with_minimum_required_clauses(clauses, boolean.get_minimum_number_should_match()).weight(scoring);
-        }
-        boosted(&*self.inner).weight(scoring)
+        BoostQuery::new(self.inner.box_clone(), self.boost).weight(scoring)
     }
 
     fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {

@@ -65,6 +65,7 @@ impl<'s> CollapseField<'s> {
             if is_complete || groups.0.len() == limit {
                 return Ok(groups);
             }
+            return self.first_of_each_group(search.competitive(open)?, limit);
         }
         self.first_of_each_group(search.scan(open)?, limit)
     }

@@ -6,6 +6,7 @@ mod profile;
 mod ranking;
 mod rescore;
 mod result;
+mod score_collector;
 mod search;
 mod slice;
 #[cfg(test)]
@@ -25,6 +26,7 @@ use super::fetch::check_fetch;
 use super::filter::{Filter, Order, Segment, SegmentContext, count_matches};
 use super::query::{Boosted, Built, Query, QueryContext, without_nested};
 use super::source::SearchSource;
+use super::term_lookups::TermLookups;
 use super::threads::Searching;
 use crate::aggregations::aggregate::aggregate;
 use crate::sort::index_sort::index_sort;
@@ -59,6 +61,7 @@ pub fn query_phase_limited(
     limits: &Limits,
 ) -> Result<QueryResult> {
     let _searching = Searching::begin();
+    let _lookups = TermLookups::begin(shard);
     if let Some(result) = Deadline::after(source.timeout, |deadline| run(shard, source, now_millis, settings, (limits, deadline)))? {
         return Ok(result);
     }

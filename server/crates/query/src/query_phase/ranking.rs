@@ -70,6 +70,11 @@ impl<'c> Ranking<'c> {
         Ok(())
     }
 
+    /// Whether a higher score always ranks first.
+    pub(super) fn begins_with_score(&self) -> bool {
+        self.keys.first().is_some_and(|first| first.spec().is_best_score_first())
+    }
+
     pub(crate) fn needs_scores(&self) -> bool {
         self.keys.iter().any(SortKey::needs_score)
     }

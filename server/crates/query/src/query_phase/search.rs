@@ -1,10 +1,11 @@
 //! Chooses the cheapest strategy for finding the top docs of a shard, and runs it.
 
 use super::ranking::Ranking;
+use super::score_collector::{BySortKeys, ScoreProgress};
 use super::{QueryResult, Selection, TopDoc, counted, segments};
 use crate::deadline::Deadline;
-use crate::filter::{Filter, Order, Segment, SegmentContext, count_matches};
-use crate::query::QueryContext;
+use crate::filter::{Order, Segment, SegmentContext, count_matches};
+use crate::query::{QueryContext, matching};
 use crate::sort::key_reader::KeyReader;
 use crate::sort::keys::index_error;
 use crate::sort::search_after::keys_after;
@@ -13,13 +14,17 @@ use crate::top_docs::constant::same_score;
 use crate::top_docs::constant_clauses::ConstantClauses;
 use crate::top_docs::exhaustive::score_all;
 use crate::top_docs::first::{first_sequenced, sequenced_after};
-use crate::top_docs::scored::{Scored, SplitQuery};
+use crate::top_docs::max_score::{Buffers, ScorePlan, SegmentSearch};
+use crate::top_docs::scored::top_by_score;
 use crate::top_docs::sorted::Sorting;
 use crate::{SearchSource, SortSpec, TrackTotalHits};
 use tandem_common::Result;
 use tandem_index::columns::seq_no_of;
-use tantivy::query::{EnableScoring, Weight};
+use tantivy::query::{EnableScoring, PhraseQuery, Weight};
 use tantivy::{DocSet, Score, TERMINATED};
+
+/// One in this many blocks is sampled to estimate how often a phrase matches.
+const PHRASE_SAMPLE: usize = 32;
 
 /// Why collecting ended before the last document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,7 +83,7 @@ impl<'c> Search<'c> {
             Some(score) if may_skip && (is_top_by_score || !self.ranking.needs_scores()) => self.unscored(score, limit)?,
             // All pages of a scroll use the same strategy, because another strategy may round a sum of scores differently.
             None if may_skip && is_top_by_score && self.source.scroll.is_none() => self.scored(limit)?,
-            _ => self.scan(|_| Ok(Best::new(limit)))?,
+            _ => self.competitive(|_| Ok(Best::new(limit)))?,
         };
         self.ranking.sort(&mut top_docs);
         top_docs.truncate(limit);
@@ -169,9 +174,8 @@ impl<'c> Search<'c> {
 
     /// Finds the top docs by score.
     fn scored(&mut self, limit: usize) -> Result<Vec<TopDoc>> {
-        let filter = self.selection.filter(self.context.shard)?;
-        let best = if filter.is_known() {
-            self.pruned(&filter, limit)?
+        let best = if let Some(best) = self.pruned(limit)? {
+            best
         } else {
             let found = score_all(self.context.shard, self.selection.query(), limit, self.deadline)?;
             self.total = found.total;
@@ -182,24 +186,93 @@ impl<'c> Search<'c> {
         Ok(candidates.iter().map(|candidate| TopDoc::of(candidate, &[KeyReader::Score])).collect())
     }
 
-    /// Counts the matches with `filter`, so that scoring can skip those that are not competitive.
-    fn pruned(&mut self, filter: &Filter, limit: usize) -> Result<Best> {
+    /// Counts the matches first, so that scoring can skip those that are not competitive. Returns `None` if one pass for both is faster.
+    fn pruned(&mut self, limit: usize) -> Result<Option<Best>> {
         let shard = self.context.shard;
-        let mut segments = segments(shard, filter, Order::Ascending);
+        let query = self.selection.query();
+        if !ScorePlan::pays_off(query) {
+            return Ok(None);
+        }
+        let filter = self.selection.filter(shard)?;
+        let mut segments = segments(shard, &filter, Order::Probing);
+        if matching(query).is::<PhraseQuery>() && self.counts_all_matches(&mut segments)? {
+            return Ok(None);
+        }
         self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
         if self.deadline.was_over() {
-            return Ok(Best::new(limit));
+            return Ok(Some(Best::new(limit)));
         }
-        if let Some(clauses) = ConstantClauses::of(shard, self.selection.query())? {
-            return clauses.find(&mut segments, limit, self.deadline);
+        if filter.is_known()
+            && let Some(clauses) = ConstantClauses::of(shard, query)?
+        {
+            return clauses.find(&mut segments, limit, self.deadline).map(Some);
         }
-        let split = SplitQuery::of(shard, self.selection.query())?;
-        let mut scored = Scored::new(shard, &split, limit, self.deadline)?;
-        let filter_leads = split.filter_should_lead(&mut segments, (self.total <= self.count_limit()).then_some(self.total))?;
-        for segment in segments.iter_mut().take_while(|_| !self.deadline.was_over()) {
-            self.deadline.attempt(|| if filter_leads { scored.among(segment) } else { scored.leading(segment.leaf) })?;
+        top_by_score(&ScorePlan::new(shard, query)?, &mut segments, limit, self.deadline).map(Some)
+    }
+
+    /// Whether the shard is large enough for two threads, and the count of a phrase will probably read all its candidates anyway.
+    fn counts_all_matches(&self, segments: &mut [Segment<'_>]) -> Result<bool> {
+        let shard = self.context.shard;
+        if shard.documents() < u64::from(shard.thresholds.parallel_documents_min) {
+            return Ok(false);
         }
-        Ok(scored.best)
+        if self.count_limit() >= shard.documents() {
+            return Ok(true);
+        }
+        let mut estimate = 0;
+        for segment in segments {
+            if estimate < self.count_limit() {
+                estimate += segment.matches()?.sample(PHRASE_SAMPLE)?;
+            }
+        }
+        Ok(estimate < self.count_limit())
+    }
+
+    /// As [`Search::scan`], but skips the matches whose scores are too low for `min_score`, or for a sort that begins with the score.
+    pub(super) fn competitive<C: SegmentCollector>(&mut self, open: impl Fn(SegmentContext<'_>) -> Result<C>) -> Result<Vec<TopDoc>> {
+        let Search { context, source, selection, deadline, .. } = *self;
+        let has_plan = self.same_score.is_some() || ScorePlan::pays_off(selection.query());
+        if !self.needs_scores || !has_plan || source.terminate_after != 0 || source.profile {
+            return self.scan(open);
+        }
+        let plan = ScorePlan::new(context.shard, selection.query())?;
+        let filter = selection.filter(context.shard)?;
+        let mut segments = segments(context.shard, &filter, Order::Probing);
+        // The first segment sets the threshold for the others.
+        segments.sort_by_key(|segment| std::cmp::Reverse(segment.leaf.segment.max_doc()));
+        let counts_first = source.min_score.is_none() && self.ranking.begins_with_score();
+        let counted = if counts_first { Some(count_matches(&mut segments, self.count_limit(), deadline)?) } else { None };
+        let mut progress = ScoreProgress {
+            match_threshold: source.min_score.filter(|min| !min.is_nan()).map_or(Score::NEG_INFINITY, Score::next_down),
+            top_threshold: Score::NEG_INFINITY,
+            collected_min: if counts_first { 0 } else { self.count_limit().saturating_add(1) },
+            collected: 0,
+            max_score: None,
+        };
+        let mut buffers = Buffers::new(&plan);
+        let mut top_docs = Vec::new();
+        for segment in segments.iter_mut().take_while(|_| !deadline.was_over()) {
+            let leaf = segment.leaf;
+            let readers = self.ranking.readers(context, leaf.segment)?;
+            let mut collector = BySortKeys {
+                ranking: &self.ranking,
+                readers: &readers,
+                after: keys_after(&self.ranking.keys, &readers, self.ranking.after.as_deref())?,
+                segment: leaf.ord,
+                seq_nos: leaf.view.numbers(leaf.segment, "_seq_no")?,
+                progress: &mut progress,
+                inner: open(leaf)?,
+            };
+            deadline.attempt(|| {
+                let matches = segment.matches()?;
+                SegmentSearch::open(&plan, leaf, matches)?.run(0..TERMINATED, matches, &mut collector, &mut buffers, deadline)
+            })?;
+            top_docs.extend(collector.finish().iter().map(|candidate| TopDoc::of(candidate, &readers)));
+        }
+        self.total = counted.unwrap_or(progress.collected);
+        self.max_score = progress.max_score;
+        self.ranking.sort(&mut top_docs);
+        Ok(top_docs)
     }
 
     /// Visits every match. Returns what the collector of each segment has kept, best first.

@@ -65,7 +65,7 @@ impl SliceQuery {
 
     /// Returns the slice as a cacheable filter, so that a page does not have to visit all its documents.
     pub(super) fn filter(&self) -> Filter {
-        Filter::Recurring(Box::new(Filter::Library(Box::new(self.clone()))), Arc::new(FilterKey::Slice(self.key.clone())))
+        Filter::Recurring(Box::new(Filter::Library(Arc::new(self.clone()))), Arc::new(FilterKey::Slice(self.key.clone())))
     }
 }
 

@@ -73,7 +73,6 @@ pub(crate) fn open(mapping: Mapping, fill: impl FnOnce(&ShardSchema, &mut IndexW
 
 /// With these, a few thousand documents reach every method of searching.
 pub(crate) const LOW_THRESHOLDS: Thresholds = Thresholds {
-    frequent_ties: 2,
     best_first_blocks: 1,
     parallel_documents_min: 50,
     parallel_hits_min: 4,

@@ -86,10 +86,6 @@ impl Best {
         Best { limit, heap: BinaryHeap::new() }
     }
 
-    pub(crate) fn limit(&self) -> usize {
-        self.limit
-    }
-
     /// Whether a candidate with this first key is non-competitive, whatever its other keys are.
     pub(crate) fn refuses(&self, first_key: u64) -> bool {
         self.heap.len() >= self.limit

@@ -7,6 +7,7 @@
 //! - *How it fails*: like other queries; a tree that grows too large is refused.
 //! - *How it is tested*: by scenarios, and by `scripts/compare/compare_features/positions.py`.
 
+mod exact_phrase;
 mod graph_phrase;
 mod interval_rules;
 mod interval_sources;
@@ -23,9 +24,10 @@ mod span_parser;
 mod spans;
 mod weights;
 
+pub(crate) use exact_phrase::ExactPhrase;
 pub(super) use graph_phrase::graph_phrase;
 pub(super) use interval_rules::parse as parse_intervals;
-pub(crate) use query::PositionalQuery;
+pub(crate) use query::{PositionalQuery, Verifier};
 pub(super) use span_multi::{all_prefix_terms, indexed_prefix_phrase};
 pub(super) use span_parser::parse as parse_span;
 pub(super) use spans::{SpanQuery, has_positions};

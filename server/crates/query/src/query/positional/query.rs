@@ -37,6 +37,9 @@ pub(crate) struct PositionalQuery {
     hides_documents: bool,
 }
 
+/// The second phase of a match: returns the score of a candidate, or `None` if it does not match. Call it in doc id order.
+pub(crate) type Verifier = Box<dyn FnMut(DocId) -> Option<Score>>;
+
 /// The alternative terms at each offset of a phrase.
 type Slots<'t> = Vec<(usize, &'t [Term])>;
 
@@ -92,24 +95,45 @@ impl PositionalQuery {
         spans.iter().map(|span| span.start as u32..u32::try_from(span.end).unwrap_or(u32::MAX)).collect()
     }
 
+    /// Returns an upper bound on its scores, which may be infinite.
+    pub(crate) fn max_score(&self, boost: Score) -> Score {
+        self.weights.as_ref().map_or(boost, |weights| weights.max_score(boost))
+    }
+
+    /// Unlike a scorer, a verifier does not go on to the next match if a document has none.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub(crate) fn verifier(&self, reader: &SegmentReader, boost: Score) -> Result<Verifier> {
+        let mut scorer = self.open_unpositioned(reader, boost).map_err(index_error)?;
+        Ok(Box::new(move |doc| {
+            scorer.doc = doc;
+            scorer.find_spans(doc).then(|| scorer.score())
+        }))
+    }
+
     fn open(&self, reader: &SegmentReader, boost: Score, first: DocId) -> tantivy::Result<PositionalScorer> {
+        let mut scorer = self.open_unpositioned(reader, boost)?;
+        scorer.find_from(first);
+        Ok(scorer)
+    }
+
+    fn open_unpositioned(&self, reader: &SegmentReader, boost: Score) -> tantivy::Result<PositionalScorer> {
         let mut leaves = Vec::new();
         let mut matcher = Matcher::new(&self.source, &mut leaves, &self.failure);
         let postings = leaves.iter().map(|terms| UnionPostings::open(reader, terms)).collect::<tantivy::Result<Vec<_>>>()?;
-        let mut scorer = PositionalScorer {
+        Ok(PositionalScorer {
             cost: matcher.plan(&postings).min(reader.max_doc()),
             matcher,
             postings,
             spans: Vec::new(),
-            doc: first,
+            doc: 0,
             weights: self.weights.clone(),
             least_length: self.source.least_length(),
             norms: norms(reader, self.field)?,
             visible: reader.alive_bitset().filter(|_| self.hides_documents).cloned(),
             boost,
-        };
-        scorer.find_from(first);
-        Ok(scorer)
+        })
     }
 }
 
@@ -200,18 +224,20 @@ impl PositionalScorer {
         while target < TERMINATED {
             budget::tick();
             let candidate = self.matcher.candidate(&mut self.postings, target);
-            if candidate == target && self.visible.as_ref().is_none_or(|visible| visible.is_alive(target)) {
-                let mut read =
-                    |leaf: usize, out: &mut Vec<Span>| out.extend(self.postings[leaf].positions(target).iter().copied().map(Span::at));
-                self.matcher.find(&mut read, &mut self.spans);
-                if !self.spans.is_empty() {
-                    break;
-                }
+            if candidate == target && self.visible.as_ref().is_none_or(|visible| visible.is_alive(target)) && self.find_spans(target) {
+                break;
             }
             target = candidate.max(target + 1);
         }
         self.doc = target.min(TERMINATED);
         self.doc
+    }
+
+    /// Finds the matches in a document, and returns whether there are any.
+    fn find_spans(&mut self, doc: DocId) -> bool {
+        let mut read = |leaf: usize, out: &mut Vec<Span>| out.extend(self.postings[leaf].positions(doc).iter().copied().map(Span::at));
+        self.matcher.find(&mut read, &mut self.spans);
+        !self.spans.is_empty()
     }
 
     /// Returns the sloppy frequency: the number of matches, where a loose match counts as less than 1.

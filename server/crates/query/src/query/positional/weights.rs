@@ -53,6 +53,11 @@ impl TermWeights {
         }
     }
 
+    /// Returns an upper bound on [`TermWeights::score`], which may be infinite.
+    pub(super) fn max_score(&self, boost: Score) -> Score {
+        self.model.as_ref().map_or(boost, |model| model.max_score(&self.words, boost))
+    }
+
     pub(super) fn score(&self, frequency: f32, length: u32, boost: Score) -> Score {
         // A masked span can match a document that lacks the field.
         let (frequency, length) = (frequency.into(), if self.omits_norms { 1 } else { length.max(1) }.into());

@@ -1,6 +1,6 @@
 //! `boosting`: the matches of one query, demoted where another matches too.
 
-use super::{Formula, FormulaQuery};
+use super::{Formula, FormulaBounds, FormulaQuery, LinearBound};
 use crate::explain::{Explainer, Explanation, describe, java_float, reaches};
 use crate::query::{Built, Common, Query, QueryBuilder, QueryContext, number, parsing_at, unsupported};
 use crate::scripts::Evaluate;
@@ -64,6 +64,11 @@ impl Formula for Demotion {
     fn open(&self, _: &SegmentReader, mut filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate> {
         let factor = self.0;
         Ok(Box::new(move |doc, score| Ok(f64::from(if reaches(&mut filters[0], doc) { score * factor } else { score }))))
+    }
+
+    fn bounds(&self, _: &SegmentReader) -> Result<Option<FormulaBounds>> {
+        let slope = f64::from(self.0.max(1.0));
+        Ok(Some(Box::new(move |_| slope.is_finite().then_some(LinearBound { slope, offset: 0.0 }))))
     }
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String {

@@ -1,7 +1,7 @@
 //! How `function_score` combines the values of its functions with the score of its query.
 
-use super::function::Function;
-use super::{Formula, FormulaQuery};
+use super::function::{Function, MaxValues};
+use super::{Formula, FormulaBounds, FormulaQuery, LinearBound};
 use crate::explain::{Explainer, Explanation, describe, java_float, reaches};
 use crate::scripts::Evaluate;
 use tandem_common::{Error, Result};
@@ -56,6 +56,19 @@ impl Default for Modes {
 }
 
 impl Modes {
+    /// Returns the bound of [`Modes::final_score`] for factors up to `factor`.
+    fn bound(self, factor: f64) -> Option<LinearBound> {
+        let factor = Mode::Min.apply(factor, self.max_boost.into());
+        let (slope, offset) = match self.boost {
+            Mode::Multiply => (factor, 0.0),
+            Mode::Sum | Mode::Max => (1.0, factor),
+            Mode::Avg => (0.5, factor / 2.0),
+            Mode::Min => (1.0, 0.0),
+            Mode::First => (0.0, factor),
+        };
+        (0.0..f64::MAX).contains(&factor).then_some(LinearBound { slope, offset })
+    }
+
     fn final_score(self, factor: f64, query: Score) -> Score {
         let combined = self.boost.apply(Mode::Min.apply(factor, self.max_boost.into()), query.into());
         (if self.boost == Mode::Avg { combined / 2.0 } else { combined }) as Score
@@ -195,6 +208,34 @@ impl Formula for Combination {
                 format!("function score query returned an invalid score: {} for doc: {doc}", java_float(score)),
             ))
         }))
+    }
+
+    fn bounds(&self, segment: &SegmentReader) -> Result<Option<FormulaBounds>> {
+        let mut functions = Vec::with_capacity(self.functions.len());
+        for item in &self.functions {
+            let max_values = match &item.function {
+                Some(function) => function.max_values(&self.shard, segment)?,
+                None => Some(Box::new(|_| Some(1.0)) as MaxValues),
+            };
+            let Some(max_values) = max_values else { return Ok(None) };
+            functions.push((max_values, item.weight(), item.filter.is_some()));
+        }
+        let modes = self.modes;
+        // The factor is 1 for a document to which no function with a weight applies.
+        let may_be_neutral = self.functions.iter().all(|item| item.filter.is_some() || item.weight() == 0.0);
+        Ok(Some(Box::new(move |blocks| {
+            let mut factor: f64 = if modes.score == Mode::Multiply { 1.0 } else { 0.0 };
+            for (max_values, weight, has_filter) in &functions {
+                let value = max_values(blocks.clone())?;
+                factor = match modes.score {
+                    Mode::Multiply if *has_filter => factor * (value * weight).max(1.0),
+                    Mode::Multiply | Mode::Sum => modes.score.apply(factor, value * weight),
+                    Mode::Avg => factor.max(value),
+                    Mode::Max | Mode::Min | Mode::First => factor.max(value * weight),
+                };
+            }
+            modes.bound(if may_be_neutral { factor.max(1.0) } else { factor })
+        })))
     }
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String {

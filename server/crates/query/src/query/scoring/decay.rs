@@ -1,6 +1,6 @@
 //! `gauss`, `exp` and `linear`: functions that fall with the distance of a number, date or point from an origin.
 
-use super::function::{Function, FunctionBuilder};
+use super::function::{Function, FunctionBuilder, MaxValues, value_range};
 use super::numeric::{Numeric, not_numeric};
 use crate::explain::{Explainer, Explanation};
 use crate::query::{QueryContext, parsing_at, text, text_of};
@@ -186,6 +186,18 @@ impl Function for Decay {
             let distances = column.values(doc).map(|code| (origin.distance(code) - offset).max(0.0));
             Ok(pick_double(distances, mode).map_or(1.0, |distance| shape.value(parameter, distance)))
         }))
+    }
+
+    fn max_values(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Option<MaxValues>> {
+        let column = shard.view(segment).numbers(segment, &self.path)?;
+        let Decay { shape, parameter, origin, offset, .. } = *self;
+        Ok(Some(Box::new(move |blocks| {
+            let Origin::Number(origin, numeric) = origin else { return Some(1.0) };
+            // A document without a value does not decay.
+            let (Some((low, high)), true) = value_range(column.as_deref(), blocks) else { return Some(1.0) };
+            let nearest = (numeric.decode(low) - origin).max(origin - numeric.decode(high));
+            Some(shape.value(parameter, (nearest - offset).max(0.0))).filter(|value| value.is_finite())
+        })))
     }
 
     fn describe(&self) -> String {

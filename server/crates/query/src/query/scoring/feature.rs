@@ -2,18 +2,28 @@
 //!
 //! The range of values in each block of a column is known, so a search for the top hits skips the blocks that cannot compete.
 
+use super::function::value_range;
 use crate::explain::{Explain, Explainer, Explanation, score_only};
+use crate::filter::SegmentContext;
+use crate::query::positional::Verifier;
 use crate::query::{Between, Built};
 use std::fmt::Debug;
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 use std::sync::Arc;
-use tandem_common::Result;
+use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, NumberColumn};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::postings::{Postings, SegmentPostings};
 use tantivy::query::{EnableScoring, Query as IndexQuery, Scorer, TermQuery, Weight};
 use tantivy::schema::{Field, IndexRecordOption, Type};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Term};
+
+/// Returns an upper bound on the scores in some blocks of a segment.
+pub(crate) type MaxScores = Box<dyn Fn(Range<usize>) -> Score>;
+
+/// The cache key of the highest code that a feature has in a segment.
+#[derive(PartialEq, Eq, Hash)]
+struct HighestCode(Feature);
 
 /// Maps an encoded value to a score.
 pub(super) trait Curve: Debug + Send + Sync {
@@ -100,7 +110,6 @@ pub(crate) struct FeatureQuery {
     feature: Feature,
     curve: Arc<dyn Curve>,
     shard: Arc<ShardSearcher>,
-    boost: Score,
 }
 
 impl FeatureQuery {
@@ -113,7 +122,7 @@ impl FeatureQuery {
                 Arc::new(Between::new(Bound::Included(lowest), Bound::Unbounded))
             }
         };
-        Box::new(FeatureQuery { present, feature, curve, shard: Arc::new(shard.clone()), boost: 1.0 })
+        Box::new(FeatureQuery { present, feature, curve, shard: Arc::new(shard.clone()) })
     }
 
     /// Returns the first document of the block with the highest minimum score, if the values are in a column. Choosing by maximum score
@@ -126,15 +135,52 @@ impl FeatureQuery {
         Ok(best.map(|(block, _)| (block * BLOCK) as DocId))
     }
 
-    /// Returns a weight that still skips blocks, which tantivy's boosted weight would not.
-    pub(crate) fn boosted_weight(&self, boost: Score) -> Box<dyn Weight> {
-        Box::new(FeatureWeight(FeatureQuery { boost, ..self.clone() }))
+    /// Returns a scorer whose scores are cheap upper bounds, and the bounds of whole blocks.
+    pub(crate) fn estimator(&self, leaf: SegmentContext<'_>, boost: Score) -> Result<(Box<dyn Scorer>, MaxScores)> {
+        let mut scorer = self.open(leaf.segment, boost)?;
+        let curve = Arc::clone(&self.curve);
+        let bound = move |(low, high): (u64, u64)| (curve.bound(low, high) * f64::from(boost)) as Score;
+        let max_scores: MaxScores = if let Some(Source::Column(column)) = &scorer.cursor.source {
+            let column = Arc::clone(column);
+            scorer.estimates = true;
+            Box::new(move |blocks| value_range(Some(&column), blocks).0.map_or(0.0, &bound))
+        } else {
+            let highest = leaf.view.derived.get(HighestCode(self.feature.clone()), size_of_val, || self.highest_code(leaf.segment))?;
+            let max_score = bound((0, *highest));
+            Box::new(move |_| max_score)
+        };
+        Ok((Box::new(scorer), max_scores))
+    }
+
+    /// Returns what computes the true scores, unless those of [`FeatureQuery::estimator`] are true already.
+    pub(crate) fn verifier(&self, segment: &SegmentReader, boost: Score) -> Result<Option<Verifier>> {
+        if !matches!(self.feature, Feature::Column(_)) {
+            return Ok(None);
+        }
+        let mut scorer = self.open(segment, boost)?;
+        Ok(Some(Box::new(move |doc| (scorer.seek(doc) == doc).then(|| scorer.score()))))
+    }
+
+    fn highest_code(&self, segment: &SegmentReader) -> Result<u64> {
+        let mut cursor = self.feature.open(&self.shard, segment)?;
+        let mut highest = 0;
+        while cursor.doc != TERMINATED {
+            budget::tick();
+            highest = cursor.best(|code| code as f64).max(highest);
+            cursor.seek(cursor.doc + 1);
+        }
+        Ok(highest)
+    }
+
+    fn open(&self, segment: &SegmentReader, boost: Score) -> Result<FeatureScorer> {
+        let cursor = self.feature.open(&self.shard, segment)?;
+        Ok(FeatureScorer { cursor, curve: Arc::clone(&self.curve), boost: boost.into(), estimates: false })
     }
 }
 
 impl IndexQuery for FeatureQuery {
     fn weight(&self, _: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
-        Ok(self.boosted_weight(1.0))
+        Ok(Box::new(FeatureWeight(self.clone())))
     }
 }
 
@@ -155,47 +201,13 @@ impl Explain for FeatureQuery {
 
 struct FeatureWeight(FeatureQuery);
 
-impl FeatureWeight {
-    fn open(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<FeatureScorer> {
-        let query = &self.0;
-        let cursor = query.feature.open(&query.shard, segment).map_err(|error| TantivyError::InternalError(error.to_string()))?;
-        Ok(FeatureScorer { cursor, curve: Arc::clone(&query.curve), boost: f64::from(boost * query.boost) })
-    }
-}
-
 impl Weight for FeatureWeight {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        Ok(Box::new(self.open(segment, boost)?))
+        Ok(Box::new(self.0.open(segment, boost).map_err(|error| TantivyError::InternalError(error.to_string()))?))
     }
 
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<tantivy::query::Explanation> {
         score_only(self, segment, doc)
-    }
-
-    fn for_each_pruning(
-        &self,
-        mut threshold: Score,
-        segment: &SegmentReader,
-        collect: &mut dyn FnMut(DocId, Score) -> Score,
-    ) -> tantivy::Result<()> {
-        let FeatureScorer { mut cursor, curve, boost } = self.open(segment, 1.0)?;
-        let boosted = |score: f64| (score * boost) as Score;
-        while cursor.doc != TERMINATED {
-            let block = cursor.doc as usize / BLOCK;
-            let end = ((block + 1) * BLOCK) as DocId;
-            let codes = if let Some(Source::Column(column)) = &cursor.source { column.document_bounds(block).0 } else { None };
-            let bound = codes.map_or(Score::INFINITY, |(low, high)| boosted(curve.bound(low, high)));
-            while cursor.doc < end && bound > threshold {
-                let code = cursor.best(|code| curve.score(code));
-                if boosted(curve.bound(code, code)) > threshold {
-                    let score = boosted(curve.score(code));
-                    threshold = if score > threshold { collect(cursor.doc, score) } else { threshold };
-                }
-                cursor.seek(cursor.doc + 1);
-            }
-            cursor.seek(end);
-        }
-        Ok(())
     }
 }
 
@@ -203,6 +215,8 @@ struct FeatureScorer {
     cursor: Cursor,
     curve: Arc<dyn Curve>,
     boost: f64,
+    /// Whether it returns the bound of a value instead of its score.
+    estimates: bool,
 }
 
 impl DocSet for FeatureScorer {
@@ -230,6 +244,7 @@ impl DocSet for FeatureScorer {
 impl Scorer for FeatureScorer {
     fn score(&mut self) -> Score {
         let code = self.cursor.best(|code| self.curve.score(code));
-        (self.curve.score(code) * self.boost) as Score
+        let score = if self.estimates { self.curve.bound(code, code) } else { self.curve.score(code) };
+        (score * self.boost) as Score
     }
 }

@@ -1,6 +1,6 @@
 //! `field_value_factor`: a function of the lowest value of a numeric field.
 
-use super::function::{Function, FunctionBuilder};
+use super::function::{Function, FunctionBuilder, MaxValues, value_range};
 use super::{Numeric, constant_of};
 use crate::explain::{Explainer, Explanation, java_float};
 use crate::query::{QueryContext, number, parsing_at, text};
@@ -111,6 +111,20 @@ impl Function for FieldValueFactor {
             });
             function.apply(least.map(|code| numeric.decode(code)))
         }))
+    }
+
+    fn max_values(&self, shard: &ShardSearcher, segment: &SegmentReader) -> Result<Option<MaxValues>> {
+        let (path, numeric) = self.column(shard)?;
+        let column = shard.view(segment).numbers(segment, path)?;
+        let FieldValueFactor { factor, modifier, missing, .. } = *self;
+        Ok(Some(Box::new(move |blocks| {
+            let (ends, all_present) = value_range(column.as_deref(), blocks);
+            let missing = if all_present { None } else { Some(missing?) };
+            let ends = ends.into_iter().flat_map(|(low, high)| [numeric.decode(low), numeric.decode(high)]);
+            // A modifier that is valid at both ends of a range is valid within it, and has its maximum at one of them.
+            let mut results = ends.chain(missing).map(|value| modifier.1(value * f64::from(factor)));
+            results.try_fold(0.0, |max: f64, result| (0.0..f64::MAX).contains(&result).then_some(max.max(result)))
+        })))
     }
 
     fn describe(&self) -> String {

@@ -1,17 +1,28 @@
 //! A query that applies a formula to each match of another query.
 
-use super::guard::{nesting_level, restricted, with_guards};
+use super::guard::{nesting_level, plain, restricted, with_guards};
 use crate::explain::{Explain, Explainer, Explanation, java_float};
 use crate::failure::Failure;
 use crate::query::{Built, QueryContext};
 use crate::scripts::Evaluate;
 use std::fmt::Debug;
+use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::fastfield::AliveBitSet;
 use tantivy::query::{EmptyScorer, EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
+
+/// The result of a formula is at most `slope` times the score of the inner query, plus `offset`. Neither is negative.
+#[derive(Clone, Copy)]
+pub(crate) struct LinearBound {
+    pub(crate) slope: f64,
+    pub(crate) offset: f64,
+}
+
+/// Returns the bound of a formula in some blocks of a segment, or `None` if it has none there, or may fail.
+pub(crate) type FormulaBounds = Box<dyn Fn(Range<usize>) -> Option<LinearBound>>;
 
 /// Computes the score of a document.
 pub(crate) trait Formula: Debug + Send + Sync {
@@ -25,6 +36,11 @@ pub(crate) trait Formula: Debug + Send + Sync {
 
     /// Prepares for the documents of a segment, in ascending order. `filters` are the matches of [`FormulaQuery::filters`].
     fn open(&self, segment: &SegmentReader, filters: Vec<Box<dyn Scorer>>) -> Result<Evaluate>;
+
+    /// Returns `None` if its results cannot be bounded, whatever the segment.
+    fn bounds(&self, _segment: &SegmentReader) -> Result<Option<FormulaBounds>> {
+        Ok(None)
+    }
 
     fn describe(&self, query: &FormulaQuery, shard: &ShardSearcher) -> String;
 
@@ -68,6 +84,43 @@ impl FormulaQuery {
         })
     }
 
+    /// Returns a query without formulas that has the same matches, if there is one.
+    pub(crate) fn plain_matches(&self) -> Option<&dyn IndexQuery> {
+        plain(self)
+    }
+
+    /// Whether the formula uses the score of the inner query.
+    pub(crate) fn needs_score(&self) -> bool {
+        self.formula.needs_score()
+    }
+
+    /// Returns the boost of the inner query and the factor of the result, given the boost of the enclosing queries.
+    pub(crate) fn split_boost(&self, outer: Score) -> (Score, Score) {
+        let boost = outer * self.boost;
+        if self.formula.boosts_inner() { (boost, 1.0) } else { (1.0, boost) }
+    }
+
+    pub(crate) fn filter_weights(&self) -> tantivy::Result<Vec<Box<dyn Weight>>> {
+        let unscored = EnableScoring::disabled_from_searcher(&self.shard.searcher);
+        self.filters.iter().map(|filter| self.guarded(&**filter).weight(unscored)).collect()
+    }
+
+    /// Opens the formula in a segment. `filters` are its [`FormulaQuery::filter_weights`].
+    pub(crate) fn evaluator(&self, segment: &SegmentReader, filters: &[Box<dyn Weight>]) -> Result<Evaluate> {
+        self.failure.check()?;
+        let filters = filters.iter().map(|filter| filter.scorer(segment, 1.0)).collect::<tantivy::Result<_>>();
+        self.formula.open(segment, filters.map_err(crate::index_error)?)
+    }
+
+    /// See [`Formula::bounds`].
+    pub(crate) fn bounds(&self, segment: &SegmentReader) -> Result<Option<FormulaBounds>> {
+        self.formula.bounds(segment)
+    }
+
+    pub(crate) fn has_bounds(&self) -> bool {
+        self.shard.searcher.segment_readers().first().is_some_and(|segment| matches!(self.bounds(segment), Ok(Some(_))))
+    }
+
     /// Whether one of `filters` matches the document to explain.
     pub(super) fn filter_matches(&self, filter: usize, at: Explainer<'_>) -> Result<bool> {
         at.matches(&*self.guarded(&*self.filters[filter]))
@@ -93,7 +146,7 @@ impl IndexQuery for FormulaQuery {
         let scored = EnableScoring::enabled_from_searcher(&self.shard.searcher);
         Ok(Box::new(FormulaWeight {
             inner: restricted(inner, &self.guards).weight(if self.formula.needs_score() { scored } else { unscored })?,
-            filters: self.filters.iter().map(|filter| self.guarded(&**filter).weight(unscored)).collect::<tantivy::Result<_>>()?,
+            filters: self.filter_weights()?,
             query: self.clone(),
         }))
     }
@@ -139,15 +192,15 @@ struct FormulaWeight {
 
 impl Weight for FormulaWeight {
     fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
-        let (query, boost) = (&self.query, boost * self.query.boost);
-        let filters = self.filters.iter().map(|filter| filter.scorer(segment, 1.0)).collect::<tantivy::Result<_>>()?;
-        let evaluate = query.failure.check().and_then(|()| query.formula.open(segment, filters));
+        let query = &self.query;
+        let (inner_boost, factor) = query.split_boost(boost);
+        let evaluate = query.evaluator(segment, &self.filters);
         let Ok(evaluate) = evaluate.map_err(|error| query.failure.record(error)) else { return Ok(Box::new(EmptyScorer)) };
         let mut scorer = FormulaScorer {
-            inner: self.inner.scorer(segment, query.inner_boost(boost))?,
+            inner: self.inner.scorer(segment, inner_boost)?,
             evaluate,
             needs_score: query.formula.needs_score(),
-            factor: if query.formula.boosts_inner() { 1.0 } else { boost },
+            factor,
             min_score: query.min_score,
             alive: segment.alive_bitset().cloned(),
             failure: query.failure.clone(),

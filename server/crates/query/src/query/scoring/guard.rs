@@ -64,7 +64,7 @@ pub(super) fn nesting_level(context: &QueryContext<'_>) -> Option<Built> {
 }
 
 /// Returns a query without formulas that has the same matches. Only such a query may be a guard, or guards would multiply.
-fn plain(query: &dyn IndexQuery) -> Option<&dyn IndexQuery> {
+pub(super) fn plain(query: &dyn IndexQuery) -> Option<&dyn IndexQuery> {
     match query.downcast_ref::<FormulaQuery>() {
         Some(formula) if formula.min_score.is_none() && !formula.filters.iter().any(|filter| has_formula(&**filter)) => {
             plain(&*formula.inner)
@@ -73,7 +73,8 @@ fn plain(query: &dyn IndexQuery) -> Option<&dyn IndexQuery> {
     }
 }
 
-fn has_formula(query: &dyn IndexQuery) -> bool {
+/// Whether `query` has a formula outside of any join.
+pub(crate) fn has_formula(query: &dyn IndexQuery) -> bool {
     let query = crate::query::matching(query);
     query.is::<FormulaQuery>()
         || query.downcast_ref::<BooleanQuery>().is_some_and(|boolean| boolean.clauses().iter().any(|(_, clause)| has_formula(&**clause)))

@@ -24,10 +24,11 @@ pub(super) mod rank_feature;
 pub(super) mod script;
 pub(super) mod script_score;
 
-pub(crate) use feature::FeatureQuery;
+pub(crate) use feature::{FeatureQuery, MaxScores};
 pub(super) use formula::Formula;
-pub(crate) use formula::FormulaQuery;
+pub(crate) use formula::{FormulaBounds, FormulaQuery, LinearBound};
 pub(super) use guard::guard_formulas;
+pub(crate) use guard::has_formula;
 pub(crate) use numeric::Numeric;
 
 use tandem_common::json::Node;
