@@ -11,8 +11,8 @@ use std::time::Duration;
 use tandem_common::Context;
 use tandem_common::feature_level::COMPACT_VECTORS;
 use tandem_common::settings::catalogue::INDEX_KNN;
-use tandem_state::ClusterState;
 use tandem_state::command::CreateIndex;
+use tandem_state::{ClusterState, ShardRouting};
 
 /// How long to wait for primaries that are opening, as after a restart. Their retention leases name the followers.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(3);
@@ -35,8 +35,12 @@ pub async fn choose(services: &Services, context: &Context, index: &mut CreateIn
 
 async fn find_blocker(services: &Services, context: &Context) -> Option<String> {
     let waiting = context.within(RECOVERY_TIMEOUT.min(context.remaining() / 4));
-    services.cluster.wait_for(&waiting, |state| are_primaries_open(state).then_some(())).await;
+    services.cluster.wait_for(&waiting, |state| unopened_primaries(state).is_empty().then_some(())).await;
     let state = services.cluster.state();
+    // A shard that no node has may be lost for good, and must not decide the format of all later indices.
+    if unopened_primaries(&state).iter().any(|copy| copy.node.is_some()) {
+        return Some("the followers of a shard that is still recovering are not known".to_owned());
+    }
     let mut followers = group_peers(services, &state);
     let timeout = STATS_TIMEOUT.min(context.remaining() / 2);
     let nodes: Vec<_> = state.nodes.values().collect();
@@ -49,12 +53,15 @@ async fn find_blocker(services: &Services, context: &Context) -> Option<String> 
     first_outdated(&followers).map(|uuid| format!("the follower cluster [{uuid}] is not known to be upgraded"))
 }
 
-/// Whether every shard that has data has a started primary.
-fn are_primaries_open(state: &ClusterState) -> bool {
-    state.indices.values().all(|index| {
-        let is_started = |number| state.primary(&index.uuid, number).is_some_and(|copy| copy.is_started());
-        (0..).zip(index.shards.iter()).all(|(number, shard)| shard.in_sync.is_empty() || is_started(number))
-    })
+/// Returns the primaries that have data and are not started.
+fn unopened_primaries(state: &ClusterState) -> Vec<&ShardRouting> {
+    let mut unopened = Vec::new();
+    for index in state.indices.values() {
+        for (number, _) in (0..).zip(index.shards.iter()).filter(|(_, shard)| !shard.in_sync.is_empty()) {
+            unopened.extend(state.primary(&index.uuid, number).filter(|copy| !copy.is_started()));
+        }
+    }
+    unopened
 }
 
 /// Returns the other cluster of each group that is led here, with a level that it has at least. A former leader has no lease yet.
