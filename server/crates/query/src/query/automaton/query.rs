@@ -30,6 +30,9 @@ const POSTINGS_BLOCK: u32 = 128;
 /// With at most this many terms, testing them all costs little, and doc values save reading long postings.
 const COLUMN_TERMS_MAX: usize = 1_000;
 
+/// Testing a term of the doc values costs as much as reading this many postings. A pattern may match those of every document.
+const POSTINGS_PER_TERM_TEST: usize = 32;
+
 /// Caches the automata of one query, because a query string needs the same automaton for each of its fields.
 #[derive(Default)]
 pub(crate) struct Automata {
@@ -99,7 +102,8 @@ impl AutomatonQuery {
     pub(crate) fn has_fast_infix_search(&self, segment: &SegmentReader) -> tantivy::Result<bool> {
         let view = self.shard.view(segment);
         let terms = SegmentTerms::open(segment, &view, self.field)?;
-        Ok(self.automaton.infix_syntax.is_some() && terms.index.terms().num_terms() > COLUMN_TERMS_MAX && terms.request_list()?)
+        let has_many_terms = terms.index.terms().num_terms() > COLUMN_TERMS_MAX.max(segment.max_doc() as usize / POSTINGS_PER_TERM_TEST);
+        Ok(self.automaton.infix_syntax.is_some() && has_many_terms && terms.request_list()?)
     }
 
     fn find_matches(&self, segment: &SegmentReader) -> tantivy::Result<CachedMatches> {
