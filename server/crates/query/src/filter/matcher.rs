@@ -34,6 +34,11 @@ pub(super) trait Matcher {
         0
     }
 
+    /// Whether each candidate costs so much that a conjunction should ask its other parts first.
+    fn is_costly(&self) -> bool {
+        false
+    }
+
     /// Whether the matches come from the cache.
     fn is_kept(&self) -> bool {
         false
@@ -161,7 +166,7 @@ pub(super) struct Every<'s> {
 
 impl<'s> Every<'s> {
     pub(super) fn new(mut parts: Vec<Box<dyn Matcher + 's>>) -> Self {
-        parts.sort_by_key(|part| part.most());
+        parts.sort_by_key(|part| (part.is_costly(), part.most()));
         Every { parts, gap: 0..0 }
     }
 }
@@ -255,6 +260,10 @@ impl Matcher for Any<'_> {
 
     fn most(&self) -> u32 {
         self.0.iter().fold(0, |sum, part| sum.saturating_add(part.most()))
+    }
+
+    fn is_costly(&self) -> bool {
+        self.0.iter().any(|part| part.is_costly())
     }
 
     fn least(&self) -> u32 {

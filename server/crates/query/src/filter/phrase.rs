@@ -5,9 +5,12 @@ use super::{Filter, SegmentContext};
 use crate::query::positional::{ExactPhrase, PositionalQuery, Verifier};
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, BlockBits, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, first_bits, set_bits};
 use tantivy::query::{PhraseQuery, Query as IndexQuery};
 use tantivy::{DocId, Term};
+
+/// Each request for an earlier block skips through the postings from their start. After this many, the blocks are verified in order.
+const REWINDS_MAX: usize = 256;
 
 pub(crate) enum Phrase {
     /// Terms at consecutive positions.
@@ -49,16 +52,27 @@ pub(super) struct VerifiedPhrase<'s> {
     /// It is opened for the first candidate, and again for one before `next_doc`.
     verifier: Option<Verifier>,
     next_doc: DocId,
+    last_block: usize,
+    rewinds: usize,
+    /// The matches of the first blocks, after too many rewinds.
+    verified: Vec<BlockBits>,
 }
 
 impl<'s> VerifiedPhrase<'s> {
     pub(super) fn new(phrase: &Arc<Phrase>, words: Box<dyn Matcher + 's>, leaf: SegmentContext<'s>) -> Self {
-        VerifiedPhrase { phrase: Arc::clone(phrase), words, leaf, verifier: None, next_doc: 0 }
+        VerifiedPhrase {
+            phrase: Arc::clone(phrase),
+            words,
+            leaf,
+            verifier: None,
+            next_doc: 0,
+            last_block: 0,
+            rewinds: 0,
+            verified: Vec::new(),
+        }
     }
-}
 
-impl Matcher for VerifiedPhrase<'_> {
-    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+    fn verify(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
         self.words.keep(block, bits)?;
         let candidates = std::mem::take(bits);
         for at in set_bits(&candidates) {
@@ -72,12 +86,54 @@ impl Matcher for VerifiedPhrase<'_> {
         }
         Ok(())
     }
+}
+
+impl Matcher for VerifiedPhrase<'_> {
+    fn keep(&mut self, block: usize, bits: &mut BlockBits) -> Result<()> {
+        self.rewinds += usize::from(block < self.last_block);
+        self.last_block = block;
+        if self.rewinds <= REWINDS_MAX {
+            return self.verify(block, bits);
+        }
+        for next in self.verified.len()..=block {
+            let mut found = first_bits((self.leaf.segment.max_doc() as usize).saturating_sub(next * BLOCK));
+            self.verify(next, &mut found)?;
+            self.verified.push(found);
+        }
+        bits.iter_mut().zip(self.verified[block]).for_each(|(bits, found)| *bits &= found);
+        Ok(())
+    }
 
     fn next(&mut self, block: usize) -> usize {
-        self.words.next(block)
+        if self.rewinds <= REWINDS_MAX { self.words.next(block) } else { block }
+    }
+
+    fn is_costly(&self) -> bool {
+        true
     }
 
     fn most(&self) -> u32 {
         self.words.most()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::filter::Order;
+    use crate::tests::fast_paths::{Random, shard};
+
+    #[test]
+    fn a_phrase_has_the_same_matches_however_often_it_is_rewound() {
+        let shard = shard(&mut Random(3), 4_000);
+        let leaf = SegmentContext::all(&shard).max_by_key(|leaf| leaf.segment.max_doc()).unwrap();
+        let field = shard.schema.tantivy().get_field("text").unwrap();
+        let query = PhraseQuery::new(["fox", "dog", "owl"].map(|word| Term::from_field_text(field, word)).to_vec());
+        let mut matches = Filter::of(&shard, &query).unwrap().open(leaf, Order::Any).unwrap();
+        let expected = [0, 1].map(|block| matches.block(block).unwrap());
+        assert_ne!(expected, [BlockBits::default(); 2]);
+        for _ in 0..REWINDS_MAX + 2 {
+            assert_eq!([0, 1].map(|block| matches.block(block).unwrap()), expected);
+        }
     }
 }
