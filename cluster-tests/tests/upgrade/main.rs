@@ -5,9 +5,11 @@ mod archive;
 mod command_line;
 mod field_names;
 mod groups;
+mod mappings;
 mod migration;
 mod pair;
 mod too_old;
+mod vectors;
 
 use serde_json::json;
 use std::time::Duration;
