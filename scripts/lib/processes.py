@@ -47,12 +47,15 @@ def cpu_seconds(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2)
 
 
-def wait_until_quiet(pid: int, seconds: float = QUIET_SECONDS, share: float = QUIET_SHARE) -> None:
+def wait_until_quiet(
+    pid: int, seconds: float = QUIET_SECONDS, share: float = QUIET_SHARE, clock: Callable[[], float] | None = None
+) -> None:
     """Waits for the end of background work, such as merges: until the process uses less than `share` of a processor for `seconds`."""
+    spent = clock or (lambda: cpu_seconds(pid))
     for _ in range(QUIET_TRIES):
-        before = cpu_seconds(pid)
+        before = spent()
         time.sleep(seconds)
-        if cpu_seconds(pid) - before < seconds * share:
+        if spent() - before < seconds * share:
             return
     raise Failure(f"process {pid} stays busy")
 

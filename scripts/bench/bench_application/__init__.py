@@ -1,0 +1,1 @@
+"""The benchmark of application search. `__main__` describes it."""
