@@ -20,7 +20,7 @@ import bench_shard
 from lib import Failure, processes
 from lib.client import PROBLEMS, Connection
 
-PARTS = ["start", "idle", "size", "bulk", "shapes", "requests", "search", "features", "vectors", *bench_shard.PARTS]
+PARTS = ["start", "idle", "size", "bulk", "shapes", "requests", "search", "features", *bench_shard.PARTS]
 CORPORA = ["httplogs", "packages"]
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 QUIET_LIMIT_SECONDS = 120
@@ -243,16 +243,6 @@ def measure_features(options, folder, table):
         bench_features.measure(servers, Connection, table, Failure)
         for _, url, _ in servers:
             Connection(url).call("DELETE", f"/{','.join(bench_features.SEARCHES)}")
-
-
-def measure_vectors(options, folder, table):
-    try:
-        import bench_vectors
-    except ModuleNotFoundError as missing:
-        table.add("vectors", f"no Python package {missing.name}")
-        return
-    with Node(options.tandem, folder, "vectors") as node:
-        bench_vectors.measure(options.limit or 1_000_000, node.process, lambda: Connection(node.url), table, Failure)
 
 
 def fill(url, create, path, limit, index=INDEX, parameters=""):

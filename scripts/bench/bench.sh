@@ -6,7 +6,7 @@
 #   scripts/bench/bench.sh --tandem target/release/tandem
 #   scripts/bench/bench.sh --tandem target/release/tandem --corpora /tmp/corpora --rival http://127.0.0.1:9400 --rival-pid 4711
 #
-# The parts are start, idle, size, bulk, shapes, requests, search, features, vectors (needs numpy and hnswlib), and what single operations
+# The parts are start, idle, size, bulk, shapes, requests, search, features, and what single operations
 # cost: refresh, fields, idle_indices, writers, get, replay. shapes is bulk with generated documents, and needs no DIR: logs like those of
 # big5, and a hundred numeric fields in a sorted index. Processor time is counted until the merges have ended.
 # DIR holds httplogs.ndjson and packages.ndjson, with one document per line. Next to each are an optional NAME.index.json (the body that

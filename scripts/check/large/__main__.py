@@ -14,11 +14,11 @@ import subprocess
 import sys
 
 from lib import Failure
+from lib.cgroups import capped, require_cgroups
 from lib.client import PROBLEMS
 from lib.clusters import Cluster
 from lib.processes import begin_run, built_release
 
-from .cgroups import capped, require_cgroups
 from .steps import MERGES, REPLAY, Cost, Steps
 
 GROWTH = 10

@@ -5,8 +5,8 @@ import os
 import pathlib
 from collections.abc import Iterator
 
-from lib import Failure
-from lib.processes import Node
+from . import Failure
+from .processes import Node
 
 MOUNT = pathlib.Path("/sys/fs/cgroup")
 

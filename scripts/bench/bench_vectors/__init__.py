@@ -1,0 +1,1 @@
+"""The benchmark of vector search. `__main__` describes it."""
