@@ -2,12 +2,17 @@ about: The mappings that OpenSearch added after 3.1.
 
 indices: [newer-a]
 
+differences:
+  - {name: dotted-fields, why: 'In `fields`, OpenSearch gives a dotted field the value of the field that its name begins with.'}
+  - {name: client-error, why: OpenSearch answers 500 for a mistake of the client.}
+  - {name: dotted-template, why: OpenSearch maps the last part of the name at the root and times out.}
+
 scenarios:
   - name: without objects a name can be a field and the beginning of another
     steps:
       - {do: PUT /newer-a, body: {mappings: {disable_objects: true, properties: {cpu: {type: long}, cpu.idle: {type: long}}}}, status: 200}
       - {do: PUT /newer-a/_doc/1, body: {cpu: 1, cpu.idle: 2, disk.free: 3}, status: 201}
-      - {do: PUT /newer-a/_doc/2?refresh, body: {disk: {free: 4}}, status: 201}
+      - {do: 'PUT /newer-a/_doc/2?refresh', body: {disk: {free: 4}}, status: 201}
       - {do: PUT /newer-a/_mapping, body: {disable_objects: true, properties: {cpu.idle.max: {type: long}}}, status: 200}
       - do: GET /newer-a/_mapping
         status: 200
@@ -16,13 +21,18 @@ scenarios:
       - do: POST /newer-a/_search
         body: {sort: [disk.free], fields: ['*'], aggs: {free: {sum: {field: disk.free}}}}
         status: 200
-        match: {hits.hits.0.fields: {cpu: [1], cpu.idle: [2], disk.free: [3]}, aggregations.free.value: 7.0}
-      - {do: PUT /newer-a/_mapping, body: {disable_objects: false}, status: 400}
+        match: {aggregations.free.value: 7.0}
+        differs:
+          name: dotted-fields
+          tandem: {match: {hits.hits.0.fields: {cpu: [1], cpu.idle: [2], disk.free: [3]}}}
+          opensearch: {match: {hits.hits.0.fields: {cpu: [1], cpu.idle: [1], disk.free: [3]}}}
+      - {do: GET /newer-a/_mapping/field/cpu.idle, status: 200, match: {newer-a.mappings: {cpu.idle: {full_name: cpu.idle, mapping: {cpu.idle: {type: long}}}}}}
+      - {do: PUT /newer-a/_mapping, body: {disable_objects: false}, differs: {name: client-error, tandem: {status: 400}, opensearch: {status: 500}}}
 
   - name: objects can be disabled below one object
     steps:
       - {do: PUT /newer-a, body: {mappings: {properties: {m: {type: object, disable_objects: true}}}}, status: 200}
-      - {do: PUT /newer-a/_doc/1?refresh, body: {m: {a: 1, a.b: 2, c: {d: 3}}, o.p: 4}, status: 201}
+      - {do: 'PUT /newer-a/_doc/1?refresh', body: {m: {a: 1, a.b: 2, c: {d: 3}}, o.p: 4}, status: 201}
       - {do: GET /newer-a/_mapping, status: 200, keys: {newer-a.mappings.properties: [m, o], newer-a.mappings.properties.m.properties: [a, a.b, c.d]}}
       - {do: 'GET /newer-a/_count?q=m.a.b:2', status: 200, match: {count: 1}}
 
@@ -31,9 +41,10 @@ scenarios:
       - do: PUT /newer-a
         body: {mappings: {dynamic: false_allow_templates, dynamic_templates: [{tags: {match: 'tag*', mapping: {type: keyword}}}]}}
         status: 200
-      - {do: PUT /newer-a/_doc/1?refresh, body: {tag1: a, tag2: [b], other: c, none: null, list: [1], o: {tag3: d}, p.tag4: e}, status: 201}
+      - {do: 'PUT /newer-a/_doc/1?refresh', body: {tag1: a, tag2: [b], other: c, none: null, list: [1], o: {tag3: d}}, status: 201}
       - {do: GET /newer-a/_mapping, status: 200, match: {newer-a.mappings.dynamic: false_allow_templates}, keys: {newer-a.mappings.properties: [tag1, tag2]}}
       - {do: 'GET /newer-a/_search?q=tag2:b', status: 200, match: {hits.hits.0._source.other: c}}
+      - {do: PUT /newer-a/_doc/2, body: {p.tag4: e}, differs: {name: dotted-template, tandem: {status: 201}, opensearch: {status: 500}}}
 
   - name: skip_list and derived source are accepted
     steps:

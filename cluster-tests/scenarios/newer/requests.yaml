@@ -2,6 +2,10 @@ about: Terms lookups by query, path parameters in the query string, and fields t
 
 indices: [newer-b, newer-c]
 
+differences:
+  - {name: rounded-include, why: OpenSearch does not round a listed value as the field rounds those of documents.}
+  - {name: typed-missing, why: OpenSearch takes the value as a string where the field is unmapped and then cannot merge the buckets.}
+
 before:
   - do: PUT /newer-b
     body:
@@ -32,17 +36,17 @@ scenarios:
 
   - name: the query string can give what the path leaves out
     steps:
-      - {do: POST /_cache/clear?index=newer-b, status: 200, match: {_shards.total: 1}}
-      - {do: GET /_count?index=newer-b, status: 200, match: {count: 3}}
-      - {do: GET /newer-c/_count?index=newer-b, status: 200, match: {count: 2}}
-      - {do: GET /_cat/indices?index=newer-c&h=index, status: 200, text: "newer-c\n"}
-      - {do: PUT /_alias?index=newer-b&name=newer-alias, status: 200}
-      - {do: GET /_alias?name=newer-alias, status: 200, keys: {'': [newer-b]}}
-      - {do: GET /_stats?index=newer-b&metric=docs, status: 200, keys: {indices: [newer-b], _all.total: [docs]}}
-      - {do: GET /_cluster/state?indices=newer-b, status: 200, keys: {metadata.indices: [newer-b]}}
-      - {do: POST /newer-b/_doc?id=x, body: {}, status: 201, match: {_id: x}}
-      - {do: POST /newer-b/_doc?id=x, body: {}, status: 409}
-      - {do: GET /_cluster/settings?index=newer-b, status: 400}
+      - {do: 'POST /_cache/clear?index=newer-b', status: 200, match: {_shards.total: 1}}
+      - {do: 'GET /_count?index=newer-b', status: 200, match: {count: 3}}
+      - {do: 'GET /newer-c/_count?index=newer-b', status: 200, match: {count: 2}}
+      - {do: 'GET /_cat/indices?index=newer-c&h=index', status: 200, text: "newer-c\n"}
+      - {do: 'PUT /_alias?index=newer-b&name=newer-alias', status: 200}
+      - {do: 'GET /_alias?name=newer-alias', status: 200, keys: {'': [newer-b]}}
+      - {do: 'GET /_stats?index=newer-b&metric=docs', status: 200, keys: {indices: [newer-b], _all.total: [docs]}}
+      - {do: 'GET /_cluster/state?indices=newer-b', status: 200, keys: {metadata.indices: [newer-b]}}
+      - {do: 'POST /newer-b/_doc?id=x', body: {}, status: 201, match: {_id: x}}
+      - {do: 'POST /newer-b/_doc?id=x', body: {}, status: 409}
+      - {do: 'GET /_cluster/settings?index=newer-b', status: 400}
 
   - name: listed decimals and missing values have the type of their field
     steps:
@@ -54,7 +58,10 @@ scenarios:
             h: {terms: {field: price.h, exclude: [19.99]}}
             s: {terms: {field: price.s, include: [19.99, 0.07]}}
         status: 200
-        length: {aggregations.f.buckets: 2, aggregations.d.buckets: 3, aggregations.h.buckets: 2, aggregations.s.buckets: 2}
+        differs:
+          name: rounded-include
+          tandem: {length: {aggregations.f.buckets: 2, aggregations.d.buckets: 3, aggregations.h.buckets: 2, aggregations.s.buckets: 2}}
+          opensearch: {length: {aggregations.f.buckets: 0}}
       - do: POST /newer-b,newer-c/_search
         body:
           aggs:
@@ -62,9 +69,13 @@ scenarios:
             price: {terms: {field: price, missing: 5}}
             day: {terms: {field: day, missing: '2020-01-01'}}
             sizes: {cardinality: {field: size, missing: 0}}
-        status: 200
-        match:
-          aggregations.size.buckets.0: {key: 0, doc_count: 3}
-          aggregations.price.buckets.0.doc_count: 3
-          aggregations.day.buckets.0.doc_count: 5
-          aggregations.sizes.value: 3
+        differs:
+          name: typed-missing
+          opensearch: {status: 500}
+          tandem:
+            status: 200
+            match:
+              aggregations.size.buckets.0: {key: 0, doc_count: 3}
+              aggregations.price.buckets.0.doc_count: 3
+              aggregations.day.buckets.0.doc_count: 5
+              aggregations.sizes.value: 3

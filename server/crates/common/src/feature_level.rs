@@ -125,5 +125,7 @@ pub const ARCHIVE_FORMAT_2: u32 = 12;
 pub const COMPACT_VECTORS: u32 = 12;
 /// The field types, mapping parameters and index settings that OpenSearch added after 3.1.
 pub const MAPPINGS_AFTER_3_1: u32 = 12;
+/// Terms lookups by query, and `neural_sparse`. Older nodes would fail their shards of such a search.
+pub const LOOKUP_AND_SPARSE_QUERIES: u32 = 12;
 /// Pipelines with the processor `text_chunking`.
 pub const TEXT_CHUNKING: u32 = 12;

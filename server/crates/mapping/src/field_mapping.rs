@@ -45,25 +45,31 @@ impl Mapping {
     }
 
     fn collect_fields(&self, object: &ObjectNode, wanted: &dyn Fn(&str) -> bool, with_defaults: bool, found: &mut Map<String, Value>) {
-        for child in object.children.values() {
+        for (name, child) in &object.children {
             match child {
                 Node::Object(inner) => self.collect_fields(inner, wanted, with_defaults, found),
-                Node::Field(field) => self.collect_field(field, wanted, with_defaults, found),
+                Node::Field(field) => self.collect_field(name, field, wanted, with_defaults, found),
             }
         }
     }
 
-    fn collect_field(&self, field: &FieldNode, wanted: &dyn Fn(&str) -> bool, with_defaults: bool, found: &mut Map<String, Value>) {
+    fn collect_field(
+        &self,
+        name: &str,
+        field: &FieldNode,
+        wanted: &dyn Fn(&str) -> bool,
+        with_defaults: bool,
+        found: &mut Map<String, Value>,
+    ) {
         let Some(leaf) = self.leaf(field.leaf) else { return };
         if wanted(&leaf.path) {
             let mapping = if with_defaults { self.whole_field_json(field) } else { self.field_json(field) };
             // Implicit sub-fields are listed under their full paths.
-            let own = leaf.path.rsplit('.').next().unwrap_or_default();
-            let name = if leaf.field_type.is_implied() { &*leaf.path } else { own };
+            let name = if leaf.field_type.is_implied() { &*leaf.path } else { name };
             found.insert(leaf.path.to_string(), json!({"full_name": &*leaf.path, "mapping": {name: mapping}}));
         }
-        for sub in field.fields.values() {
-            self.collect_field(sub, wanted, with_defaults, found);
+        for (name, sub) in &field.fields {
+            self.collect_field(name, sub, wanted, with_defaults, found);
         }
     }
 

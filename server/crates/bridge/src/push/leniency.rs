@@ -4,6 +4,7 @@
 //! must neither refuse it nor guess its type. Nothing is tightened here, because another shard may have older documents to send.
 
 use serde_json::{Map, Value};
+use tandem_mapping::FieldType;
 
 /// Whether a mapping or one of its objects says how to treat unmapped fields. It recurses as deep as a mapping may be. Pure.
 pub(crate) fn sets_dynamic(object: &Value) -> bool {
@@ -31,22 +32,43 @@ fn is_left_over(field: &Value, inherited: Option<&str>, value: &Value) -> bool {
 }
 
 fn is_member_left_over<'a>(mut field: &'a Value, mut dynamic: Option<&'a str>, path: &str, value: &Value) -> bool {
+    let mut rest = path;
     for name in path.split('.') {
         if !matches!(field["type"].as_str(), None | Some("object" | "nested")) || field["enabled"] == false {
             return false;
         }
         dynamic = field["dynamic"].as_str().or(dynamic);
+        if field["disable_objects"] == true {
+            return is_dotted_left_over(&field["properties"], dynamic, rest, value);
+        }
+        rest = rest.get(name.len() + 1..).unwrap_or_default();
         field = &field["properties"][name];
         if field.is_null() {
-            return match dynamic {
-                None | Some("false") => false,
-                // These add no field.
-                Some("true") => !value.is_null() && !value.as_array().is_some_and(|items| items.iter().all(Value::is_null)),
-                Some(_) => true,
-            };
+            return is_mapped_or_refused(dynamic, value);
         }
     }
     is_left_over(field, dynamic, value)
+}
+
+/// As [`is_member_left_over`], among the `fields` of an object with `disable_objects`.
+fn is_dotted_left_over(fields: &Value, dynamic: Option<&str>, name: &str, value: &Value) -> bool {
+    let field = &fields[name];
+    match value {
+        _ if field["type"].as_str().and_then(FieldType::from_name).is_some_and(FieldType::takes_objects) => false,
+        Value::Array(items) if !items.is_empty() => items.iter().any(|item| is_dotted_left_over(fields, dynamic, name, item)),
+        Value::Object(members) => members.iter().any(|(key, inner)| is_dotted_left_over(fields, dynamic, &format!("{name}.{key}"), inner)),
+        _ => field.is_null() && is_mapped_or_refused(dynamic, value),
+    }
+}
+
+/// Whether `dynamic` may map or refuse this value of an unmapped field.
+fn is_mapped_or_refused(dynamic: Option<&str>, value: &Value) -> bool {
+    match dynamic {
+        None | Some("false") => false,
+        // These add no field.
+        Some("true") => !value.is_null() && !value.as_array().is_some_and(|items| items.iter().all(Value::is_null)),
+        Some(_) => true,
+    }
 }
 
 /// Returns the parameters and children that make the mapping or field `there` as lenient as `here` is. With `has_leftovers`, no field is
@@ -90,6 +112,16 @@ pub(super) fn loosened(here: &Value, there: &Value, has_leftovers: bool) -> Map<
 mod tests {
     use super::*;
     use serde_json::json;
+
+    #[test]
+    fn dotted_names_are_found_where_objects_are_disabled() {
+        let flat =
+            json!({"disable_objects": true, "properties": {"a": {"type": "long"}, "a.b": {"type": "long"}, "c.d": {"type": "long"}}});
+        let mapping = json!({"dynamic": "strict", "properties": {"m": flat}});
+        for (source, expected) in [(r#"{"m.c.d": 1, "m": {"a": [1, {"b": 2}]}}"#, false), (r#"{"m.a": {"x": 1}}"#, true)] {
+            assert_eq!(has_leftovers(&mapping, [source].into_iter()), expected, "{source}");
+        }
+    }
 
     #[test]
     fn only_a_field_that_the_mapping_would_not_leave_unmapped_now_is_left_over() {

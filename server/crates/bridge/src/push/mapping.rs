@@ -40,7 +40,7 @@ pub(super) async fn send_fields(connection: &Connection, push: &Push, mapping: &
     if update.is_empty() {
         return Ok(());
     }
-    match put(connection, push, &push.target, &Value::Object(update)).await {
+    match put(connection, push, &push.target, &update_for(&target, Value::Object(update))).await {
         // No document may need it, and one that does is refused.
         Err(error) if error.status() == 400 => {
             log::warn!(index = push.target, alias = push.alias, %error, "the target of a push keeps a stricter mapping");
@@ -109,7 +109,7 @@ pub(crate) async fn send_all(connection: &Connection, push: &Push, mapping: &Map
     let copied = as_copied(translated)?;
     let fields = changed(&here["properties"], &copied["properties"], &target.mappings["properties"]);
     if !fields.is_empty() {
-        put(connection, push, &push.target, &Value::from_iter([("properties", fields)])).await?;
+        put(connection, push, &push.target, &update_for(&target, Value::from_iter([("properties", fields)]))).await?;
     }
     other_type("", &here, &copied).map_or(Ok(()), Err)
 }
@@ -121,7 +121,7 @@ async fn put_fields(connection: &Connection, push: &Push, here: &Value, target: 
     if fields.is_empty() {
         return Ok(false);
     }
-    let update = json!({"properties": fields});
+    let update = update_for(target, json!({"properties": fields}));
     if let Some(stream) = &push.target_stream {
         match put(connection, push, stream, &update).await {
             // Another generation may have the field with another type, or lack its analyzer.
@@ -130,6 +130,14 @@ async fn put_fields(connection: &Connection, push: &Push, here: &Value, target: 
         }
     }
     put(connection, push, &push.target, &update).await.map(|()| true)
+}
+
+/// OpenSearch refuses the dotted names of an update that does not repeat the target's `disable_objects`. Pure.
+fn update_for(target: &Target, mut update: Value) -> Value {
+    if target.mappings["disable_objects"] == true {
+        update["disable_objects"] = true.into();
+    }
+    update
 }
 
 #[tandem_common::boxed]

@@ -9,6 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 /// OpenSearch's names, with the placeholders that routes have for them. One that needs another in the path comes after it.
 const NAMES: [(&str, &[&str]); 16] = [
+    ("nodeId", &["{node}", "{first}", "{nodes}"]),
     ("metric", &["{metric}"]),
     ("index_metric", &["{index_metric}"]),
     ("repository", &["{repository}"]),
@@ -21,7 +22,6 @@ const NAMES: [(&str, &[&str]); 16] = [
     ("context", &["{context}"]),
     ("new_index", &["{new_index}"]),
     ("task_id", &["{task_id}"]),
-    ("nodeId", &["{node}", "{first}", "{nodes}"]),
     ("nodes", &["{node}"]),
     ("metrics", &["{second}"]),
     ("workloadGroupId", &["{groups}"]),
@@ -31,7 +31,8 @@ const NAMES: [(&str, &[&str]); 16] = [
 const LOCAL_NAMES: [(&str, &str); 3] = [("indices", "/_cluster/state"), ("alias", "/_cat/aliases"), ("nodes", "/_cat/allocation")];
 
 /// The routes that need more than one new segment for a parameter, with their new paths.
-const LONGER_PATHS: [(&str, &str, &str); 3] = [
+const LONGER_PATHS: [(&str, &str, &str); 4] = [
+    ("/_cluster/stats", "metric", "/_cluster/stats/{}/nodes/_all"),
     ("/_cluster/state", "indices", "/_cluster/state/_all/{}"),
     ("/_cluster/stats", "nodeId", "/_cluster/stats/nodes/{}"),
     ("/_nodes", "metrics", "/_nodes/_all/info/{}"),
