@@ -79,7 +79,7 @@ pub(super) fn suggest(input: &Input<'_>, options: &CompletionOptions) -> Result<
     let keys = keys(input);
     let prefixes = keys.iter().filter(|key| !key.is_empty()).map(|key| match (request.is_regex, options.fuzzy) {
         (true, Some(_)) => Err(Error::illegal_argument("can not use 'fuzzy' options with 'regex")),
-        (true, None) => TermAutomaton::regexp(key, options.regex).map(Prefix::Regex),
+        (true, None) => TermAutomaton::regexp(key, options.regex).map(Box::new).map(Prefix::Regex),
         (false, Some(fuzzy)) => Ok(Prefix::fuzzy(key.as_bytes(), fuzzy)),
         (false, None) => Ok(Prefix::Exact(key.as_bytes())),
     });

@@ -54,7 +54,7 @@ impl FuzzyOptions {
 pub(super) enum Prefix<'p> {
     Exact(&'p [u8]),
     Fuzzy { exact: &'p [u8], rest: Vec<&'p [u8]>, options: FuzzyOptions },
-    Regex(TermAutomaton),
+    Regex(Box<TermAutomaton>),
 }
 
 /// The match result for all keys that share the first `length` bytes of a key.
