@@ -159,13 +159,13 @@ pub(super) fn weighted_hamming(planes: &[[u64; QUERY_BITS]], bits: &[u8]) -> u32
     Arch::new().dispatch(
         #[inline(always)]
         move || {
-            let mut sum = 0_u32;
+            let mut sums = [0_u64; QUERY_BITS];
             for (planes, word) in planes.iter().zip(bits.as_chunks::<8>().0) {
-                for (place, plane) in planes.iter().enumerate() {
-                    sum = sum.wrapping_add((plane ^ u64::from_le_bytes(*word)).count_ones() << place);
+                for (sum, plane) in sums.iter_mut().zip(planes) {
+                    *sum = sum.wrapping_add(u64::from((plane ^ u64::from_le_bytes(*word)).count_ones()));
                 }
             }
-            sum
+            sums.iter().rev().fold(0_u64, |total, sum| (total << 1).wrapping_add(*sum)) as u32
         },
     )
 }

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use tandem_mapping::field_types::SpaceType;
 
 const CACHE_LINE_BYTES: usize = 64;
-/// This much of a vector or code is prefetched. The hardware takes over from there.
+/// This much of a vector or code is prefetched as soon as a search reaches it.
 const PREFETCHED_BYTES: usize = 256;
 /// A graph search does not read a vector whose estimated distance is too large by this many standard errors.
 const SCREENING_MARGIN: f32 = 1.3;
@@ -125,7 +125,12 @@ impl<'v> Points<'v> {
 
 #[inline]
 fn prefetch(bytes: &[u8]) {
-    let length = bytes.len().min(PREFETCHED_BYTES);
+    prefetch_all(&bytes[..bytes.len().min(PREFETCHED_BYTES)]);
+}
+
+#[inline]
+fn prefetch_all(bytes: &[u8]) {
+    let length = bytes.len();
     (0..length.div_ceil(CACHE_LINE_BYTES)).for_each(|line| prefetch_index(bytes, line * CACHE_LINE_BYTES));
     prefetch_index(bytes, length - 1);
 }
@@ -182,7 +187,15 @@ impl<'v> Probe<'v> {
             let estimate = |ordinal: u32| codes.quantizer.estimate(query, codes.get(ordinal));
             ordinals.iter().for_each(|ordinal| prefetch(codes.get(*ordinal)));
             if self.needs_rescoring() {
-                return found.extend(ordinals.iter().map(|&ordinal| Neighbor { distance: estimate(ordinal).distance, ordinal }));
+                for (at, &ordinal) in ordinals.iter().enumerate() {
+                    if codes.code_bytes > PREFETCHED_BYTES
+                        && let Some(next) = ordinals.get(at + 1)
+                    {
+                        prefetch_all(&codes.get(*next)[PREFETCHED_BYTES..]);
+                    }
+                    found.push(Neighbor { distance: estimate(ordinal).distance, ordinal });
+                }
+                return;
             }
             if let Some(bound) = bound {
                 ordinals.retain(|ordinal| {

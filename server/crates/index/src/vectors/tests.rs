@@ -189,6 +189,14 @@ fn vectors_and_queries_that_are_too_large_for_a_code_are_compared_exactly() {
     assert_eq!(vectors.scan(&stored[20], &|_| true, &top_ten()).into_iter().min().unwrap().ordinal, 20);
 }
 
+/// If this fails, the codes in existing segments no longer fit the queries.
+#[test]
+fn the_rotation_never_changes() {
+    let vector: Vec<f32> = (1..=37_u8).map(f32::from).collect();
+    let code = Quantizer::new(L2, Bits1, vec![0.0; 37]).encode(&vector).unwrap();
+    assert_eq!(code[16..], [97, 248, 109, 152, 191, 249, 97, 121]);
+}
+
 #[test]
 fn every_dimension_counts_once() {
     let vector: Vec<f32> = (1..=37_u8).map(f32::from).collect();
