@@ -1,7 +1,7 @@
 //! Runs the search of a terms lookup by `query`, as the user.
 
 use super::search::{self, SearchRequest};
-use super::{contexts, shards};
+use super::{contexts, permission, shards};
 use crate::Services;
 use bytes::Bytes;
 use serde_json::Value;
@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tandem_common::settings::catalogue::{MAX_CLAUSE_COUNT, MAX_RESULT_WINDOW, MAX_TERMS_COUNT};
 use tandem_common::{Context, Error, Result, feature_level};
 use tandem_query::{SearchSource, TrackTotalHits};
+use tandem_security::access;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// How deep lookups may nest. The filter of an alias may look up terms in that same alias.
@@ -28,6 +29,8 @@ pub(super) async fn sources(services: &Services, context: &Context, index: &str,
     if contexts::names_remote(services, &indices) {
         return Err(Error::illegal_argument(format!("terms cannot be looked up in [{index}], which is in another cluster")));
     }
+    // A search leaves forbidden indices out, and the terms would be incomplete.
+    access::require_all(&services.access, context, &[permission::SEARCH], &indices)?;
     let mut request = SearchRequest::new(indices, SearchSource::parse(body)?);
     search::cut(services, context, &mut request)?;
     let limit = hits_max(services, &request.indices)?;
