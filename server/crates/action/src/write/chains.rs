@@ -15,7 +15,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::{self, Instant};
+use tandem_common::settings::catalogue::KNN_DERIVED_SOURCE;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, budget};
+use tandem_index::derived_source::round_vectors;
 use tandem_index::stored_document::GetResult;
 use tandem_shard::{Condition, IndexShard, Predecessor, WriteKind};
 use tandem_state::IndexMetadata;
@@ -109,7 +111,9 @@ impl ChainPlanner {
                 chain.defer_rest(&mut batch.links);
                 continue;
             }
-            let Some(mut planned) = budget::guarded(|| self.plan_item(pending, chain, lane)).transpose() else {
+            let plan =
+                || self.plan_item(pending, chain, lane).map(|planned| planned.map(|planned| self.with_stored_vectors(planned, chain)));
+            let Some(mut planned) = budget::guarded(plan).transpose() else {
                 return Some(Lane::Requests);
             };
             // An `if_seq_no` cannot be checked before the predecessor has its sequence number.
@@ -118,6 +122,7 @@ impl ChainPlanner {
                 continue;
             }
             let Some(pending) = chain.items.pop_front() else { continue };
+            let will_conflict = chain.found().is_some() && matches!(pending.item.action, DocumentAction::Create { .. });
             if let Ok(Planned::Write { kind, condition, routing, .. }) = &mut planned {
                 if predecessor.is_some() && matches!(pending.item.action, DocumentAction::Update(_)) {
                     *condition = Condition::None;
@@ -125,11 +130,30 @@ impl ChainPlanner {
                 chain.expect_write(self.first_operation_id.saturating_add(pending.position as u64), kind, *condition, routing.clone());
             }
             batch.links.push(Link { pending, predecessor, planned: Some(planned) });
+            if will_conflict {
+                chain.defer_rest(&mut batch.links);
+            }
             if lane.is_some() && clock::now() >= until {
                 return lane;
             }
         }
         None
+    }
+
+    /// Rounds the vectors of a write as the shard will, if the response or a later item shows them.
+    fn with_stored_vectors(&self, mut planned: Planned, chain: &Chain) -> Planned {
+        if let Planned::Write { kind: WriteKind::Index { source } | WriteKind::Create { source }, shown, .. } = &mut planned
+            && (shown.is_some() || chain.items.len() > 1)
+            && self.index.mapping.compact_vectors()
+            && KNN_DERIVED_SOURCE.get(&self.index.settings)
+            && let Some(rounded) = round_vectors(&self.index.mapping, source)
+        {
+            if let Some((_, shown)) = shown {
+                shown.clone_from(&rounded);
+            }
+            *source = rounded;
+        }
+        planned
     }
 
     /// Returns `None` for a script outside [`Lane::Requests`].
