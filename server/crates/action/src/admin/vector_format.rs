@@ -50,6 +50,13 @@ async fn find_blocker(services: &Services, context: &Context) -> Option<String> 
         let Ok(levels) = response else { return Some(format!("node [{}] did not report its follower clusters", node.name)) };
         followers.extend(levels);
     }
+    // A peer that has not stated its level since a restart was upgraded when its group got such an index.
+    let compact = state.indices.values().filter(|index| index.mapping.compact_vectors());
+    for group in compact.filter_map(|index| state.group_of_leader(index)) {
+        if !followers.iter().any(|(uuid, level)| *uuid == group.peer.uuid && *level > 0) {
+            followers.push((group.peer.uuid.clone(), COMPACT_VECTORS));
+        }
+    }
     first_outdated(&followers).map(|uuid| format!("the follower cluster [{uuid}] is not known to be upgraded"))
 }
 
@@ -70,10 +77,6 @@ fn group_peers(services: &Services, state: &ClusterState) -> Vec<(String, u32)> 
     for group in state.groups.values().filter(|group| !group.is_followed() && !group.peer.uuid.is_empty()) {
         let level = services.remotes.get(state, &group.rule.leader_alias).map_or(0, |remote| remote.told_level());
         peers.push((group.peer.uuid.clone(), level));
-    }
-    // An older cluster cannot follow a group that has such an index already.
-    for index in state.indices.values().filter(|index| index.mapping.compact_vectors()) {
-        peers.extend(state.group_of_leader(index).map(|group| (group.peer.uuid.clone(), COMPACT_VECTORS)));
     }
     peers
 }

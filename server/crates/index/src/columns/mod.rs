@@ -38,7 +38,7 @@ pub use runs::Run;
 
 use super::doc_store::DocStore;
 use super::schema::name_among;
-use super::vectors::{SegmentVectors, usage};
+use super::vectors::{SegmentVectors, VectorLookup, usage};
 use files::SegmentFiles;
 use parking_lot::Mutex;
 use std::borrow::Cow;
@@ -77,6 +77,7 @@ pub struct SegmentView {
     texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
     runs: OnceLock<Option<Box<[Run]>>>,
     vectors: Mutex<Option<OpenVectors>>,
+    pub(crate) vector_lookup: OnceLock<VectorLookup>,
     doc_store: Arc<OnceLock<DocStore>>,
     /// The matches of filters that came repeatedly.
     pub filters: FilterCache,

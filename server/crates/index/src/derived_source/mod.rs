@@ -79,9 +79,7 @@ pub(crate) fn unpack_stored(source: &[u8], view: &SegmentView, root: DocId, is_w
         if !is_wanted(field) {
             return Ok(());
         }
-        let fields = view.open_vectors().map_or_else(|| view.all_vectors(), Ok)?;
-        let floats = fields.iter().find(|vectors| vectors.field() == field).and_then(|vectors| vectors.of_doc(doc));
-        floats.and_then(|floats| packed::print(layout, &floats, text)).ok_or_else(damaged)
+        view.read_vector(field, doc)?.and_then(|floats| packed::print(layout, &floats, text)).ok_or_else(damaged)
     })
 }
 

@@ -13,6 +13,7 @@ mod builder;
 mod file;
 mod graph;
 mod kernels;
+mod lookup;
 mod points;
 mod quantizer;
 mod reader;
@@ -24,6 +25,7 @@ pub mod usage;
 mod writer;
 
 pub use graph::Neighbor;
+pub(crate) use lookup::VectorLookup;
 pub use reader::SegmentVectors;
 pub use rescore::Wanted;
 pub use rescore::cut_after_ties;
