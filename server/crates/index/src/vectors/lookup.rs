@@ -3,9 +3,10 @@
 //! Opening [`super::SegmentVectors`] verifies both vector files in full. This reads only the table, the doc ids and one row, so a get
 //! neither waits for the rest nor fails if that is damaged.
 
-use super::file::{FieldInfo, VECTORS};
+use super::file::{Encoding, FieldInfo, VECTORS};
 use crate::columns::SegmentView;
 use std::ops::Range;
+use tandem_common::env::fs;
 use tandem_common::{Error, Result};
 use tantivy::directory::{FileSlice, OwnedBytes};
 use tantivy::schema::Field;
@@ -54,6 +55,10 @@ impl VectorLookup {
         let (docs, _) = docs.as_slice().as_chunks::<4>();
         let Ok(ordinal) = docs.binary_search_by_key(&doc, |bytes| DocId::from_le_bytes(*bytes)) else { return Ok(None) };
         let row = read(rows, ordinal * info.row_bytes()..(ordinal + 1) * info.row_bytes())?;
+        // These floats are meant to stay on disk, so their neighbors must not be read along.
+        if matches!(info.encoding, Encoding::Quantized(_)) {
+            fs::will_need(row.as_slice());
+        }
         Ok(Some(info.to_floats(row.as_slice()).into_owned()))
     }
 }

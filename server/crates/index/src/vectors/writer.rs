@@ -208,6 +208,10 @@ impl SegmentPlugin for VectorsPlugin {
 /// Opens the fields that have a live vector. The others may be from a mapping that a resync has replaced.
 fn open_live_fields(reader: &SegmentReader) -> tantivy::Result<Vec<SegmentVectors>> {
     let mut fields = SegmentVectors::open(reader)?;
+    // Both files are always written together. A merge without the vectors would lose them for good.
+    if fields.is_empty() && reader.open_read(component(GRAPHS)).is_ok() {
+        reader.open_read(component(VECTORS))?;
+    }
     fields.retain(|vectors| vectors.docs().iter().any(|doc| !reader.is_deleted(*doc)));
     Ok(fields)
 }
