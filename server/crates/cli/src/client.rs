@@ -166,8 +166,11 @@ fn not_connected(error: io::Error) -> Failure {
         Some(rustls::Error::InvalidCertificate(_)) => "; --cacert names the CA certificate, which a node keeps in tls/ca.pem of its data",
         // Our own refusal, which is a sentence without the prefix of rustls.
         Some(rustls::Error::Other(refusal)) => {
-            let advice = "if the CA has changed, give the new tls/ca.pem with --cacert, also to `tandem context set`";
-            return Failure::Other(Error::unreachable(format!("{refusal}; {advice}")));
+            let mut reason = refusal.to_string();
+            if reason.ends_with("is not trusted") {
+                reason.push_str("; if the CA has changed, give the new tls/ca.pem with --cacert, also to `tandem context set`");
+            }
+            return Failure::Other(Error::unreachable(reason));
         }
         Some(rustls::Error::InvalidMessage(_)) => "; the server may speak plain http://",
         _ => "",

@@ -258,10 +258,14 @@ fn orient<'a>(state: &ClusterState, group: &Group, reports: &'a Observed<Reports
                 }
                 PeerAnswer::Revoked => {
                     let message = format!("{other} has revoked {here}, which was replaced or removed from the pair");
-                    let advice = format!(
-                        "Keep clients away from {here}, and do not fail over to it. Save any data that {other} lacks, then stop {here} and \
-                         wipe its disks. To keep it as a separate cluster, run `tandem dr remove` here."
-                    );
+                    let advice = if leads_here {
+                        format!(
+                            "{here} has led, so it may have the only copy of some writes. To keep it as a separate cluster, run `tandem dr remove` \
+                             here. Otherwise keep clients away from it, and save what {other} lacks before you retire it."
+                        )
+                    } else {
+                        format!("Do not fail over to {here}. Stop it and wipe its disks, or pair it again with `tandem protect`.")
+                    };
                     list.add(Critical, "revoked", &message, &advice);
                 }
                 PeerAnswer::NotUpgraded => {
@@ -319,11 +323,6 @@ fn add_split_brain(list: &mut ProblemList<'_>, state: &ClusterState, group: &Gro
 
 /// Returns the worst problems first, and among equals the likely cause.
 fn merge_problems(mut problems: Vec<Problem>, leader: &Member<'_>, standby: &Member<'_>) -> Vec<Problem> {
-    // The remedies of all other problems would repair a pair that has ended.
-    if problems.iter().any(|problem| problem.kind == "revoked") {
-        problems.retain(|problem| problem.kind == "revoked");
-        return problems;
-    }
     problems.extend([standby, leader].into_iter().filter_map(|member| member.report).flat_map(|report| report.problems.iter().cloned()));
     let has = |kind: &str| problems.iter().any(|problem| problem.kind == kind);
     let mut effects = Vec::new();
@@ -347,11 +346,17 @@ fn merge_problems(mut problems: Vec<Problem>, leader: &Member<'_>, standby: &Mem
     if has("two_leaders") {
         effects.extend(["synchronous_missing", "synchronous_joining", "synchronous_alone", "follower_disconnected"]);
     }
+    // Their remedies would repair a pair that has ended.
+    if has("revoked") {
+        effects.extend(["lead_lost", "leader_unreachable", "voter_unreachable", "witness_lost", "setup_incomplete"]);
+        effects.extend(["group_paused", "follower_paused", "follower_disconnected", "synchronous_missing", "synchronous_alone"]);
+    }
     problems.retain(|problem| !effects.contains(&problem.kind.as_str()));
     let is_cause = |problem: &Problem| {
         matches!(
             problem.kind.as_str(),
             "two_leaders"
+                | "revoked"
                 | "lead_lost"
                 | "leader_changing"
                 | "leader_unavailable"
