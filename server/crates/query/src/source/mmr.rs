@@ -14,6 +14,8 @@ use tandem_mapping::field_types::{SpaceType, VectorDataType};
 const KEYS: [&str; 5] = ["diversity", "candidates", "vector_field_path", "vector_field_data_type", "vector_field_space_type"];
 const DIVERSITY_DEFAULT: f32 = 0.5;
 const CANDIDATES_PER_HIT: usize = 3;
+/// The default number of candidates stays within the largest `k`.
+const WINDOW_MAX: usize = 10_000;
 
 /// The options of `ext.mmr`.
 #[derive(Clone, Debug, Default)]
@@ -73,13 +75,16 @@ impl SearchSource {
     /// Turns a search with `ext.mmr` into the search for its candidates.
     ///
     /// # Errors
-    /// The query is not `knn`, or there are too many candidates.
+    /// The query is not `knn`, the hits have no scores, or there are too many candidates.
     pub fn begin_mmr(&mut self) -> Result<Option<MmrReranker>> {
         let Some(options) = self.mmr.take() else { return Ok(None) };
         let knn = self.query.as_ref().and_then(|query| Some((query.to_json(), query.knn_field()?.to_owned())));
         let (mut json, searched) = knn.ok_or_else(|| invalid("requires [knn] as the top-level query"))?;
+        if !self.shows_scores() {
+            return Err(invalid("requires scores, so a [sort] needs [track_scores]"));
+        }
         let size = self.size();
-        let candidates = options.candidates.unwrap_or(CANDIDATES_PER_HIT * size);
+        let candidates = options.candidates.unwrap_or((CANDIDATES_PER_HIT * size).min(WINDOW_MAX.saturating_sub(self.from())).max(size));
         if candidates > 0
             && let Some(k) = json.get_mut("knn").and_then(|knn| knn.get_mut(&searched)?.get_mut("k"))
             && !k.is_null()
