@@ -66,7 +66,7 @@ fn skipping_by_initials_keeps_every_occurrence_of_a_term() {
     let registry = registry();
     let mut skipped = 0;
     for text in texts() {
-        for name in ["standard", "english", "folded", "french", "synonyms"] {
+        for name in ["standard", "english", "snowball", "folded", "french", "synonyms"] {
             let all = visited(&registry.analyzers[name], &text, None);
             for (term, ..) in &all {
                 let some = visited(&registry.analyzers[name], &text, Some(&Initials::new(std::iter::once(term.as_str()))));

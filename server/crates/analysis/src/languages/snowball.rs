@@ -13,7 +13,7 @@ pub(super) fn class(name: &str) -> Option<Stemmer> {
     let mut name = name.to_owned();
     name.get_mut(..1)?.make_ascii_lowercase();
     Some(Stemmer::Snowball(match name.as_str() {
-        "english" => return Some(Stemmer::Text(english)),
+        "english" => return Some(Stemmer::Suffix(english)),
         "french" => return Some(Stemmer::Text(french)),
         "german" | "german2" => return Some(Stemmer::Text(german)),
         "norwegian" => return Some(Stemmer::Text(|word| older(Older::Norwegian, word))),

@@ -83,10 +83,11 @@ impl Matcher {
     pub(super) fn tokens(&self, values: &[Text<'_>]) -> Vec<Token> {
         let mut tokens = Vec::new();
         let mut next = 0;
+        let has_phrase = self.leaves.iter().any(|leaf| matches!(leaf.kind, SoughtKind::Phrase { .. }));
         for (value, text) in values.iter().enumerate() {
             let first = next;
-            // The next value starts behind the last token of this one, which therefore must not be skipped.
-            let initials = if value + 1 == values.len() { self.initials.as_deref() } else { None };
+            // A phrase needs the true start of the next value, and so the last token of this one.
+            let initials = if !has_phrase || value + 1 == values.len() { self.initials.as_deref() } else { None };
             self.visit(text, initials, &mut |term, position, range| {
                 let position = first + position;
                 next = position + 1 + self.position_gap;
