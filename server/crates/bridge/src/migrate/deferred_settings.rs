@@ -1,6 +1,6 @@
 //! The settings that a follower does not copy, and that an index therefore gets at the cut-over.
 
-use super::phases::Work;
+use super::phases::{Work, is_lasting};
 use crate::translate::{Note, Verdict};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -28,7 +28,8 @@ fn stalls_writes(state: &ClusterState, settings: &Settings, key: &str, value: &s
         }
         number => number.parse().unwrap_or(1),
     };
-    key == WAIT_FOR_ACTIVE_SHARDS.key && copies > state.nodes.values().filter(|node| node.is_data()).count()
+    let lacks_replicas = AUTO_EXPAND_REPLICAS.text(settings) == "false" && copies > NUMBER_OF_REPLICAS.get(settings) as usize + 1;
+    key == WAIT_FOR_ACTIVE_SHARDS.key && (lacks_replicas || copies > state.nodes.values().filter(|node| node.is_data()).count())
 }
 
 /// Returns what the plan says of an index with these flat settings. Pure.
@@ -59,7 +60,7 @@ pub(super) async fn apply(work: &Work<'_>) -> Result<()> {
         for key in KEYS {
             let Some(value) = noted.former_settings.get(key).and_then(Value::as_str) else { continue };
             if stalls_writes(&state, &index.settings, key, value) {
-                log::warn!(index = index.name, setting = key, "setting dropped at the cut-over: too few data nodes");
+                log::warn!(index = index.name, setting = key, "setting dropped at the cut-over: too few data nodes or replicas");
             } else {
                 updates.entry((key, value)).or_default().push(index.uuid.clone());
             }
@@ -69,7 +70,12 @@ pub(super) async fn apply(work: &Work<'_>) -> Result<()> {
         let mut changes = Settings::new();
         changes.set(key, value);
         let update = UpdateIndexSettings { uuids, changes, preserve_existing: true, release: None };
-        work.services.cluster.submit(&work.context, Command::UpdateIndexSettings(update)).await?;
+        match work.services.cluster.submit(&work.context, Command::UpdateIndexSettings(update)).await {
+            Ok(_) => {}
+            // The promotion cannot be called off, so a refusal must not hold it up.
+            Err(error) if is_lasting(&error) => log::warn!(setting = key, %error, "setting dropped at the cut-over"),
+            Err(error) => return Err(error),
+        }
     }
     Ok(())
 }
