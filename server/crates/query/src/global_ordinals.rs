@@ -6,7 +6,7 @@ use crate::filter::SegmentContext;
 use crate::merged_terms::{TermList, TermSource, Terms, merge_terms};
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tandem_common::env::memory;
 use tandem_common::{Error, Result, budget};
 use tandem_index::columns::NumberColumn;
@@ -41,6 +41,8 @@ pub(crate) struct GlobalOrdinals {
     segments: HashMap<SegmentId, Arc<[u32]>>,
     /// `None` if they are too large.
     terms: Option<Arc<Terms>>,
+    /// Whether a later segment is known to have a term that these lack.
+    lacks_term: AtomicBool,
 }
 
 /// Reads the global ordinals of one segment.
@@ -67,7 +69,10 @@ impl GlobalOrdinals {
     /// Returns the global ordinals of a column.
     pub(crate) fn of(shard: &ShardSearcher, column: &str) -> Result<Arc<Self>> {
         let dictionaries = Dictionaries::open(shard, column)?;
-        dictionaries.current().map_or_else(|| dictionaries.merge(), Ok)
+        if let Some(current) = dictionaries.current() {
+            return Ok(current);
+        }
+        dictionaries.extend(u64::MAX)?.map_or_else(|| dictionaries.merge(), Ok)
     }
 
     /// Returns global ordinals that know their terms, for a search that reads this many documents. They are made only once the searches
@@ -84,7 +89,12 @@ impl GlobalOrdinals {
             return Ok(None);
         }
         let without = shard.across_segments.get(ReadWithout(column.to_owned()), size_of_val, || Ok::<_, Error>(AtomicU64::new(0)))?;
-        if (without.fetch_add(documents, Ordering::Relaxed) + documents) * TERMS_PER_DOCUMENT < terms {
+        let paid = (without.fetch_add(documents, Ordering::Relaxed) + documents) * TERMS_PER_DOCUMENT;
+        if let Some(extended) = dictionaries.extend(paid)? {
+            without.store(0, Ordering::Relaxed);
+            return Ok(Some(extended));
+        }
+        if paid < terms {
             return Ok(None);
         }
         without.store(0, Ordering::Relaxed);
@@ -132,20 +142,16 @@ impl<'s> Dictionaries<'s> {
         for leaf in SegmentContext::all(shard) {
             segments.extend(leaf.view.texts(leaf.segment, column)?.map(|texts| (leaf.segment.segment_id(), texts)));
         }
-        let mut dictionaries = Dictionaries { shard, column, segments, cached: shard.across_segments.find(&OrdinalsOf(column.to_owned())) };
-        if let Some(extended) = dictionaries.extended()? {
-            let extended = Arc::new(extended);
-            shard.across_segments.keep(OrdinalsOf(column.to_owned()), &extended, extended.bytes());
-            dictionaries.cached = Some(extended);
-        }
-        Ok(dictionaries)
+        Ok(Dictionaries { shard, column, segments, cached: shard.across_segments.find(&OrdinalsOf(column.to_owned())) })
     }
 
-    /// Adds small new segments to the cached ordinals, unless they have a new term. Those that updates make seldom do.
-    fn extended(&self) -> Result<Option<GlobalOrdinals>> {
+    /// Adds small new segments to the cached ordinals, unless they have a new term. Those that updates make seldom do. It may take as long
+    /// as merging `terms_max` terms.
+    fn extend(&self, terms_max: u64) -> Result<Option<Arc<GlobalOrdinals>>> {
         let Some(cached) = &self.cached else { return Ok(None) };
         let lookups: u64 = self.unknown().map(|(_, texts)| texts.num_terms() as u64).sum();
-        if cached.terms.is_none() || self.unknown().next().is_none() || lookups * TERMS_PER_LOOKUP > u64::from(cached.count) {
+        let is_costly = lookups * TERMS_PER_LOOKUP > terms_max.min(u64::from(cached.count));
+        if is_costly || cached.terms.is_none() || cached.lacks_term.load(Ordering::Relaxed) {
             return Ok(None);
         }
         let mut segments = HashMap::with_capacity(self.segments.len());
@@ -158,12 +164,23 @@ impl<'s> Dictionaries<'s> {
             let mut terms = texts.dictionary().stream()?;
             while terms.advance() {
                 budget::tick();
-                let Some(ordinal) = cached.find(terms.key()) else { return Ok(None) };
+                let Some(ordinal) = cached.find(terms.key()) else {
+                    cached.lacks_term.store(true, Ordering::Relaxed);
+                    return Ok(None);
+                };
                 global.push(ordinal as u32);
             }
             segments.insert(*id, Arc::<[u32]>::from(global));
         }
-        Ok(Some(GlobalOrdinals { column: self.column.to_owned(), count: cached.count, segments, terms: cached.terms.clone() }))
+        let extended = Arc::new(GlobalOrdinals {
+            column: self.column.to_owned(),
+            count: cached.count,
+            segments,
+            terms: cached.terms.clone(),
+            lacks_term: AtomicBool::new(false),
+        });
+        self.shard.across_segments.keep(OrdinalsOf(self.column.to_owned()), &extended, extended.bytes());
+        Ok(Some(extended))
     }
 
     /// Returns the cached ordinals if they cover all segments.
@@ -210,7 +227,13 @@ impl<'s> Dictionaries<'s> {
         let renumbered = maps.remove(0);
         let kept = known.iter().map(|(id, old)| (*id, old.iter().map(|ordinal| renumbered[*ordinal as usize]).collect()));
         let segments = kept.chain(self.unknown().zip(maps).map(|((id, _), global)| (*id, global.into()))).collect();
-        let merged = Arc::new(GlobalOrdinals { column: self.column.to_owned(), count, segments, terms: terms.map(Arc::new) });
+        let merged = Arc::new(GlobalOrdinals {
+            column: self.column.to_owned(),
+            count,
+            segments,
+            terms: terms.map(Arc::new),
+            lacks_term: AtomicBool::new(false),
+        });
         self.shard.across_segments.keep(OrdinalsOf(self.column.to_owned()), &merged, merged.bytes());
         Ok(merged)
     }
@@ -241,7 +264,7 @@ mod tests {
             before.segments.sort_by_key(|(_, texts)| texts.num_terms());
             let (small, _) = before.segments.remove(0);
             before.merge().unwrap();
-            let after = Dictionaries::open(&shard, "k").unwrap().current();
+            let after = Dictionaries::open(&shard, "k").unwrap().extend(u64::MAX).unwrap();
             assert_eq!(after.map(|after| terms_of(&after, after.segments[&small].iter().copied())).as_deref(), expected);
         }
     }
