@@ -75,6 +75,15 @@ impl<'c> Ranking<'c> {
         self.keys.first().is_some_and(|first| first.spec().is_best_score_first())
     }
 
+    /// Whether the first key is the score, and the others alone order the page if all matches have this `score`.
+    pub(super) fn can_skip_score(&self, score: Score) -> bool {
+        let is_same = |after: &Vec<Value>| after.first().and_then(Value::as_f64).is_some_and(|last| last as Score == score);
+        !self.by_score
+            && self.begins_with_score()
+            && !self.keys[1..].iter().any(SortKey::needs_score)
+            && self.after.as_ref().is_none_or(is_same)
+    }
+
     pub(crate) fn needs_scores(&self) -> bool {
         self.keys.iter().any(SortKey::needs_score)
     }

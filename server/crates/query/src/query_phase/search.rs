@@ -5,6 +5,7 @@ use super::score_collector::{BySortKeys, ScoreProgress};
 use super::{QueryResult, Selection, TopDoc, counted, segments};
 use crate::deadline::Deadline;
 use crate::filter::{Order, Segment, SegmentContext, count_matches};
+use crate::query::scoring::FormulaQuery;
 use crate::query::{QueryContext, matching};
 use crate::sort::key_reader::KeyReader;
 use crate::sort::keys::index_error;
@@ -81,6 +82,7 @@ impl<'c> Search<'c> {
         let is_top_by_score = self.ranking.by_score && self.source.search_after.is_none();
         let mut top_docs = match self.same_score {
             Some(score) if may_skip && (is_top_by_score || !self.ranking.needs_scores()) => self.unscored(score, limit)?,
+            Some(score) if may_skip && self.ranking.can_skip_score(score) => self.unscored(score, limit)?,
             // All pages of a scroll use the same strategy, because another strategy may round a sum of scores differently.
             None if may_skip && is_top_by_score && self.source.scroll.is_none() => self.scored(limit)?,
             _ => self.competitive(|_| Ok(Best::new(limit)))?,
@@ -140,8 +142,10 @@ impl<'c> Search<'c> {
         })
     }
 
+    /// Returns the order of matches that all have the same score.
     fn sorting(&self) -> Sorting<'_, 'c> {
-        Sorting { keys: &self.ranking.keys, after: self.ranking.after.as_deref() }
+        let first = usize::from(!self.ranking.by_score && self.ranking.begins_with_score());
+        Sorting { keys: &self.ranking.keys[first..], after: self.ranking.after.as_ref().map(|after| &after[first..]) }
     }
 
     /// Counts the matches, and returns the candidates of `find` as top docs with this score.
@@ -190,12 +194,15 @@ impl<'c> Search<'c> {
     fn pruned(&mut self, limit: usize) -> Result<Option<Best>> {
         let shard = self.context.shard;
         let query = self.selection.query();
-        if !ScorePlan::pays_off(query) {
+        let has_two_threads = shard.documents() >= u64::from(shard.thresholds.parallel_documents_min);
+        let is_unbounded = || query.downcast_ref::<FormulaQuery>().is_some_and(|formula| !formula.has_bounds());
+        // With a `sort`, later pages use the plan, and must round their scores alike.
+        if !ScorePlan::pays_off(query) || (has_two_threads && self.source.sort.is_empty() && is_unbounded()) {
             return Ok(None);
         }
         let filter = self.selection.filter(shard)?;
         let mut segments = segments(shard, &filter, Order::Probing);
-        if matching(query).is::<PhraseQuery>() && self.counts_all_matches(&mut segments)? {
+        if has_two_threads && matching(query).is::<PhraseQuery>() && self.counts_all_matches(&mut segments)? {
             return Ok(None);
         }
         self.total = count_matches(&mut segments, self.count_limit(), self.deadline)?;
@@ -210,13 +217,9 @@ impl<'c> Search<'c> {
         top_by_score(&ScorePlan::new(shard, query)?, &mut segments, limit, self.deadline).map(Some)
     }
 
-    /// Whether the shard is large enough for two threads, and the count of a phrase will probably read all its candidates anyway.
+    /// Whether the count of a phrase will probably read all its candidates anyway.
     fn counts_all_matches(&self, segments: &mut [Segment<'_>]) -> Result<bool> {
-        let shard = self.context.shard;
-        if shard.documents() < u64::from(shard.thresholds.parallel_documents_min) {
-            return Ok(false);
-        }
-        if self.count_limit() >= shard.documents() {
+        if self.count_limit() >= self.context.shard.documents() {
             return Ok(true);
         }
         let mut estimate = 0;

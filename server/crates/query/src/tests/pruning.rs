@@ -9,7 +9,7 @@ use crate::{SearchSource, SortValue, TopDoc, query_phase};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tandem_common::Settings;
-use tandem_index::searcher::ShardSearcher;
+use tandem_index::searcher::{ShardSearcher, Thresholds};
 use tandem_mapping::{Mapping, MappingRules};
 
 /// Returns words whose frequencies fall as in natural language.
@@ -129,7 +129,9 @@ fn hits(top_docs: &[TopDoc]) -> Vec<(i64, f32)> {
 
 fn compare_searches(seed: u64, segments: &[(usize, u64)], queries: usize) {
     let random = &mut Random(seed);
-    let shard = shard(random, segments);
+    let mut shard = shard(random, segments);
+    // The low thresholds of tests would leave phrases and scripts to the search on two threads, which prunes nothing.
+    shard.thresholds = &Thresholds::DEFAULT;
     for _ in 0..queries {
         let depth = random.below(3);
         let mut body = json!({"query": query(random, depth), "size": 10_000, "track_total_hits": true});
