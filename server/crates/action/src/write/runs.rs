@@ -6,6 +6,7 @@
 use super::DocumentAction;
 use super::shard_bulk::ShardItem;
 use std::collections::{HashMap, VecDeque};
+use tandem_shard::Condition;
 
 /// The bounds of the limit on the length of a chain.
 const CHAIN_LIMIT_MIN: usize = 2;
@@ -25,6 +26,10 @@ impl PendingItem {
         matches!(self.item.action, DocumentAction::Update(_))
     }
 
+    fn is_conditional(&self) -> bool {
+        self.item.condition != Condition::None || matches!(self.item.action, DocumentAction::Create { .. })
+    }
+
     /// Whether `retry_on_conflict` allows another attempt.
     pub(super) fn may_retry(&self) -> bool {
         matches!(&self.item.action, DocumentAction::Update(body) if self.conflicts < body.retry_on_conflict)
@@ -38,6 +43,16 @@ pub(super) struct Run {
     pub(super) plain: Vec<PendingItem>,
     /// The items of each other document, in order.
     pub(super) chains: Vec<Vec<PendingItem>>,
+}
+
+/// What a run has of one document so far.
+#[derive(Default)]
+struct DocumentItems {
+    number: usize,
+    count: usize,
+    has_update: bool,
+    /// Whether an item after the first has a condition.
+    has_later_condition: bool,
 }
 
 /// The pending items, in the order of the request.
@@ -92,16 +107,20 @@ impl RunQueue {
 
     /// Returns the number of each item's document. Documents are numbered as they first occur.
     fn documents_of_next_run(&self) -> Vec<usize> {
-        let mut seen: HashMap<&str, (usize, usize)> = HashMap::new();
+        let mut seen: HashMap<&str, DocumentItems> = HashMap::new();
         let mut documents = Vec::new();
         for pending in &self.items {
             let next = seen.len();
-            let (document, length) = seen.entry(&pending.item.id).or_insert((next, 0));
-            if *length >= self.chain_limit.min(self.chain_limit_max) {
+            let document = seen.entry(&pending.item.id).or_insert(DocumentItems { number: next, ..DocumentItems::default() });
+            document.has_update |= pending.is_update();
+            document.has_later_condition |= document.count > 0 && pending.is_conditional();
+            // The rest of a broken chain is sequenced after later items of other documents, so a likely break ends the run instead.
+            let is_likely_to_break = document.has_update && document.has_later_condition;
+            if is_likely_to_break || document.count >= self.chain_limit.min(self.chain_limit_max) {
                 break;
             }
-            *length += 1;
-            documents.push(*document);
+            document.count += 1;
+            documents.push(document.number);
         }
         documents
     }
@@ -121,7 +140,6 @@ impl RunQueue {
 mod tests {
     use super::*;
     use crate::write::UpdateBody;
-    use tandem_shard::Condition;
 
     fn updates_of_one_document(count: usize) -> RunQueue {
         let action = DocumentAction::Update(UpdateBody { body: "{}".into(), retry_on_conflict: 0, source_filter: None });
