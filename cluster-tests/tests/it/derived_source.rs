@@ -52,9 +52,12 @@ fn assert_sources(node: &TestNode, index: &str, ids: Range<u32>) {
     }
 }
 
-fn store_bytes(node: &TestNode, index: &str) -> u64 {
-    let stats = node.must(200, "GET", &format!("/{index}/_stats/store"), None);
-    stats["_all"]["primaries"]["store"]["size_in_bytes"].as_u64().unwrap()
+/// The size of the store would include the translog.
+fn segment_bytes(node: &TestNode, index: &str) -> u64 {
+    let listed = node.must(200, "GET", &format!("/{index}/_segments"), None);
+    let segments = listed["indices"][index]["shards"]["0"][0]["segments"].as_object().unwrap();
+    assert!(!segments.is_empty());
+    segments.values().map(|segment| segment["size_in_bytes"].as_u64().unwrap()).sum()
 }
 
 fn await_verified(follower: &TestNode, index: &str) {
@@ -69,7 +72,7 @@ fn a_vector_is_stored_once_and_returned_wherever_it_is_asked_for() {
     let node = TestNode::start(NODE, "derived-source");
     node.must(200, "PUT", "/v", Some(&index_body()));
     write(&node, 0..8);
-    assert!(store_bytes(&node, "v") < 8 * VECTORS_PER_DOCUMENT * VECTOR_BYTES_MAX, "{}", store_bytes(&node, "v"));
+    assert!(segment_bytes(&node, "v") < 8 * VECTORS_PER_DOCUMENT * VECTOR_BYTES_MAX, "{}", segment_bytes(&node, "v"));
     write(&node, 1..3);
     node.must(200, "POST", "/v/_forcemerge?max_num_segments=1", None);
     assert_sources(&node, "v", 0..8);
@@ -159,7 +162,7 @@ fn vectors_are_rounded_on_request_once_every_follower_is_known_to_be_upgraded() 
     leader.must(201, "PUT", "/v/_doc/1?refresh", Some(&json!({"v": doubles(1)})));
     let rounded: Value = serde_json::from_str(&serde_json::to_string(&floats(1)).unwrap()).unwrap();
     assert_eq!(leader.must(200, "GET", "/v/_source/1", None)["v"], rounded);
-    assert!(store_bytes(&leader, "v") < 2 * VECTOR_BYTES_MAX);
+    assert!(segment_bytes(&leader, "v") < 2 * VECTOR_BYTES_MAX);
     level(&follower, "v", 0);
     await_verified(&follower, "v");
 }
