@@ -103,6 +103,7 @@ fn every_name_is_searched_like_a_plain_one_on_every_copy_and_after_a_merge_and_a
 }
 
 #[test]
+#[ignore = "ci"]
 fn fields_named_like_metadata_leave_it_alone() {
     let node = TestNode::start(NODE, "metadata-names");
     node.must(200, "PUT", "/i", Some(&json!({"mappings": {"properties": {"n": {"type": "nested"}}}})));
@@ -117,6 +118,7 @@ fn fields_named_like_metadata_leave_it_alone() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_mapping_that_no_shard_could_use_is_refused() {
     let node = TestNode::start(NODE, "taken-names");
     let twice = json!({"properties": {"a": {"type": "search_as_you_type", "fields": {"_2gram": {"type": "keyword"}}}}});

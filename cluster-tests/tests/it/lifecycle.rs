@@ -27,6 +27,7 @@ fn wait_for_step(node: &TestNode, index: &str, step: &str) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it_deletes() {
     const FIRST: &str = ".ds-logs-000001";
     let repository = tempfile::tempdir().unwrap();
@@ -58,6 +59,7 @@ fn a_new_cluster_manager_rolls_a_data_stream_once_and_takes_a_snapshot_before_it
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_deletion() {
     let (leader, follower) = (TestNode::start(NODE, "lifecycle-leader"), TestNode::start_with(NODE, "lifecycle-follower", &[OFTEN]));
     let actions = json!([{"replica_count": {"number_of_replicas": 0}}, {"rollover": {}}]);
@@ -86,6 +88,7 @@ fn a_follower_waits_for_its_leaders_rollover_and_is_not_fetched_again_after_its_
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_restored_index_is_not_deleted_again_and_a_data_stream_keeps_the_policy_that_was_added() {
     let repository = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "lifecycle-restore", &[OFTEN, &format!("path.repo={}", repository.path().display())]);

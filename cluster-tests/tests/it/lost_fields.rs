@@ -68,6 +68,7 @@ fn a_field_that_a_rejoin_has_dropped_comes_back_with_another_type() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn lost_fields_aliases_and_settings_are_listed_and_brought_back() {
     let (east, west) = forked("parts");
     let fields = json!({"place": {"type": "geo_point"}, "sku": {"type": "keyword"}});

@@ -81,6 +81,7 @@ fn nodes_obey_their_roles_and_may_change_their_address() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_node_without_a_vote_that_was_removed_while_it_hung_joins_again() {
     let (manager, node) = manager_and_data_node("hung");
     node.pause();

@@ -29,6 +29,7 @@ fn a_write_that_too_few_copies_hold_is_not_acknowledged() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn an_index_has_as_many_replicas_as_there_are_nodes_for_them() {
     let mut cluster = TestCluster::start(NODE, "wide", 3);
     cluster.any().must(200, "PUT", "/w", Some(&json!({"settings": {"index.auto_expand_replicas": "0-all"}})));

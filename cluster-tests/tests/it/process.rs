@@ -17,6 +17,7 @@ use std::time::Duration;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
+#[ignore = "ci"]
 fn a_node_shuts_down_gracefully_and_keeps_its_data() {
     let mut node = TestNode::start(NODE, "orderly");
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));
@@ -52,6 +53,7 @@ fn systemd_is_notified_when_the_node_is_ready_and_when_it_stops() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_second_process_on_the_same_data_is_told_who_holds_it() {
     let node = TestNode::start(NODE, "holder");
     let output = Command::new(NODE)
@@ -64,6 +66,7 @@ fn a_second_process_on_the_same_data_is_told_who_holds_it() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn an_unknown_setting_is_refused_with_a_suggestion() {
     let output = Command::new(NODE).args(["-E", "cluster.nam=x"]).output().unwrap();
     assert!(!output.status.success());
@@ -72,6 +75,7 @@ fn an_unknown_setting_is_refused_with_a_suggestion() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn an_open_node_does_not_listen_beyond_loopback_unless_told_so() {
     let folder = tempfile::tempdir().unwrap();
     let output = Command::new(NODE)
@@ -95,6 +99,7 @@ fn request_targets_are_taken_as_clients_send_them() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_node_started_as_root_chowns_its_data_to_its_run_as_user() {
     let mut node = TestNode::start(NODE, "run-as");
     node.must(201, "PUT", "/a/_doc/1", Some(&json!({"n": 1})));

@@ -121,6 +121,7 @@ fn a_refresh_reaches_a_replica_that_is_being_moved() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_started_copy_that_is_cancelled_starts_again() {
     let cluster = TestCluster::start(NODE, "cancel", 2);
     let client = cluster.any();

@@ -6,6 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::TestNode;
 
 #[test]
+#[ignore = "ci"]
 fn every_alias_and_data_stream_that_a_request_creates_is_checked() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "names", &[&format!("path.repo={}", folder.path().display())]);

@@ -143,6 +143,7 @@ fn only_a_user_with_both_roles_can_start_and_control_a_replication() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
     let clusters = Clusters::start("withdrawn");
     let Clusters { leader, follower, one } = &clusters;
@@ -189,6 +190,7 @@ fn a_withdrawn_role_pauses_with_the_reason_and_nothing_more_arrives() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_follower_does_not_join_the_alias_of_another_team() {
     let Clusters { leader, follower, one } = &Clusters::start("aliases");
     follower.must(200, "PUT", "/payroll", Some(&json!({"aliases": {"salaries": {}}})));

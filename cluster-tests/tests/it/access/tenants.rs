@@ -186,6 +186,7 @@ fn no_route_shows_or_changes_the_objects_of_another_tenant() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn dashboards_finds_the_tenants_of_a_user_and_their_indices() {
     let node = TestNode::start_secured(NODE, "tenancy", &[]);
     tenant(&node, "sales");

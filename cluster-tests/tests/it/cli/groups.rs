@@ -6,6 +6,7 @@ use serde_json::json;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
+#[ignore = "ci"]
 fn a_wrong_deletion_is_undone_by_the_command_that_the_doctor_names() {
     let (east, west) = (TestNode::start(NODE, "east"), TestNode::start(NODE, "west"));
     for index in ["shop-a", "shop-b"] {

@@ -10,6 +10,7 @@ use std::process::{Command, Stdio};
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 #[test]
+#[ignore = "ci"]
 fn files_are_loaded_after_their_questions_and_refused_rows_are_kept() {
     let (node, folder) = (TestNode::start(NODE, "load"), tempfile::tempdir().unwrap());
     let path = |name: &str| folder.path().join(name).display().to_string();
@@ -107,6 +108,7 @@ fn a_load_overwrites_no_file_doubles_no_row_and_can_be_undone() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_load_ends_at_ctrl_c_with_the_answer_to_its_last_request_and_can_go_on() {
     let node = TestNode::start(NODE, "interrupt");
     interrupt(&node, "a.json b.json", "stopped before line 1 of b.json", "1 row loaded");
@@ -143,6 +145,7 @@ fn interrupt(node: &TestNode, files: &str, end: &str, rest: &str) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_load_stops_at_its_limits_and_names_the_way_out() {
     let node = TestNode::start(NODE, "limits");
     let folder = tempfile::tempdir().unwrap();

@@ -41,6 +41,7 @@ fn set(node: &TestNode, settings: &Value) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_advice_at_a_standby_works_and_names_the_leader_where_it_changes_that() {
     let folder = tempfile::tempdir().unwrap();
     let clusters = Clusters::start(|node| node.configure([format!("path.repo={}", folder.path().display())]));

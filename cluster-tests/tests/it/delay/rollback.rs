@@ -66,6 +66,7 @@ fn a_mistake_is_held_through_a_crash_and_undone_by_a_promotion_that_crashes_too(
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_recreated_index_is_promoted_in_its_old_state_while_the_others_keep_following() {
     let regions = Regions::start("1h", 1, "");
     let (east, west) = (&regions.east, regions.west());

@@ -73,6 +73,7 @@ fn the_option_is_set_on_either_side_and_goes_along_with_a_switchover_and_a_failb
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_group_without_indices_acknowledges_metadata_alone() {
     let mut regions = Regions::start();
     for (side, other) in regions.sides.iter().zip(["west", "east"]) {

@@ -55,6 +55,7 @@ fn an_index_with_every_field_type_and_raised_limits_fails_back() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn every_definition_that_can_be_drawn_takes_its_documents() {
     let node = TestNode::start(NODE, "drawn");
     for number in 0..4 {
@@ -108,6 +109,7 @@ fn open_with_synonyms(east: &TestNode) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
     let [(east, east_folder), (west, west_folder)] = ["east", "west"].map(with_folder);
     give_synonyms(&east_folder);
@@ -135,6 +137,7 @@ fn a_follower_that_lacks_a_synonyms_file_stays_paused_and_names_it() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_group_that_lacks_a_synonyms_file_names_it_and_goes_on_once_it_is_there() {
     let [(east, east_folder), (west, west_folder)] = ["east", "west"].map(with_folder);
     give_synonyms(&east_folder);

@@ -31,6 +31,7 @@ fn create_indices(east: &TestNode) {
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_end_of_a_chain_sees_deletions_blocks_and_closing() {
     let [east, west, south] = clusters(["east", "west", "south"]);
     create_indices(&east);

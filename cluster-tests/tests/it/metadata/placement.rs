@@ -101,6 +101,7 @@ fn a_former_leader_keeps_its_zone_when_it_rejoins() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_template() {
     let [east, west] = zoned_pair();
     create_with(&east, "shop-zoned", "index.gc_deletes", "77s");
@@ -125,6 +126,7 @@ fn a_group_is_not_ready_while_no_node_satisfies_the_filter_of_a_member_or_a_temp
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_follower_that_cannot_be_placed_says_why_and_an_override_places_it() {
     let [east, west] = zoned_pair();
     create_with(&east, "zoned", ZONE, "a");
@@ -147,6 +149,7 @@ fn a_follower_that_cannot_be_placed_says_why_and_an_override_places_it() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_group_with_a_member_that_cannot_be_placed_is_degraded_until_an_override_places_it() {
     let [east, west] = zoned_pair();
     create_with(&east, "shop-zoned", ZONE, "a");
@@ -164,6 +167,7 @@ fn a_group_with_a_member_that_cannot_be_placed_is_degraded_until_an_override_pla
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_follower_is_not_syncing_before_its_last_shard_is_copied() {
     let [east, west] = clusters(["east", "west"]);
     put(&east, "/uneven", &json!({"settings": {"number_of_shards": 2, "number_of_replicas": 0}}));

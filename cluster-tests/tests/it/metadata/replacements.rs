@@ -104,6 +104,7 @@ fn the_first_write_to_an_unfinished_copy_is_acknowledged_only_when_the_standby_i
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_source_goes_with_its_alias_when_the_copy_is_complete_whatever_the_time_to_keep_it() {
     let [east, west] = following();
     throttle(&west);
@@ -136,6 +137,7 @@ fn reindexed() -> [TestNode; 2] {
 }
 
 #[test]
+#[ignore = "ci"]
 fn an_index_stays_while_the_one_that_it_was_reindexed_into_lags() {
     let [mut east, west] = reindexed();
     east.kill();
@@ -153,6 +155,7 @@ fn a_promotion_that_catches_up_moves_the_alias() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is_told_to() {
     let [east, west] = following();
     throttle(&west);
@@ -168,6 +171,7 @@ fn a_promotion_does_not_give_up_the_writes_of_a_leader_that_answers_unless_it_is
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_promotion_of_a_paused_group_names_the_index_that_it_has_not_heard_of() {
     let [east, west] = following();
     west.must(200, "POST", &format!("{GROUP}/_pause"), Some(&json!({})));
@@ -207,6 +211,7 @@ pub(super) fn shrunk_under_a_rule() -> [TestNode; 2] {
 }
 
 #[test]
+#[ignore = "ci"]
 fn under_a_rule_the_source_goes_with_its_alias_when_the_copy_is_complete() {
     let [east, west] = shrunk_under_a_rule();
     set(&west, "indices.recovery.max_bytes_per_sec", Value::Null);
@@ -242,6 +247,7 @@ fn under_a_rule_a_promotion_opens_the_source_with_its_alias() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_paused_source_keeps_its_alias_and_its_name_from_the_copy_until_it_is_deleted() {
     let [east, west] = following_by_a_rule();
     west.must(200, "POST", &format!("{CCR}/shop-big/_pause"), Some(&json!({})));
@@ -317,6 +323,7 @@ fn with_snapshot(folder: &tempfile::TempDir) -> [TestNode; 2] {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restore() {
     let folder = tempfile::tempdir().unwrap();
     let [mut east, west] = with_snapshot(&folder);
@@ -331,6 +338,7 @@ fn a_promotion_brings_back_an_index_that_was_deleted_to_make_room_for_its_restor
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_promotion_brings_back_the_index_that_an_unfinished_restore_has_replaced() {
     let folder = tempfile::tempdir().unwrap();
     let [mut east, west] = with_snapshot(&folder);

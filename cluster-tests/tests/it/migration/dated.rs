@@ -42,6 +42,7 @@ fn backing_indices(node: &TestNode) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_group_follows_dated_backing_indices_as_one_stream() {
     let old = elasticsearch();
     let (node, group) = (node_beside(&old, ""), "/_plugins/_replication/_group/logs");

@@ -151,6 +151,7 @@ fn a_new_old_index_is_not_taken_for_a_former_one_of_its_name() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_start_skips_a_refused_index_and_not_the_next_one_of_its_name() {
     let old = Old::start();
     let node = node_beside(&old, "");

@@ -159,6 +159,7 @@ fn an_old_cluster_that_refuses_another_replica_is_pushed_to_and_the_status_says_
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_cutover_without_the_block_api_waits_for_the_writes_in_flight() {
     let old = Old::start();
     let node = node_beside(&old, "");

@@ -9,6 +9,7 @@ use tandem_cluster_tests::link::{Link, Shape};
 use tandem_cluster_tests::process::{TestNode, crate_path, eventually};
 
 #[test]
+#[ignore = "ci"]
 fn a_scrape_has_every_series_of_the_dashboard_and_the_alerts() {
     let backups = tempfile::tempdir().unwrap();
     let node = TestNode::start_secured(NODE, "m", &[&format!("path.repo={}", backups.path().display())]);

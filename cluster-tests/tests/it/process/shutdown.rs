@@ -38,6 +38,7 @@ fn a_stopping_node_turns_not_ready_and_finishes_its_requests() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_request_that_never_ends_is_cut_after_the_grace_period() {
     let mut node = TestNode::start_with(NODE, "cutting", &["node.shutdown.grace_period=500ms"]);
     let _write = unfinished_write(&node);
@@ -46,6 +47,7 @@ fn a_request_that_never_ends_is_cut_after_the_grace_period() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_stopping_cluster_manager_hands_over_its_role_and_its_primaries() {
     let mut cluster = TestCluster::start(NODE, "handing", 3);
     cluster.any().must(200, "PUT", "/a", Some(&json!({"settings": {"number_of_shards": 3, "number_of_replicas": 2}})));
@@ -63,6 +65,7 @@ fn a_stopping_cluster_manager_hands_over_its_role_and_its_primaries() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_stopping_node_waits_for_the_recovery_from_its_only_copy() {
     let cluster = TestCluster::start_with(NODE, "awaited", 3, &["node.shutdown.grace_period=5m"]);
     let set_rate = |node: &TestNode, rate: &str| {

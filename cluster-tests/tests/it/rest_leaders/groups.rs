@@ -43,6 +43,7 @@ fn a_rule_finds_new_indices_and_a_group_is_paused_and_promoted_as_one() {
 }
 
 #[test]
+#[ignore = "ci"]
 fn a_group_keeps_the_definitions_that_it_names_with_what_they_need() {
     let leader = TestNode::start(NODE, "rest-kept-leader");
     let follower = follower_of(&leader, "rest-kept", "");

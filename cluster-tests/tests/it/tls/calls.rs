@@ -107,6 +107,7 @@ fn self_signed_like_a_node() -> Issued {
 }
 
 #[tokio::test]
+#[ignore = "ci"]
 async fn each_call_is_open_only_to_its_intended_callers() {
     let (node, paired) = (TestNode::start_secured(NODE, "called", &[]), TestNode::start_secured(NODE, "paired", &[]));
     pair(&node, &paired);

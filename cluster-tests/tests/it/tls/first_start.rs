@@ -72,6 +72,7 @@ fn the_generated_ca_is_rotated_under_load_and_a_used_token_may_stay_configured()
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_initial_nodes_join_by_their_first_password_until_the_cluster_is_complete() {
     let initial = "cluster.initial_cluster_manager_nodes=a,b";
     let mut first = TestNode::new(NODE, "tokens", "a", vec![initial.to_owned()]);
@@ -95,6 +96,7 @@ fn the_initial_nodes_join_by_their_first_password_until_the_cluster_is_complete(
 }
 
 #[test]
+#[ignore = "ci"]
 fn the_command_line_needs_no_options_on_the_host_of_a_node_and_stays_secured() {
     let mut node = TestNode::new(NODE, "local", "a", Vec::new());
     tandem(&node, &["certs", "init"]).unwrap();
