@@ -58,7 +58,7 @@ const PURE: [&str; 9] = [
 ];
 
 /// How often the product builds JSON with `json!` instead of a type. This number may only fall.
-const JSON_MACROS: usize = 788;
+const JSON_MACROS: usize = 785;
 
 pub(crate) fn server() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
