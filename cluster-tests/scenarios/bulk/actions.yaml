@@ -197,7 +197,10 @@ scenarios:
           - {script: 'ctx._source.count += 100'}
           - {update: {_id: '1'}}
           - {script: 'ctx._source.count *= 2'}
+          - {index: {_id: '2'}}
+          - {count: 1}
         status: 200
         match: {items.2.update.status: 400, items.3.update.result: noop, items.4.create.status: 409, items.6.update.status: 200, items.7.update.status: 409}
       - {do: GET /bulk-a/_doc/1, status: 200, match: {_version: 7, _source.count: 12}, absent: [_source.stray]}
+      - {do: GET /bulk-a/_doc/2, status: 200, match: {_seq_no: 7}}
       - {do: GET /bulk-a/_mapping, status: 200, absent: [bulk-a.mappings.properties.stray]}

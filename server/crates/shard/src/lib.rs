@@ -38,9 +38,7 @@ mod write;
 
 pub use branch::BranchPoint;
 pub use events::ShardEvents;
-pub use operation::{
-    Condition, LoggedKind, LoggedOperation, ParsedOperation, Predecessor, WriteKind, WriteOperation, WriteOutcome, WriteResult,
-};
+pub use operation::{Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult};
 pub use refresh::backlog::IndexBuffer;
 pub use replicate::ceiling::{CheckpointHold, HOLD_MAX};
 pub use replicate::copied_log::CopiedLog;

@@ -69,23 +69,15 @@ pub struct ParsedOperation {
     pub(crate) operation: WriteOperation,
     pub(crate) document: Option<ParsedDocument>,
     pub(crate) mapping_version: u64,
-    pub(crate) predecessor: Option<Predecessor>,
-}
-
-/// An earlier write of the same batch and document, from whose expected result a write was computed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Predecessor {
-    /// Its operation id.
-    pub operation_id: u64,
-    /// The version that it is expected to give the document.
-    pub version: i64,
+    pub(crate) expected_version: Option<i64>,
 }
 
 impl ParsedOperation {
-    /// Makes the write fail with a version conflict unless its own batch has sequenced `predecessor` as the last write of the document.
+    /// Makes the batch end after this write, unless it is newly sequenced with `expected_version`. It is for a write from whose result
+    /// later ones were computed.
     #[must_use]
-    pub fn after(self, predecessor: Option<Predecessor>) -> Self {
-        Self { predecessor, ..self }
+    pub fn expecting(self, expected_version: Option<i64>) -> Self {
+        Self { expected_version, ..self }
     }
 
     /// Returns the dynamic mapping update that the write requires, if any. After the update, the operation must be parsed again.

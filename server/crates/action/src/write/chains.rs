@@ -1,7 +1,7 @@
 //! Plans a chain: the items of one run for one document, with an update among them.
 //!
 //! The document is read once. Each later item is planned from the expected result of the write before it, its *predecessor*. The plan
-//! counts only if the predecessor is sequenced with that result. Otherwise the chain *breaks*, and the item returns to the queue.
+//! counts only if the predecessor is sequenced with that result. Otherwise the chain *breaks*, and the run ends there.
 
 use super::runs::PendingItem;
 use super::update::{Planned, Planner};
@@ -19,7 +19,7 @@ use tandem_common::settings::catalogue::KNN_DERIVED_SOURCE;
 use tandem_common::{Error, PrimaryTerm, Result, SeqNo, budget};
 use tandem_index::derived_source::round_vectors;
 use tandem_index::stored_document::GetResult;
-use tandem_shard::{Condition, IndexShard, Predecessor, WriteKind};
+use tandem_shard::{Condition, IndexShard, WriteKind};
 use tandem_state::IndexMetadata;
 
 /// The documents of this many chains are read in one job of the blocking pool. A change of threads costs as much as a read.
@@ -32,6 +32,15 @@ const INLINE_BYTES_MAX: usize = 256 << 10;
 const TIME_SLICE: Duration = Duration::from_millis(10);
 /// A run holds every version of a document. Chains break when the items with a predecessor have read this many bytes.
 const CHAINED_BYTES_MAX: usize = 4 << 20;
+
+/// A write from whose expected result later items are planned.
+#[derive(Clone, Copy)]
+pub(super) struct Predecessor {
+    /// Its position in the request.
+    pub(super) position: usize,
+    /// The version that it is expected to give the document.
+    pub(super) version: i64,
+}
 
 /// An item of a chain with its plan.
 pub(super) struct Link {
@@ -46,8 +55,6 @@ pub(super) struct ChainPlanner {
     pub(super) index: Arc<IndexMetadata>,
     pub(super) shard: u32,
     pub(super) scripts: UpdateScripts,
-    /// The operation id of the item at position 0.
-    pub(super) first_operation_id: u64,
     pub(super) chained_bytes: AtomicUsize,
 }
 
@@ -127,7 +134,7 @@ impl ChainPlanner {
                 if predecessor.is_some() && matches!(pending.item.action, DocumentAction::Update(_)) {
                     *condition = Condition::None;
                 }
-                chain.expect_write(self.first_operation_id.saturating_add(pending.position as u64), kind, *condition, routing.clone());
+                chain.expect_write(pending.position, kind, *condition, routing.clone());
             }
             batch.links.push(Link { pending, predecessor, planned: Some(planned) });
             if will_conflict {
@@ -184,13 +191,13 @@ impl Chain {
     }
 
     /// Makes a write the predecessor of the remaining items. The version is wrong after a tombstone, which then breaks the chain.
-    fn expect_write(&mut self, operation_id: u64, kind: &WriteKind, condition: Condition, routing: Option<String>) {
+    fn expect_write(&mut self, position: usize, kind: &WriteKind, condition: Condition, routing: Option<String>) {
         let before = self.predecessor.map(|predecessor| predecessor.version).or(self.found().map(|found| found.version));
         let version = match condition {
             Condition::External(version) | Condition::ExternalOrEqual(version) => version,
             Condition::None | Condition::IfSeqNo { .. } => before.unwrap_or(0).saturating_add(1),
         };
-        self.predecessor = Some(Predecessor { operation_id, version });
+        self.predecessor = Some(Predecessor { position, version });
         self.document = Ok(match kind {
             WriteKind::Index { source } | WriteKind::Create { source } | WriteKind::IndexNew { source } => {
                 Some(GetResult { version, seq_no: SeqNo::UNASSIGNED, op_term: PrimaryTerm(0), routing, source: source.clone() })
@@ -200,8 +207,7 @@ impl Chain {
     }
 
     fn defer_rest(&mut self, links: &mut Vec<Link>) {
-        let predecessor = self.predecessor;
-        links.extend(self.items.drain(..).map(|pending| Link { pending, predecessor, planned: None }));
+        links.extend(self.items.drain(..).map(|pending| Link { pending, predecessor: None, planned: None }));
     }
 }
 

@@ -4,7 +4,7 @@ use super::permissions;
 use crate::Services;
 use crate::admin::put_mapping;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_cluster::ClusterService;
 use tandem_common::budget::{self, Budget, Limits};
@@ -32,17 +32,12 @@ pub(super) struct RunParser<'a> {
 }
 
 impl RunParser<'_> {
-    /// Returns an outcome for each operation. `predecessors` maps operation ids. What was computed from a refused document is not parsed,
-    /// so that it adds no field to the mapping.
-    pub(super) async fn parse_all(
-        &self,
-        operations: Vec<WriteOperation>,
-        predecessors: BTreeMap<u64, u64>,
-    ) -> Vec<Result<ParsedOperation>> {
+    /// Returns the outcomes in order. They end at a failed operation whose id is among `predecessors`, so that what was computed from it
+    /// adds no field to the mapping.
+    pub(super) async fn parse_all(&self, operations: Vec<WriteOperation>, predecessors: BTreeSet<u64>) -> Vec<Result<ParsedOperation>> {
         let count = operations.len();
         let limits = self.services.background_limits();
-        let mut run =
-            ParseProgress { pending: operations.into_iter(), predecessors, refused: BTreeSet::new(), parsed: Vec::with_capacity(count) };
+        let mut run = ParseProgress { pending: operations.into_iter(), predecessors, parsed: Vec::with_capacity(count) };
         let mut refused_updates = Vec::new();
         loop {
             let unmapped = if run.is_small() {
@@ -87,9 +82,7 @@ impl RunParser<'_> {
 
 struct ParseProgress {
     pending: std::vec::IntoIter<WriteOperation>,
-    predecessors: BTreeMap<u64, u64>,
-    /// The ids of the operations that have failed.
-    refused: BTreeSet<u64>,
+    predecessors: BTreeSet<u64>,
     parsed: Vec<Result<ParsedOperation>>,
 }
 
@@ -110,9 +103,7 @@ impl ParseProgress {
         loop {
             let operation = self.pending.next()?;
             let operation_id = operation.operation_id;
-            let is_void = self.predecessors.get(&operation_id).is_some_and(|predecessor| self.refused.contains(predecessor));
-            let outcome = if is_void { Err(Error::internal("the write before it was refused")) } else { parse(shard, operation, limits) };
-            match outcome {
+            match parse(shard, operation, limits) {
                 Ok(parsed) if parsed.dynamic_update().is_some() => return Some((operation_id, parsed)),
                 outcome => self.record(operation_id, outcome),
             }
@@ -120,8 +111,8 @@ impl ParseProgress {
     }
 
     fn record(&mut self, operation_id: u64, outcome: Result<ParsedOperation>) {
-        if outcome.is_err() {
-            self.refused.insert(operation_id);
+        if outcome.is_err() && self.predecessors.contains(&operation_id) {
+            self.pending = Vec::new().into_iter();
         }
         self.parsed.push(outcome);
     }

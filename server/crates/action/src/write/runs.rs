@@ -1,16 +1,14 @@
 //! Divides the items of a shard bulk into runs. A run is sequenced together, and waits for one translog sync.
 //!
-//! The items of a run that have the id of an update form a [chain](super::chains). Where a chain breaks, its rest was planned in vain. So
-//! chains get shorter after a break and longer without one, which keeps the work linear in the number of items.
+//! The items of a run that have the id of an update form a [chain](super::chains). Where a chain breaks, the rest of the run was planned in
+//! vain. So runs get shorter after a break and longer without one, which keeps the work linear in the number of items.
 
 use super::DocumentAction;
 use super::shard_bulk::ShardItem;
 use std::collections::{HashMap, VecDeque};
-use tandem_shard::Condition;
 
-/// The bounds of the limit on the length of a chain.
-const CHAIN_LIMIT_MIN: usize = 2;
-const CHAIN_LIMIT_MAX: usize = 1_024;
+/// The most items that a run has from its first chained one on.
+const LOOKAHEAD_MAX: usize = 1_024;
 
 /// An item that has no outcome yet.
 pub(super) struct PendingItem {
@@ -24,10 +22,6 @@ pub(super) struct PendingItem {
 impl PendingItem {
     fn is_update(&self) -> bool {
         matches!(self.item.action, DocumentAction::Update(_))
-    }
-
-    fn is_conditional(&self) -> bool {
-        self.item.condition != Condition::None || matches!(self.item.action, DocumentAction::Create { .. })
     }
 
     /// Whether `retry_on_conflict` allows another attempt.
@@ -45,38 +39,23 @@ pub(super) struct Run {
     pub(super) chains: Vec<Vec<PendingItem>>,
 }
 
-/// What a run has of one document so far.
-#[derive(Default)]
-struct DocumentItems {
-    number: usize,
-    count: usize,
-    has_update: bool,
-    /// Whether an item after the first has a condition.
-    has_later_condition: bool,
-}
-
 /// The pending items, in the order of the request.
 pub(super) struct RunQueue {
     items: VecDeque<PendingItem>,
     has_updates: bool,
-    chain_limit: usize,
-    chain_limit_max: usize,
+    lookahead: usize,
+    lookahead_max: usize,
 }
 
 impl RunQueue {
     pub(super) fn new(items: Vec<(usize, ShardItem)>) -> Self {
         let items: VecDeque<_> = items.into_iter().map(|(position, item)| PendingItem { position, item, conflicts: 0 }).collect();
-        Self {
-            has_updates: items.iter().any(PendingItem::is_update),
-            items,
-            chain_limit: CHAIN_LIMIT_MAX,
-            chain_limit_max: CHAIN_LIMIT_MAX,
-        }
+        Self { has_updates: items.iter().any(PendingItem::is_update), items, lookahead: LOOKAHEAD_MAX, lookahead_max: LOOKAHEAD_MAX }
     }
 
     /// Ends a run at each repeated id, for updates whose result is changed after it was planned.
     pub(super) fn forbid_repeats(&mut self) {
-        self.chain_limit_max = 1;
+        self.lookahead_max = 0;
     }
 
     pub(super) fn next_run(&mut self) -> Option<Run> {
@@ -107,28 +86,27 @@ impl RunQueue {
 
     /// Returns the number of each item's document. Documents are numbered as they first occur.
     fn documents_of_next_run(&self) -> Vec<usize> {
-        let mut seen: HashMap<&str, DocumentItems> = HashMap::new();
+        let mut seen: HashMap<&str, (usize, bool)> = HashMap::new();
         let mut documents = Vec::new();
+        let mut end = usize::MAX;
         for pending in &self.items {
             let next = seen.len();
-            let document = seen.entry(&pending.item.id).or_insert(DocumentItems { number: next, ..DocumentItems::default() });
-            document.has_update |= pending.is_update();
-            document.has_later_condition |= document.count > 0 && pending.is_conditional();
-            // The rest of a broken chain is sequenced after later items of other documents, so a likely break ends the run instead.
-            let is_likely_to_break = document.has_update && document.has_later_condition;
-            if is_likely_to_break || document.count >= self.chain_limit.min(self.chain_limit_max) {
+            let (document, has_update) = seen.entry(&pending.item.id).or_insert((next, false));
+            *has_update |= pending.is_update();
+            if *document < next && *has_update {
+                end = end.min(documents.len() + self.lookahead.min(self.lookahead_max));
+            }
+            if documents.len() >= end {
                 break;
             }
-            document.count += 1;
-            documents.push(document.number);
+            documents.push(*document);
         }
         documents
     }
 
     /// Ends a run, and puts the items that it left without an outcome first in the queue.
     pub(super) fn end_run(&mut self, mut unsettled: Vec<PendingItem>) {
-        let limit = if unsettled.is_empty() { self.chain_limit * 2 } else { self.chain_limit / 4 };
-        self.chain_limit = limit.clamp(CHAIN_LIMIT_MIN, CHAIN_LIMIT_MAX);
+        self.lookahead = if unsettled.is_empty() { LOOKAHEAD_MAX.min(self.lookahead * 2 + 1) } else { self.lookahead / 4 };
         unsettled.sort_unstable_by_key(|pending| pending.position);
         for pending in unsettled.into_iter().rev() {
             self.items.push_front(pending);
@@ -140,6 +118,7 @@ impl RunQueue {
 mod tests {
     use super::*;
     use crate::write::UpdateBody;
+    use tandem_shard::Condition;
 
     fn updates_of_one_document(count: usize) -> RunQueue {
         let action = DocumentAction::Update(UpdateBody { body: "{}".into(), retry_on_conflict: 0, source_filter: None });

@@ -1,7 +1,7 @@
 //! Executes one shard's items of a bulk request: parse, update the mapping, sequence, wait for durability and
 //! for followers, refresh.
 //!
-//! The items of a document apply in order. They are written in [runs](super::runs), and most bulks are a single run.
+//! Items apply in order. They are written in [runs](super::runs), and most bulks are a single run.
 
 use super::chains::{ChainPlanner, Link};
 use super::failures::FailureLimit;
@@ -15,7 +15,7 @@ use crate::admin::{block, put_mapping};
 use crate::monitor::slow_log::SlowWrites;
 use crate::read::get::{FoundDocument, GetResponse};
 use crate::{RefreshPolicy, Services, ShardsHeader};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use tandem_cluster::ClusterService;
@@ -23,7 +23,7 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{MIN_IN_SYNC_COPIES, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, budget, log, planted, units};
 use tandem_query::SourceFilter;
-use tandem_shard::{Condition, IndexShard, Predecessor, WriteKind, WriteOperation, WriteOutcome};
+use tandem_shard::{Condition, IndexShard, WriteKind, WriteOperation, WriteOutcome};
 use tandem_state::{ClusterState, IndexMetadata, resolve};
 
 /// The documents of one shard.
@@ -212,55 +212,75 @@ struct Writer<'a> {
 
 /// An item that is ready to be sequenced.
 struct Ready {
-    position: usize,
     operation: WriteOperation,
-    chained: Option<Box<ChainedWrite>>,
+    in_flight: InFlight,
 }
 
-/// The state kept for an item of a chain while its write is in flight.
-struct ChainedWrite {
-    pending: PendingItem,
-    predecessor: Option<Predecessor>,
+/// The state kept for an item while it is written.
+struct InFlight {
+    position: usize,
+    /// The item, if it may have to return to the queue.
+    pending: Option<Box<PendingItem>>,
     /// The filter and new source for the `get` section of the response.
-    shown: Option<(SourceFilter, bytes::Bytes)>,
+    shown: Option<Box<(SourceFilter, bytes::Bytes)>>,
 }
 
-/// What the write of a run means for its chains.
+/// How far the plans of a run hold.
 #[derive(Default)]
-struct RunResults {
-    /// The accepted writes of chains, by operation id.
-    accepted: BTreeMap<u64, tandem_shard::WriteResult>,
+struct RunProgress {
+    /// The expected versions of the predecessors, by position.
+    expected: BTreeMap<usize, i64>,
+    /// The results of the predecessors, by position.
+    accepted: BTreeMap<usize, tandem_shard::WriteResult>,
+    /// The first position that is left to the next run, because a chain has broken.
+    end: Option<usize>,
     /// The error of the whole write.
     failure: Option<Error>,
     /// The items for the next run.
     unsettled: Vec<PendingItem>,
 }
 
-impl RunResults {
-    /// Returns the result of a predecessor if it is the expected one.
-    fn confirmed(&self, predecessor: Predecessor) -> Option<tandem_shard::WriteResult> {
-        self.accepted.get(&predecessor.operation_id).copied().filter(|result| result.version == predecessor.version)
+impl RunProgress {
+    fn includes(&self, position: usize) -> bool {
+        self.end.is_none_or(|end| position < end)
+    }
+
+    fn end_before(&mut self, position: usize) {
+        if self.includes(position) {
+            self.end = Some(position);
+        }
+    }
+
+    /// Ends the run after an item that was not written as planned, if later ones depend on it.
+    fn note_unexpected(&mut self, position: usize) {
+        if self.expected.contains_key(&position) {
+            self.end_before(position + 1);
+        }
     }
 }
 
 impl Writer<'_> {
-    /// Writes one run. Returns the updates to retry after a version conflict, and the items whose chain broke.
+    /// Writes one run. Returns the updates to retry after a version conflict, and the items after the break of a chain.
     async fn run(&mut self, run: Run) -> Vec<PendingItem> {
+        let may_break = run.chains.iter().any(|chain| chain.len() > 1);
         let mut ready = Vec::with_capacity(run.plain.len() + run.chains.len());
-        for PendingItem { position, item, .. } in run.plain {
+        for PendingItem { position, item, conflicts } in run.plain {
+            let pending = may_break.then(|| Box::new(PendingItem { position, item: item.clone(), conflicts }));
             match item.into_operation(self.operation_id(position)) {
-                Ok(operation) => ready.push(Ready { position, operation, chained: None }),
+                Ok(operation) => ready.push(Ready { operation, in_flight: InFlight { position, pending, shown: None } }),
                 Err(error) => self.done.push((position, Err(error))),
             }
         }
-        let unwritten = if run.chains.is_empty() { Vec::new() } else { Box::pin(self.plan_chains(run.chains, &mut ready)).await };
+        let mut progress = RunProgress::default();
+        let unwritten =
+            if run.chains.is_empty() { Vec::new() } else { Box::pin(self.plan_chains(run.chains, &mut ready, &mut progress)).await };
         // Sequenced in the order of the request.
-        ready.sort_by_key(|ready| ready.position);
-        let mut results = self.write(ready).await;
+        ready.sort_by_key(|ready| ready.in_flight.position);
+        self.write(ready, &mut progress).await;
         for link in unwritten {
-            self.settle_unwritten(link, &mut results);
+            self.settle_unwritten(link, &mut progress);
         }
-        results.unsettled
+        progress.unsettled
     }
 
     /// An item keeps its operation id in a later run, because its earlier attempts were rejected.
@@ -269,20 +289,24 @@ impl Writer<'_> {
     }
 
     /// Adds the writes of the chains to `ready`, and returns their other items.
-    async fn plan_chains(&mut self, chains: Vec<Vec<PendingItem>>, ready: &mut Vec<Ready>) -> Vec<Link> {
+    async fn plan_chains(&mut self, chains: Vec<Vec<PendingItem>>, ready: &mut Vec<Ready>, progress: &mut RunProgress) -> Vec<Link> {
         let planner = ChainPlanner {
             index: Arc::clone(&self.index),
             shard: self.number,
             scripts: UpdateScripts::new(self.services.cluster.state(), self.context.deadline),
-            first_operation_id: self.first_operation_id,
             chained_bytes: AtomicUsize::new(0),
         };
         let links = planner.plan(&self.shard, chains, self.context.deadline).await;
+        progress.expected = links.iter().filter_map(|link| link.predecessor).map(|write| (write.position, write.version)).collect();
         let settled_before = self.done.len();
         let mut unwritten = Vec::new();
         for Link { pending, predecessor, planned } in links {
             let planned = planned.map(|planned| planned.and_then(|planned| self.require_room_to_show(&planned).map(|()| planned)));
             let Some(Ok(Planned::Write { mut kind, condition, routing, shown })) = planned else {
+                if planned.is_none() {
+                    progress.end_before(pending.position);
+                }
+                progress.note_unexpected(pending.position);
                 unwritten.push(Link { pending, predecessor, planned });
                 continue;
             };
@@ -300,7 +324,7 @@ impl Writer<'_> {
                 }
             }
             let operation = WriteOperation { id, routing, kind, condition, operation_id: self.operation_id(position) };
-            ready.push(Ready { position, operation, chained: Some(Box::new(ChainedWrite { pending, predecessor, shown })) });
+            ready.push(Ready { operation, in_flight: InFlight { position, pending: Some(Box::new(pending)), shown: shown.map(Box::new) } });
         }
         if !unwritten.is_empty() || self.done.len() > settled_before {
             self.rests_on = self.rests_on.max(self.shard.max_seq_no());
@@ -308,26 +332,26 @@ impl Writer<'_> {
         unwritten
     }
 
-    /// Records the noop or the error of an item of a chain, unless the chain broke before it.
-    fn settle_unwritten(&mut self, Link { pending, predecessor, planned }: Link, results: &mut RunResults) {
-        let confirmed = predecessor.and_then(|predecessor| results.confirmed(predecessor));
-        let is_valid = predecessor.is_none() || confirmed.is_some();
-        let outcome = match (planned, &results.failure) {
-            (Some(Ok(Planned::Noop { mut found, shown })), _) if is_valid => {
-                if let Some(written) = confirmed.filter(|written| written.version == found.version) {
+    /// Records the noop or the error of an item of a chain, unless the run ended before it.
+    fn settle_unwritten(&mut self, Link { pending, predecessor, planned }: Link, progress: &mut RunProgress) {
+        let is_included = progress.includes(pending.position);
+        let outcome = match (planned, &progress.failure) {
+            // Later items of the chain may have been written, so this one cannot be applied after them.
+            (_, Some(error)) if is_included && predecessor.is_some() => Err(error.clone()),
+            (Some(Ok(Planned::Noop { mut found, shown })), _) if is_included => {
+                let written = predecessor.and_then(|predecessor| progress.accepted.get(&predecessor.position));
+                if let Some(written) = written.filter(|written| written.version == found.version) {
                     found.seq_no = written.seq_no;
                     found.primary_term = written.op_term;
                 }
                 Ok(self.noop(&pending.item, found, shown))
             }
-            (Some(Err(error)), _) if is_valid => Err(error),
-            // Later items of the chain may have been written, so this one cannot be applied after them.
-            (_, Some(error)) => Err(error.clone()),
-            (planned, None) => {
+            (Some(Err(error)), _) if is_included => Err(error),
+            (planned, _) => {
                 if let Some(Ok(Planned::Noop { shown: Some(source), .. })) = planned {
                     self.shown_bytes -= source.len() as u64;
                 }
-                results.unsettled.push(pending);
+                progress.unsettled.push(pending);
                 return;
             }
         };
@@ -378,16 +402,14 @@ impl Writer<'_> {
     }
 
     /// Writes the items and records their outcomes.
-    async fn write(&mut self, ready: Vec<Ready>) -> RunResults {
-        let mut rest = Vec::with_capacity(ready.len());
+    async fn write(&mut self, ready: Vec<Ready>, progress: &mut RunProgress) {
+        let mut items = Vec::with_capacity(ready.len());
         let mut operations = Vec::with_capacity(ready.len());
-        let mut predecessors = BTreeMap::new();
-        for Ready { position, operation, chained } in ready {
-            if let Some(predecessor) = chained.as_ref().and_then(|chained| chained.predecessor) {
-                predecessors.insert(operation.operation_id, predecessor.operation_id);
+        for Ready { operation, in_flight } in ready {
+            if progress.includes(in_flight.position) {
+                operations.push(operation);
             }
-            operations.push(operation);
-            rest.push((position, chained));
+            items.push(in_flight);
         }
         let slow = SlowWrites::begin(&self.index, self.number, &operations);
         let _running = self.shard.running_writes(&operations);
@@ -399,77 +421,93 @@ impl Writer<'_> {
             index: &self.index,
             fixed_mapping: self.fixed_mapping,
         };
+        let predecessors: BTreeSet<u64> = progress.expected.keys().map(|position| self.operation_id(*position)).collect();
         let parsed = parser.parse_all(operations, predecessors).await;
         let mut sequenced = Vec::with_capacity(parsed.len());
-        let mut waiting = Vec::with_capacity(parsed.len());
-        let mut refused = Vec::new();
-        for (parsed, (position, chained)) in parsed.into_iter().zip(rest) {
+        let mut ids: Vec<Result<String>> = Vec::with_capacity(parsed.len());
+        for (parsed, item) in parsed.into_iter().zip(&items) {
             match parsed {
+                _ if !progress.includes(item.position) => break,
                 Ok(parsed) => {
-                    let parsed = parsed.after(chained.as_ref().and_then(|chained| chained.predecessor));
-                    waiting.push((parsed.id().to_owned(), position, chained));
-                    sequenced.push(parsed);
+                    ids.push(Ok(parsed.id().to_owned()));
+                    sequenced.push(parsed.expecting(progress.expected.get(&item.position).copied()));
                 }
-                Err(error) => refused.push((position, chained, error)),
+                Err(error) => {
+                    progress.note_unexpected(item.position);
+                    ids.push(Err(error));
+                }
             }
         }
-        let mut results = RunResults::default();
+        let mut forgotten = SeqNo::NONE;
+        planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
+        let mut results = Vec::new();
         if !sequenced.is_empty() {
-            let mut forgotten = SeqNo::NONE;
-            planted!(ReplayAnsweredAlone, forgotten = self.shard.max_seq_no());
             let written = self.shard.write(sequenced, self.context.deadline).await;
             if let Some(slow) = slow {
                 slow.end();
             }
             // Check the node lease and the in-sync copies again after the write, before acknowledging it.
-            match written.and_then(|outcomes| self.may_acknowledge().map(|()| outcomes)) {
-                Ok(outcomes) => {
-                    for ((id, position, chained), outcome) in waiting.into_iter().zip(outcomes) {
-                        match outcome {
-                            Ok(result) => {
-                                self.highest = self.highest.max(result.seq_no);
-                                if result.seq_no > forgotten {
-                                    self.rests_on = self.rests_on.max(result.seq_no);
-                                }
-                                if chained.is_some() {
-                                    results.accepted.insert(self.operation_id(position), result);
-                                }
-                                let response = self.written(id, result, chained.and_then(|chained| chained.shown));
-                                self.done.push((position, response));
-                            }
-                            Err(error) => refused.push((position, chained, error)),
-                        }
-                    }
-                }
-                Err(error) => {
-                    self.done.extend(waiting.into_iter().map(|(_, position, _)| (position, Err(error.clone()))));
-                    results.failure = Some(error);
-                }
+            match written.and_then(|written| self.may_acknowledge().map(|()| written)) {
+                Ok(written) => results = written,
+                Err(error) => progress.failure = Some(error),
             }
         }
-        for (position, chained, error) in refused {
-            self.settle_refused(position, chained, error, &mut results);
+        let mut ids = ids.into_iter();
+        let mut results = results.into_iter();
+        for item in items {
+            let position = item.position;
+            let id = if progress.includes(position) { ids.next() } else { None };
+            match (id, &progress.failure) {
+                (None, _) => self.requeue(item, progress),
+                (Some(Err(error)), _) => self.done.push((position, Err(error))),
+                (Some(Ok(_)), Some(error)) => self.done.push((position, Err(error.clone()))),
+                (Some(Ok(id)), None) => match results.next() {
+                    Some(Ok(result)) => {
+                        if result.seq_no > forgotten {
+                            self.rests_on = self.rests_on.max(result.seq_no);
+                        }
+                        self.settle_accepted(item, id, result, progress);
+                    }
+                    Some(Err(error)) => self.settle_refused(item, error, progress),
+                    None => {
+                        progress.end_before(position);
+                        self.requeue(item, progress);
+                    }
+                },
+            }
         }
-        results
+    }
+
+    fn requeue(&mut self, item: InFlight, progress: &mut RunProgress) {
+        self.shown_bytes -= item.shown.map_or(0, |shown| shown.1.len() as u64);
+        match item.pending {
+            Some(pending) => progress.unsettled.push(*pending),
+            None => self.done.push((item.position, Err(Error::internal("a run without chains ended early")))),
+        }
+    }
+
+    fn settle_accepted(&mut self, item: InFlight, id: String, result: tandem_shard::WriteResult, progress: &mut RunProgress) {
+        self.highest = self.highest.max(result.seq_no);
+        if progress.expected.get(&item.position) == Some(&result.version) {
+            progress.accepted.insert(item.position, result);
+        } else {
+            progress.note_unexpected(item.position);
+        }
+        let response = self.written(id, result, item.shown.map(|shown| *shown));
+        self.done.push((item.position, response));
     }
 
     /// Records the error of a write, unless it gets another attempt.
-    fn settle_refused(&mut self, position: usize, chained: Option<Box<ChainedWrite>>, error: Error, results: &mut RunResults) {
-        if let Some(chained) = chained {
-            let ChainedWrite { mut pending, predecessor, shown } = *chained;
-            self.shown_bytes -= shown.map_or(0, |(_, source)| source.len() as u64);
-            let is_conflict = matches!(error, Error::VersionConflict { .. });
-            if predecessor.is_some() {
-                // A conflict may only mean that the chain broke. A real one recurs when the item is the first of its chain.
-                let planned = if is_conflict { None } else { Some(Err(error)) };
-                self.settle_unwritten(Link { pending, predecessor, planned }, results);
-                return;
-            }
-            if is_conflict && pending.may_retry() {
-                pending.conflicts += 1;
-                results.unsettled.push(pending);
-                return;
-            }
+    fn settle_refused(&mut self, mut item: InFlight, error: Error, progress: &mut RunProgress) {
+        let position = item.position;
+        progress.note_unexpected(position);
+        if let Some(pending) = &mut item.pending
+            && matches!(error, Error::VersionConflict { .. })
+            && pending.may_retry()
+        {
+            pending.conflicts += 1;
+            self.requeue(item, progress);
+            return;
         }
         let mut must_be_confirmed = reveals_documents(&error);
         planted!(ConflictNotConfirmed, must_be_confirmed = false);

@@ -6,7 +6,7 @@
 use super::operation_ids::{OperationIds, Sequenced};
 use crate::engine::{Version, VersionMap};
 use crate::operation::{
-    Condition, LoggedKind, LoggedOperation, ParsedOperation, Predecessor, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach,
+    Condition, LoggedKind, LoggedOperation, ParsedOperation, WriteKind, WriteOperation, WriteOutcome, WriteResult, detach,
 };
 use crate::refresh::backlog::{Backlog, IndexBuffer};
 use crate::stats::Progress;
@@ -190,13 +190,6 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
     Ok(Verdict { version, outcome })
 }
 
-/// Whether the last write of a document is `predecessor`, and is among the consecutive operations of `batch`.
-fn is_last_write(predecessor: Predecessor, present: Present, batch: &[LoggedOperation]) -> bool {
-    let (Present::Known(version), Some(first)) = (present, batch.first()) else { return false };
-    let last = usize::try_from(version.seq_no.0 - first.seq_no.0).ok().and_then(|offset| batch.get(offset));
-    last.is_some_and(|last| last.operation_id == predecessor.operation_id && last.version == predecessor.version)
-}
-
 /// The original results of the retried operations of a batch, by operation id.
 type Replays = HashMap<u64, Option<WriteResult>>;
 
@@ -366,7 +359,12 @@ impl Inner {
         let mut logged: Vec<LoggedOperation> = Vec::with_capacity(operations.len());
         let now = clock::now();
         let mut bytes = 0;
+        let mut unmet_version: Option<i64> = None;
         for operation in operations.drain(..) {
+            if unmet_version.is_some() {
+                break;
+            }
+            unmet_version = operation.expected_version;
             let id = operation.id();
             if let Some(Some(first)) = replays.get(&operation.operation.operation_id)
                 && self.log.op_term_at(first.seq_no) == Some(first.op_term)
@@ -390,10 +388,6 @@ impl Inner {
                     None => lookups.found.get(id).copied().unwrap_or(Present::Missing),
                 },
             };
-            if operation.predecessor.is_some_and(|predecessor| !is_last_write(predecessor, present, &logged)) {
-                batch.results.push(Err(self.conflict(id, "the write before it had another result than expected".to_owned())));
-                continue;
-            }
             let WriteOperation { id, routing, kind, condition, operation_id } = operation.operation;
             let verdict = match decide(&kind, condition, present) {
                 Ok(verdict) => verdict,
@@ -431,6 +425,7 @@ impl Inner {
             bytes += entry.bytes();
             batch.results.push(Ok(WriteResult { seq_no, op_term, version: verdict.version, outcome: verdict.outcome }));
             batch.rests_on = Some((seq_no, op_term));
+            unmet_version = unmet_version.filter(|expected| *expected != verdict.version);
             logged.push(entry);
         }
         if bytes > 0 {
@@ -487,11 +482,12 @@ impl IndexShard {
             }
             WriteKind::Delete => None,
         };
-        Ok(ParsedOperation { operation, document, mapping_version: mapping.version, predecessor: None })
+        Ok(ParsedOperation { operation, document, mapping_version: mapping.version, expected_version: None })
     }
 
     /// Writes a batch whose operations have distinct operation ids. The accepted operations get one contiguous range of the translog, and
-    /// each rejected one gets an error. A retried operation id is not written again and gets its original result.
+    /// each rejected one gets an error. A retried operation id is not written again and gets its original result. The operations after
+    /// an [unmet expectation](ParsedOperation::expecting) get no result.
     ///
     /// Returns once the global checkpoint covers the range or, under `async` durability that is not suspended, once every in-sync copy has
     /// written it.
@@ -580,19 +576,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_write_follows_only_a_predecessor_that_its_batch_has_sequenced_as_expected() {
+    async fn a_batch_ends_after_a_write_that_is_not_sequenced_as_expected() {
         let store = TestStore::new();
         let shard = store.primary().await;
-        let accepted = async |writes: &[(u64, Option<(u64, i64)>)]| {
-            let parsed = writes.iter().map(|&(operation_id, predecessor)| {
-                let predecessor = predecessor.map(|(operation_id, version)| Predecessor { operation_id, version });
-                shard.parse_any(WriteOperation { operation_id, ..write_to("1", "a") }).after(predecessor)
-            });
-            shard.write(parsed.collect(), crate::tests::soon()).await.unwrap().iter().map(Result::is_ok).collect::<Vec<_>>()
+        let write = |(operation_id, version): (u64, i64)| {
+            shard.parse_any(WriteOperation { operation_id, ..write_to("1", "a") }).expecting(Some(version))
         };
-        assert_eq!(accepted(&[(1, None), (2, Some((1, 1))), (3, Some((2, 7))), (4, Some((3, 2)))]).await, [true, true, false, false]);
         // A retried write is not applied again, so what was computed from it is void.
-        assert_eq!(accepted(&[(1, None), (2, Some((1, 3))), (3, Some((2, 2)))]).await, [true, true, false]);
+        for (writes, answered) in [([(1, 1), (2, 7), (3, 8)], 2), ([(2, 2), (3, 3), (4, 4)], 1)] {
+            assert_eq!(shard.write(writes.map(write).into(), crate::tests::soon()).await.unwrap().len(), answered);
+        }
         assert_eq!(shard.stats().max_seq_no, 1);
     }
 
