@@ -116,7 +116,7 @@ fn recall_survives_merges_that_delete_the_entry_point_and_whole_regions() {
     let mut vectors = Stored::new(L2, Encoding::Floats, &random(0, 600, WIDTH)).with_graph(None);
     for round in 0..4_u8 {
         let (_, entry) = vectors.graph().unwrap();
-        let is_live = |node: &u32| *node != entry && node % 10 > 0 && vectors.of_ordinal(*node)[usize::from(round)].abs() > 35.0;
+        let is_live = |node: &u32| *node != entry && !node.is_multiple_of(10) && vectors.of_ordinal(*node)[usize::from(round)].abs() > 35.0;
         let live = vectors.docs().iter().copied().filter(is_live).collect();
         vectors = merge(&vectors, live, &random(10 + round, 40, WIDTH), &random(20 + round, 40, WIDTH));
         assert!(recall(&vectors, &|_| true) > 0.95, "{round}");
