@@ -190,6 +190,11 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
     }
     let witness = state.leads.record(&group.name).map(|record| record.terms.witness.clone());
     let reachable = answered().filter_map(|report| report.reaches_witness).min();
+    let mut failover = outlook(state, group, &leader, &standby, now_millis);
+    if problems.iter().any(|problem| problem.kind == "revoked") {
+        failover.would_happen = Some(false);
+        failover.reason = "the pair has ended".to_owned();
+    }
     let without_standby = if group.options.alone_after.limit.is_some() { "continue" } else { "stop" };
     with_headline(ProtectionStatus {
         state: protection,
@@ -205,7 +210,7 @@ pub(crate) fn combine(state: &ClusterState, group: &Group, reports: &Observed<Re
             indices: answered().next().map_or(0, |report| report.indices),
         }),
         data_loss,
-        failover: outlook(state, group, &leader, &standby, now_millis),
+        failover,
         archive: match leader.report {
             Some(report) => report.archive.clone(),
             None => answered().find_map(|report| report.archive.clone()).map(|known| ArchiveSummary { state: "unknown".into(), ..known }),
