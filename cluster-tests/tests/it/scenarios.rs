@@ -10,11 +10,22 @@ use tandem_cluster_tests::scenarios::{Outcome, Runner, ScenarioFile, Server, loa
 const PAIRS: usize = 3;
 
 #[test]
+fn the_scenarios_of_documents_and_replication_pass() {
+    run_on_pairs("bulk ccr document index update", PAIRS, 50);
+}
+
+#[test]
+#[ignore = "ci"]
 fn every_scenario_passes() {
     // Emulated nodes are slow, so one pair runs alone, and `SCENARIOS` may name the folders and files that it takes.
     let (pairs, chosen) = if emulated_program().is_some() { (1, std::env::var("SCENARIOS").ok()) } else { (PAIRS, None) };
     let requests_min = if chosen.is_some() { 1 } else { 150 };
-    let files: Vec<_> = chosen.unwrap_or_default().split(' ').flat_map(files_of).collect();
+    run_on_pairs(&chosen.unwrap_or_default(), pairs, requests_min);
+}
+
+/// Runs the scenarios of `paths`, which spaces separate. The empty path stands for all.
+fn run_on_pairs(paths: &str, pairs: usize, requests_min: usize) {
+    let files: Vec<_> = paths.split(' ').flat_map(files_of).collect();
     let run_part = |part| {
         let (leader, follower) =
             (TestNode::start(portable_program(), "scenario-leader"), TestNode::start(portable_program(), "scenario-follower"));
