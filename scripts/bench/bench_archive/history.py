@@ -38,6 +38,8 @@ def measure(site: Site, archive: Synthesizer, mark: int) -> RestoreCost:
     """Restores the quiet index on a new node."""
     with site.empty() as cluster:
         node = cluster.nodes[0]
+        if "LD_PRELOAD" in site.variables and "slow_stat" not in pathlib.Path(f"/proc/{node.pid}/maps").read_text():
+            raise Failure("a static binary cannot be given a slow stat; use that of `cargo build --release`")
         idle = megabytes(node.pid, "VmRSS")
         cpu_before = node.cpu_seconds()
         began = time.monotonic()
