@@ -1,10 +1,10 @@
-//! The mappings of feature level 12 never reach a node or a follower of release 0.11.
+//! The mappings and processors of feature level 12 never reach a node or a follower of release 0.11.
 
-use crate::pair::upgrade;
+use crate::pair::{has_pipeline, protect_one_way, upgrade};
 use crate::{CURRENT, LIMIT, previous, switch};
 use serde_json::{Value, json};
 use tandem_cluster_tests::cluster::TestCluster;
-use tandem_cluster_tests::process::{TestNode, eventually, follow, level, replication_status};
+use tandem_cluster_tests::process::{TestNode, eventually, eventually_seen, follow, level, replication_status};
 
 /// Returns a mapping for each new type or parameter, with the name of its only field.
 fn new_mappings() -> [(&'static str, Value); 5] {
@@ -77,4 +77,22 @@ fn an_earlier_follower_pauses_with_the_reason_and_goes_on_after_its_upgrade() {
         let expected = leader.must(200, "GET", &target, None);
         eventually(LIMIT, &format!("[{index}] has the mapping"), || follower.must(200, "GET", &target, None) == expected);
     }
+}
+
+#[test]
+fn an_earlier_standby_gets_a_pipeline_with_text_chunking_only_after_its_upgrade() {
+    let east = TestNode::start(CURRENT, "east");
+    let mut west = TestNode::start(previous(), "west");
+    east.must(201, "PUT", "/orders/_doc/1", Some(&json!({})));
+    protect_one_way(&east, &west);
+    let chunking = json!({"text_chunking": {"algorithm": {"delimiter": {}}, "field_map": {"text": "chunks"}}});
+    let pipeline = json!({"processors": [{"foreach": {"field": "parts", "processor": chunking}}]});
+    east.must(200, "PUT", "/_ingest/pipeline/chunks", Some(&pipeline));
+    let status = || west.must(200, "GET", "/_plugins/_replication/_group/standby/_status", None);
+    eventually_seen(LIMIT, "the standby says why it waits", status, |status| {
+        status["tandem"]["group"]["last_failure"].to_string().contains("the processor [text_chunking] requires feature level [12]")
+    });
+    west.must(404, "GET", "/_ingest/pipeline/chunks", None);
+    upgrade(&mut west);
+    eventually(LIMIT, "the standby has the pipeline", || has_pipeline(&west, "chunks"));
 }

@@ -16,6 +16,23 @@ pub(crate) fn expect(node: &TestNode, words: &str, code: i32, part: &str) {
     assert!(ran.status.code() == Some(code) && output.contains(part), "{words}: {}\n{output}", ran.status);
 }
 
+/// Makes `west` the standby of `east` by hand. `east` gets no connection to `west`.
+pub(crate) fn protect_one_way(east: &TestNode, west: &TestNode) {
+    for (node, other) in [(east, "west"), (west, "east")] {
+        let allowlist = json!({"persistent": {"plugins.replication.standby.allowed_clusters": [other]}});
+        node.must(200, "PUT", "/_cluster/settings", Some(&allowlist));
+    }
+    west.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.east.seeds": [east.seed()]}})));
+    let group = json!({"leader_alias": "east", "pattern": "*", "standby": true});
+    west.must(200, "PUT", "/_plugins/_replication/_group/standby", Some(&group));
+    east.must(200, "PUT", "/_ingest/pipeline/first", Some(&json!({"processors": []})));
+    eventually(LIMIT, "the standby follows", || has_pipeline(west, "first"));
+}
+
+pub(crate) fn has_pipeline(node: &TestNode, id: &str) -> bool {
+    node.client().json("GET", &format!("/_ingest/pipeline/{id}"), None).is_ok_and(|(status, _)| status == 200)
+}
+
 pub(crate) fn upgrade(node: &mut TestNode) {
     switch(node, CURRENT);
     eventually(LIMIT, "the level has risen", || format_of(node) == tandem_state::FEATURE_LEVEL.to_string());

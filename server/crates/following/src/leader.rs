@@ -84,7 +84,11 @@ pub async fn watch(services: &Services, context: &Context, request: wire::WatchI
         position: lineage::write(state.position().as_ref()),
         indices,
         templates: if request.with_templates { to_bytes(&state.templates.for_rule_at(request.feature_level))? } else { Bytes::new() },
-        definitions: if request.with_definitions { to_bytes(&KeptDefinitions::of(&state))? } else { Bytes::new() },
+        definitions: if request.with_definitions {
+            to_bytes(&KeptDefinitions::for_rule_at(&state, request.feature_level))?
+        } else {
+            Bytes::new()
+        },
     })
 }
 
@@ -102,7 +106,7 @@ fn watcher<'a>(services: &Services, context: &'a Context, request: &wire::WatchI
 fn watched(state: &ClusterState, follower: &Follower<'_>, request: &wire::WatchIndicesRequest) -> (String, Vec<wire::WatchedIndex>) {
     let mut hasher = std::hash::DefaultHasher::new();
     if request.with_definitions {
-        to_bytes(&KeptDefinitions::of(state)).unwrap_or_default().hash(&mut hasher);
+        to_bytes(&KeptDefinitions::for_rule_at(state, request.feature_level)).unwrap_or_default().hash(&mut hasher);
     }
     if request.with_templates {
         // Ignore serialization errors here: such templates could not be sent either.

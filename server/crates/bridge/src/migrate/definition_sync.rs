@@ -116,6 +116,8 @@ pub(super) async fn take(work: &mut Work<'_>, mut step: Step) -> Result<Vec<Stri
         gone.retain(|(kind, name)| can_delete(&here, *kind, name));
         let changed: Vec<&Item> = items.iter().filter(|item| item.verdict != Verdict::Refused && !is_stored(&here, item)).collect();
         step.definitions = definition_commands::of(&work.context, &state.templates, &gone, &changed);
+        // A step applies its commands unchecked, also on nodes of an earlier release.
+        step.definitions.retain(|command| command.check_feature_level(&state).is_ok());
     }
     work.submit(step).await?;
     // What the step has passed over is tried alone, which tells the reason.

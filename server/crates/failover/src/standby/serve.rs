@@ -71,6 +71,7 @@ impl Offer {
         self.definitions.retain_kinds(&|kind| kind != Kind::Archive.name() || request.feature_level >= feature_level::ARCHIVE);
         state.templates.check_follower_level(&self.definitions, request.feature_level)?;
         let level = request.feature_level;
+        state.check_pipelines_for_standby(&self.definitions, level)?;
         if level < feature_level::ARCHIVE_FORMAT_2 && state.archive.config.as_ref().is_some_and(|config| config.encrypt) {
             return Err(Error::illegal_argument(
                 "the leader's archive is encrypted, and this standby would continue it unencrypted; upgrade the standby to 0.12 first",

@@ -1,10 +1,11 @@
 //! Keeps commands out of the Raft log that a node of an earlier release cannot read or would apply differently.
 
 use super::groups::GroupCommand;
+use super::ingest::IngestCommand;
 use super::snapshots::SnapshotCommand;
 use super::{Command, NewTemplate, new_mappings};
 use crate::ClusterState;
-use crate::standby::follower_level::TemplateContent;
+use crate::standby::follower_level::{TemplateContent, processor_unknown_at};
 use tandem_common::{IndexUuid, Result, feature_level};
 use tandem_mapping::{Mapping, level_3_feature, level_11_spelling};
 
@@ -59,6 +60,12 @@ impl Command {
             && let Some(tokens) = restore.indices.iter().find_map(|index| index.tokens_unknown_at(state.feature_level))
         {
             state.require_feature_level(feature_level::TOKEN_RULE, &tokens)?;
+        }
+        if let Command::Ingest(command) = self
+            && let IngestCommand::Put { definition, .. } = &**command
+            && let Some((processor, needed)) = processor_unknown_at(definition, state.feature_level)
+        {
+            state.require_feature_level(needed, processor)?;
         }
         if let Some(feature) = level_12_feature(self, state) {
             state.require_feature_level(feature_level::MAPPINGS_AFTER_3_1, &feature)?;

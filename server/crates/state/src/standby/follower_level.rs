@@ -1,7 +1,7 @@
-//! Keeps templates from a follower whose release could make no working index from them.
+//! Keeps definitions from a follower whose release could not use them.
 
-use crate::definitions::{Definitions, Kind};
-use crate::{LegacyTemplate, TemplateParts, Templates};
+use crate::definitions::{Definitions, Kind, all_processors};
+use crate::{ClusterState, LegacyTemplate, TemplateParts, Templates};
 use serde_json::Value;
 use tandem_common::{Error, Result, Settings, feature_level};
 use tandem_mapping::{level_11_template_field, level_12_feature};
@@ -88,13 +88,64 @@ impl Templates {
     }
 }
 
+/// Names a processor of an ingest pipeline that is unknown at feature level `level`, with the level that it needs.
+pub(crate) fn processor_unknown_at(pipeline: &Value, level: u32) -> Option<(&'static str, u32)> {
+    let is_unknown = level < feature_level::TEXT_CHUNKING && all_processors(pipeline).iter().any(|(kind, _)| *kind == "text_chunking");
+    is_unknown.then_some(("the processor [text_chunking]", feature_level::TEXT_CHUNKING))
+}
+
+impl ClusterState {
+    /// As [`Templates::check_follower_level`], for the ingest pipelines.
+    ///
+    /// # Errors
+    /// A pipeline that is to be `sent` needs a higher level.
+    pub fn check_pipelines_for_standby(&self, sent: &Definitions, level: u32) -> Result<()> {
+        for (id, pipeline) in &self.ingest_pipelines {
+            if sent.get(Kind::IngestPipeline, id).is_some()
+                && let Some((processor, needed)) = processor_unknown_at(pipeline, level)
+            {
+                return Err(Error::illegal_argument(format!(
+                    "pipeline [{id}] cannot be replicated until the standby is upgraded: {processor} requires feature level [{needed}]"
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::command::Command;
+    use crate::command::ingest::IngestCommand;
+    use crate::definitions::KeptDefinitions;
     use crate::groups::Group;
-    use crate::{ClusterState, ComponentTemplate, IndexTemplate};
+    use crate::{ComponentTemplate, IndexTemplate};
     use serde_json::json;
     use std::sync::Arc;
+
+    #[test]
+    fn a_pipeline_with_text_chunking_at_any_depth_is_not_sent_to_an_earlier_release() {
+        let chunking = json!({"text_chunking": {}});
+        for definition in [
+            json!({"processors": [chunking]}),
+            json!({"processors": [], "on_failure": [chunking]}),
+            json!({"processors": [{"set": {"on_failure": [{"foreach": {"processor": chunking}}]}}]}),
+        ] {
+            let mut state = ClusterState { feature_level: 11, ..ClusterState::default() };
+            let put = Command::Ingest(Box::new(IngestCommand::Put { id: "chunks".into(), definition: definition.clone() }));
+            assert!(put.check_feature_level(&state).is_err());
+            state.ingest_pipelines.insert("chunks".into(), Arc::new(definition));
+            state.ingest_pipelines.insert("caller".into(), Arc::new(json!({"processors": [{"pipeline": {"name": "chunks"}}]})));
+            state.ingest_pipelines.insert("plain".into(), Arc::new(json!({"processors": []})));
+            let all = Definitions::of_cluster(&state);
+            assert_eq!([11, 12].map(|level| state.check_pipelines_for_standby(&all, level).is_ok()), [false, true]);
+            assert_eq!(state.check_pipelines_for_standby(&Definitions::default(), 11), Ok(()));
+            let for_rule = |level: u32| serde_json::to_value(KeptDefinitions::for_rule_at(&state, level)).unwrap()["pipelines"].take();
+            assert_eq!(for_rule(11), json!({"plain": {"processors": []}}));
+            assert_eq!(for_rule(12).as_object().unwrap().len(), 3);
+        }
+    }
 
     #[test]
     fn a_template_with_a_feature_of_level_12_is_not_sent_to_an_earlier_release() {
