@@ -3,6 +3,7 @@
 use super::walk::migrate;
 use super::{LIMIT, old_and_new, sources};
 use serde_json::{Value, json};
+use std::sync::mpsc;
 use tandem_cluster_tests::process::{TestNode, eventually};
 
 const ACTIVE_SHARDS: &str = "index.write.wait_for_active_shards";
@@ -40,4 +41,25 @@ fn date_math_newer_mappings_and_the_wait_for_active_shards_survive_the_cutover()
     node.must(200, "PUT", &format!("/{first}/_settings"), Some(&json!({ACTIVE_SHARDS: 1})));
     migrate(&node, 0, &["rollback", "--yes"]);
     assert_eq!([first, "wide"].map(|index| setting(&old.node, index, ACTIVE_SHARDS)), ["1", "2"]);
+}
+
+#[test]
+#[ignore = "ci"]
+fn an_index_that_waits_for_replicas_is_blocked_by_the_setting_and_its_writes_are_awaited() {
+    let (old, node) = old_and_new("");
+    for (index, copies) in [("one", "1"), ("two", "2"), ("every", "all")] {
+        old.node.must(200, "PUT", &format!("/{index}?wait_for_active_shards=1"), Some(&json!({"settings": {ACTIVE_SHARDS: copies}})));
+    }
+    migrate(&node, 0, &["start", "--wait"]);
+    let (sender, received) = mpsc::channel();
+    old.intercept(move |request| {
+        sender.send(request.target.clone()).ok();
+        None
+    });
+    migrate(&node, 0, &["cutover", "--yes"]);
+    let targets: Vec<String> = received.try_iter().collect();
+    let blocks: Vec<&str> = targets.iter().filter_map(|target| target.strip_suffix("/_block/write")).collect();
+    assert_eq!(blocks, ["/one"]);
+    let mut after_block = targets.iter().skip_while(|target| !target.ends_with("/_block/write"));
+    assert!(after_block.any(|target| target.starts_with("/_tasks?actions=")), "{targets:?}");
 }

@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tandem_action::admin::block;
 use tandem_common::env::clock;
-use tandem_common::settings::catalogue::BLOCKS_WRITE;
+use tandem_common::settings::catalogue::{BLOCKS_WRITE, WAIT_FOR_ACTIVE_SHARDS};
 use tandem_common::{Error, Result, join_in_batches, poll_until};
 use tandem_following::{api, write_aliases};
 use tandem_state::command::Command;
@@ -137,8 +137,16 @@ pub(super) async fn stop_writes(work: &mut Work<'_>) -> Result<Attempt> {
     fence::raise(work, &old).await?;
     let work = &*work;
     let blocked = peculiar::replace_read_only(work, &old).await?;
-    let (mut names, mut have_ended) = (survey::names_there(&old, work.migration), true);
+    let mut names = survey::names_there(&old, work.migration);
     names.retain(|name| !blocked.contains(name));
+    let mut by_setting = BTreeSet::new();
+    for there in old.values().filter(|there| waits_for_replicas(there)) {
+        by_setting.extend(names.take(&there.name));
+    }
+    for list in lists(&by_setting) {
+        target::put_settings_of(&work.connection, &list, &write_block()).await?;
+    }
+    let mut have_ended = by_setting.is_empty();
     for list in lists(&names) {
         have_ended &= block_there(&work.connection, &list).await?;
     }
@@ -153,6 +161,12 @@ pub(super) async fn stop_writes(work: &mut Work<'_>) -> Result<Attempt> {
         }
     }
     Ok(Attempt::Done(Phase::Draining))
+}
+
+/// Whether writes to an old index wait for more than its primaries. The block API waits for the same copies. If one is missing, which can
+/// happen at any time, it times out and leaves its temporary block behind. Pure.
+fn waits_for_replicas(there: &OldIndex) -> bool {
+    there.target.settings[WAIT_FOR_ACTIVE_SHARDS.key].as_str().is_some_and(|copies| !matches!(copies, "0" | "1"))
 }
 
 /// Returns whether the writes in flight have ended too, which the block API waits for. Where that is missing or refuses, as before
