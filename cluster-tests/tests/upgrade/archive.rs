@@ -1,6 +1,6 @@
 //! An archive of the release before restores and continues, and keeps its format while a cluster of that release may have to write it.
 
-use crate::pair::{expect, upgrade};
+use crate::pair::{expect, protect_one_way, upgrade};
 use crate::{CURRENT, LIMIT, previous, switch};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -150,4 +150,20 @@ fn a_pair_keeps_the_old_format_until_both_clusters_are_upgraded() {
     encrypt(&west, 200);
     vault.write(&west);
     vault.assert_restores(CURRENT, 0);
+}
+
+#[test]
+fn a_leader_without_a_connection_to_its_standby_encrypts_only_after_the_standbys_upgrade() {
+    let mut vault = Vault::new();
+    let east = TestNode::start_with(CURRENT, "east", &[&vault.setting()]);
+    let mut west = TestNode::start_with(previous(), "west", &[&vault.setting()]);
+    vault.start(&east);
+    protect_one_way(&east, &west);
+    let refusal = encrypt(&east, 400);
+    assert!(refusal.contains("upgrade it first"), "{refusal}");
+    upgrade(&mut west);
+    let start = || east.client().json("PUT", ARCHIVE, Some(&json!({"encrypt": true}))).unwrap().1;
+    eventually_seen(LIMIT, "the standby has stated its new level", start, |answer| answer["error"].is_null());
+    vault.write(&east);
+    assert_eq!(vault.format(), Some(2));
 }

@@ -154,3 +154,17 @@ fn a_standby_that_has_missed_the_switch_to_encryption_encrypts_after_its_promoti
     body["key"] = KEY.replace('A', "E").into();
     refused(&west, 400, &body, "is encrypted");
 }
+
+#[test]
+#[ignore = "ci"]
+fn a_leader_without_a_connection_to_its_standby_encrypts_and_the_standby_continues() {
+    let store = Store::folder();
+    let [mut east, west] = pair(&store, &json!({}));
+    east.must(200, "PUT", "/_cluster/settings", Some(&json!({"persistent": {"cluster.remote.leader.seeds": null}})));
+    east.must(200, "PUT", ARCHIVE, Some(&json!({"encrypt": true})));
+    await_standby(&east, &west);
+    east.kill();
+    west.must(200, "POST", &format!("{GROUP}/_promote"), None);
+    archived(&west);
+    assert_eq!(west.must(200, "GET", ARCHIVE, None)["encrypted"], true);
+}

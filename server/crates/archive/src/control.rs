@@ -88,7 +88,7 @@ pub async fn start(services: &CcrServices, context: &Context, request: StartRequ
     let settings = settings_of(&state, &request, key.text())?;
     let was_encrypted = state.archive.config.as_ref().is_some_and(|config| config.encrypt);
     if settings.encrypt && !was_encrypted {
-        crate::standby::require_format_2(services, &state).await?;
+        crate::standby::require_format_2(services, context, &state).await?;
     }
     let repository = services.repositories.get(&state, &settings.repository).await?;
     // A key that only a response shows is lost with that response, and the archive would run with a key that nobody has.
