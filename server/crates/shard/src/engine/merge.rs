@@ -33,6 +33,12 @@ const DELETED_RATIO_MAX: f32 = 0.3;
 /// for every few that are added.
 const MERGE_GROWTH_MIN: f32 = 1.5;
 
+/// A segment with fewer live documents is tiny: the fixed cost for each field outweighs that of its documents in a merge.
+const TINY_DOCS: u32 = 500;
+
+/// A merge with tiny segments must grow its largest segment by this factor.
+const TINY_MERGE_GROWTH_MIN: u64 = 2;
+
 /// A log merge policy that counts the merges it selects.
 #[derive(Debug)]
 pub(super) struct CountingMergePolicy {
@@ -57,6 +63,7 @@ impl CountingMergePolicy {
         let segments: Vec<SegmentMeta> = segments.iter().filter(|segment| !self.limits.is_resting(segment)).cloned().collect();
         let mut candidates = self.inner.compute_merge_candidates(&without_sparse_top_level(&segments));
         for candidate in &mut candidates {
+            postpone_tiny(candidate, &segments);
             leave_out_largest(candidate, &segments);
             self.limits.fit(&mut candidate.0, &segments);
         }
@@ -97,6 +104,28 @@ fn is_in_top_level(segment: &SegmentMeta) -> bool {
 fn without_sparse_top_level(segments: &[SegmentMeta]) -> Vec<SegmentMeta> {
     let is_full = segments.iter().filter(|segment| is_in_top_level(segment)).count() >= SEGMENTS_IN_TOP_LEVEL;
     segments.iter().filter(|segment| is_full || !is_in_top_level(segment)).cloned().collect()
+}
+
+/// Reduces a merge with tiny segments to those of similar size, and empties it unless they fill a level or have many deletes. Otherwise
+/// the larger segments of the lowest level would keep it nearly full, and every few refreshes would start a merge.
+fn postpone_tiny(candidate: &mut MergeCandidate, segments: &[SegmentMeta]) {
+    let mut chosen: Vec<&SegmentMeta> = segments.iter().filter(|segment| candidate.0.contains(&segment.id())).collect();
+    if chosen.iter().all(|segment| segment.num_docs() >= TINY_DOCS) {
+        return;
+    }
+    chosen.sort_by_key(|segment| segment.num_docs());
+    let mut documents = live_docs(segments, &candidate.0);
+    while let Some(&largest) = chosen.last() {
+        if has_many_deletes(largest) || documents >= u64::from(largest.num_docs()) * TINY_MERGE_GROWTH_MIN {
+            break;
+        }
+        documents -= u64::from(largest.num_docs());
+        candidate.0.retain(|id| *id != largest.id());
+        chosen.pop();
+    }
+    if chosen.len() < SEGMENTS_PER_LEVEL && !chosen.into_iter().any(has_many_deletes) {
+        candidate.0.clear();
+    }
 }
 
 /// Takes the largest segments out of a merge that is too large. Also out of one that would hardly grow them, unless it would reclaim many
@@ -198,8 +227,22 @@ mod tests {
 
     #[test]
     fn frequent_small_refreshes_rewrite_a_document_only_a_few_times() {
-        let (_, rewritten) = load(900, 10, |segments| assert!(segments.len() < SEGMENTS_PER_LEVEL));
+        let (_, rewritten) = load(900, 10, |segments| assert!(segments.len() < 2 * SEGMENTS_PER_LEVEL));
         assert!(rewritten < 12 * 9_000, "{rewritten}");
+    }
+
+    #[test]
+    fn tiny_segments_wait_for_a_level_of_their_own_and_leave_larger_ones_alone() {
+        let (index, policy) = policy();
+        let segment = |documents| index.new_segment_meta(SegmentId::generate_random(), documents);
+        let merged = |segments: &[SegmentMeta]| policy.due(segments).iter().map(|merge| live_docs(segments, &merge.0)).sum::<u64>();
+        let mut segments = Vec::from([15_000, 3_000, 900, 200, 50].map(segment));
+        for _ in 0..SEGMENTS_PER_LEVEL {
+            assert_eq!(merged(&segments), 0);
+            segments.push(segment(1));
+        }
+        assert_eq!(merged(&segments), 8);
+        assert_eq!(merged(&[segment(15_000), segment(2).with_delete_meta(1, 1)]), 1);
     }
 
     #[test]

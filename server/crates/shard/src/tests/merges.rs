@@ -105,8 +105,8 @@ async fn a_force_merge_that_a_new_field_abandons_begins_again() {
 async fn a_force_merge_that_begins_again_takes_the_old_documents_that_another_merge_has_moved() {
     let store = TestStore::new().with("index.refresh_interval", "-1");
     let shard = store.with_type_of_n("long").await;
-    // The first segment is too large for the merge in the background, which the eighth starts.
-    for id in 0..44 {
+    // The first segment is too large for the merge in the background, which the ninth starts.
+    for id in 0..45 {
         shard.write_dynamic(&format!("old-{id}"), "{}").await;
         if id >= 39 {
             shard.refresh().await.unwrap();
@@ -114,7 +114,7 @@ async fn a_force_merge_that_begins_again_takes_the_old_documents_that_another_me
     }
     force_merge_around(&shard, add_segment(&shard, "new", r#"{"added":1}"#)).await.unwrap();
     let stats = shard.stats();
-    assert_eq!((stats.docs, stats.segments), (47, 1));
+    assert_eq!((stats.docs, stats.segments), (48, 1));
 }
 
 #[tokio::test]
