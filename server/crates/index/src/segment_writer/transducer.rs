@@ -64,6 +64,43 @@ enum Cached {
     Other { is_final: bool, count: u16, begin: u32 },
 }
 
+/// Written nodes with their addresses.
+type Bucket = [(Cached, u32); 2];
+
+const EMPTY_BUCKET: Bucket = [(Cached::Nothing, LEAF); 2];
+
+/// Up to this many used buckets are kept in a list. Clearing all buckets would cost more than writing a field of a tiny segment.
+const LISTED_BUCKETS_MAX: usize = 128;
+
+#[derive(Default)]
+struct NodeCache {
+    /// The used buckets with their numbers, while `table` is empty.
+    listed: Vec<(usize, Bucket)>,
+    table: Vec<Bucket>,
+}
+
+impl NodeCache {
+    fn bucket(&mut self, number: usize) -> &mut Bucket {
+        if number < self.table.len() { &mut self.table[number] } else { self.listed_bucket(number) }
+    }
+
+    #[cold]
+    fn listed_bucket(&mut self, number: usize) -> &mut Bucket {
+        let at = self.listed.iter().position(|(listed, _)| *listed == number).unwrap_or(self.listed.len());
+        if at == LISTED_BUCKETS_MAX {
+            self.table = vec![EMPTY_BUCKET; BUCKETS];
+            for (listed, bucket) in self.listed.drain(..) {
+                self.table[listed] = bucket;
+            }
+            return &mut self.table[number];
+        }
+        if at == self.listed.len() {
+            self.listed.push((number, EMPTY_BUCKET));
+        }
+        &mut self.listed[at].1
+    }
+}
+
 /// Takes terms in ascending order.
 pub(super) struct Transducer {
     bytes: Vec<u8>,
@@ -73,8 +110,7 @@ pub(super) struct Transducer {
     open: Vec<OpenNode>,
     /// The transitions of the open nodes, except those along the last term.
     transitions: Vec<Transition>,
-    /// Written nodes with their addresses.
-    cache: Vec<[(Cached, u32); 2]>,
+    cache: NodeCache,
     cached_transitions: Vec<Transition>,
 }
 
@@ -86,7 +122,7 @@ impl Transducer {
             last_term: Vec::new(),
             open: vec![OpenNode::default()],
             transitions: Vec::new(),
-            cache: vec![[(Cached::Nothing, LEAF); 2]; BUCKETS],
+            cache: NodeCache::default(),
             cached_transitions: Vec::new(),
         }
     }
@@ -133,7 +169,7 @@ impl Transducer {
             [only] if !is_final => Some((only.input, only.target)),
             _ => None,
         };
-        let bucket = &mut self.cache[bucket_of(is_final, transitions)];
+        let bucket = self.cache.bucket(bucket_of(is_final, transitions));
         let is_equal = |(cached, _): &(Cached, u32)| match *cached {
             Cached::Nothing => false,
             Cached::Link { input, target } => link == Some((input, target)),
