@@ -35,7 +35,7 @@ fn primary_of(cluster: &ClusterService, state: &ClusterState, uuid: &IndexUuid, 
 }
 
 /// Whether a retry may succeed.
-fn should_retry(error: &Error) -> bool {
+pub(super) fn should_retry(error: &Error) -> bool {
     matches!(error, Error::ShardNotReady { .. } | Error::NoShardAvailable { .. } | Error::ConnectTransport { .. } | Error::Timeout { .. })
 }
 

@@ -5,7 +5,7 @@
 
 use super::DocumentAction;
 use super::shard_bulk::ShardItem;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 /// The most items that a run has from its first chained one on.
 const LOOKAHEAD_MAX: usize = 1_024;
@@ -104,6 +104,11 @@ impl RunQueue {
         documents
     }
 
+    /// Removes the items, and returns their positions.
+    pub(super) fn abandon(&mut self) -> Vec<usize> {
+        self.items.drain(..).map(|pending| pending.position).collect()
+    }
+
     /// Ends a run, and puts the items that it left without an outcome first in the queue.
     pub(super) fn end_run(&mut self, mut unsettled: Vec<PendingItem>) {
         self.lookahead = if unsettled.is_empty() { LOOKAHEAD_MAX.min(self.lookahead * 2 + 1) } else { self.lookahead / 4 };
@@ -111,6 +116,28 @@ impl RunQueue {
         for pending in unsettled.into_iter().rev() {
             self.items.push_front(pending);
         }
+    }
+}
+
+/// For each document with several items, the operation ids of all but the first, ascending.
+pub(super) struct RepeatedDocuments(HashMap<String, Vec<u64>>);
+
+impl RepeatedDocuments {
+    pub(super) fn new(items: &[(usize, ShardItem)], first_operation_id: u64) -> Self {
+        let mut seen: HashSet<&str> = HashSet::new();
+        let mut repeated: HashMap<String, Vec<u64>> = HashMap::new();
+        for (position, item) in items {
+            if !item.generated && !seen.insert(&item.id) {
+                repeated.entry(item.id.clone()).or_default().push(first_operation_id.saturating_add(*position as u64));
+            }
+        }
+        Self(repeated)
+    }
+
+    /// Returns the operation ids of the document's items after `operation_id`.
+    pub(super) fn after(&self, id: &str, operation_id: u64) -> &[u64] {
+        let Some(repeats) = self.0.get(id) else { return &[] };
+        &repeats[repeats.partition_point(|repeat| *repeat <= operation_id)..]
     }
 }
 
@@ -124,6 +151,15 @@ mod tests {
         let action = DocumentAction::Update(UpdateBody { body: "{}".into(), retry_on_conflict: 0, source_filter: None });
         let item = ShardItem { id: "1".to_owned(), generated: false, action, routing: None, condition: Condition::None };
         RunQueue::new(std::iter::repeat_n(item, count).enumerate().collect())
+    }
+
+    #[test]
+    fn an_item_knows_the_later_items_of_its_document() {
+        let mut items: Vec<_> = updates_of_one_document(4).items.into_iter().map(|pending| (pending.position, pending.item)).collect();
+        items[1].1.id = "2".to_owned();
+        let repeated = RepeatedDocuments::new(&items, 10);
+        assert_eq!(repeated.after("1", 10), [12_u64, 13]);
+        assert!(repeated.after("1", 13).is_empty() && repeated.after("2", 11).is_empty());
     }
 
     #[test]

@@ -7,7 +7,8 @@ use super::chains::{ChainPlanner, Link};
 use super::failures::FailureLimit;
 use super::followers::FollowerWait;
 use super::parsing::RunParser;
-use super::runs::{PendingItem, Run, RunQueue};
+use super::route::should_retry;
+use super::runs::{PendingItem, RepeatedDocuments, Run, RunQueue};
 use super::update::Planned;
 use super::update_script::UpdateScripts;
 use super::{ANY_VERSION, DocumentAction, WriteResponse, WriteResult, pipelines, refresh};
@@ -119,6 +120,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         fixed_mapping: bulk.fixed_mapping,
         pipes_updates: bulk.pipes_updates,
         shard_bulks: bulk.shard_bulks,
+        repeated: RepeatedDocuments::new(&bulk.items, bulk.first_operation_id),
         highest: SeqNo::NONE,
         rests_on: SeqNo::NONE,
         shown_bytes: 0,
@@ -129,8 +131,15 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
         queue.forbid_repeats();
     }
     while let Some(run) = queue.next_run() {
+        let settled_before = writer.done.len();
         let unsettled = writer.run(run).await;
         queue.end_run(unsettled);
+        // Later runs must not overtake an item that the coordinating node will send again.
+        let transient =
+            writer.done[settled_before..].iter().filter_map(|(_, outcome)| outcome.as_ref().err()).find(|error| should_retry(error));
+        if let Some(error) = transient.cloned() {
+            writer.done.extend(queue.abandon().into_iter().map(|position| (position, Err(error.clone()))));
+        }
     }
     let mut outcomes = writer.finish(bulk.refresh, followers).await;
     let failures = FailureLimit::share(services, bulk.shard_bulks);
@@ -201,6 +210,7 @@ struct Writer<'a> {
     fixed_mapping: bool,
     pipes_updates: bool,
     shard_bulks: u32,
+    repeated: RepeatedDocuments,
     highest: SeqNo,
     /// The highest operation that an outcome depends on: the write itself, an earlier one with the same operation id, or the one that
     /// caused a conflict or a noop.
@@ -429,6 +439,13 @@ impl Writer<'_> {
             match parsed {
                 _ if !progress.includes(item.position) => break,
                 Ok(parsed) => {
+                    let later = self.repeated.after(parsed.id(), self.operation_id(item.position));
+                    if let Err(error) = self.shard.refuse_overtaken(&parsed, later).await {
+                        self.rests_on = self.rests_on.max(self.shard.max_seq_no());
+                        progress.note_unexpected(item.position);
+                        ids.push(Err(error));
+                        continue;
+                    }
                     ids.push(Ok(parsed.id().to_owned()));
                     sequenced.push(parsed.expecting(progress.expected.get(&item.position).copied()));
                 }

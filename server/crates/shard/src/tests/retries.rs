@@ -29,6 +29,22 @@ fn answers(results: Vec<Result<WriteResult>>) -> Vec<WriteResult> {
 }
 
 #[tokio::test]
+async fn the_retry_of_a_refused_write_does_not_undo_a_later_write_of_its_request() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    let create = |id| with_id(11, operation(id, WriteKind::Create { source: source("b") }, Condition::None));
+    let written = with_id(10, index("1", "a"));
+    assert_eq!(shard.refuse_overtaken(&shard.parse_any(create("1")), &[12]).await, Ok(()));
+    let first = shard.all(vec![written.clone(), create("1"), with_id(12, delete("1"))]).await;
+    assert!(matches!(first[..], [Ok(_), Err(_), Ok(_)]));
+
+    let retried = shard.refuse_overtaken(&shard.parse_any(create("1")), &[12]).await;
+    assert!(matches!(retried, Err(Error::VersionConflict { .. })), "{retried:?}");
+    assert_eq!(shard.refuse_overtaken(&shard.parse_any(written), &[11, 12]).await, Ok(()), "it gets its first result");
+    assert_eq!(shard.refuse_overtaken(&shard.parse_any(create("2")), &[12]).await, Ok(()), "the ids only collide");
+}
+
+#[tokio::test]
 async fn a_retry_gets_its_original_result_even_after_a_refresh_a_flush_and_a_crash() {
     use WriteOutcome::{Created, Deleted, NotFound, Updated};
     let store = TestStore::new().with("index.gc_deletes", "0s");

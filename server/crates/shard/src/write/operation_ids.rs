@@ -102,6 +102,11 @@ impl OperationIds {
         Some(Sequenced { seq_no: SeqNo(run.first_seq_no.0 + at as i64), op_term: run.op_term, outcome })
     }
 
+    /// Whether `operation_id` is missing, although a higher id up to `last` is present.
+    pub(crate) fn is_skipped(&self, operation_id: u64, last: u64) -> bool {
+        self.get(operation_id).is_none() && self.runs.range(..=last).next_back().is_some_and(|(first_id, _)| *first_id > operation_id)
+    }
+
     /// Whether an operation with this id may have been sequenced and then evicted.
     pub(crate) fn may_be_forgotten(&self, operation_id: u64) -> bool {
         operation_id != 0 && operation_id <= self.forgotten

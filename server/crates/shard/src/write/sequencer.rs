@@ -27,6 +27,9 @@ const SLOWED_WAIT_MAX: Duration = Duration::from_secs(10);
 /// The attempt limit for a lookup that refreshes keep invalidating. The last attempt falls back to a lookup under the lock.
 const LOOKUP_ATTEMPTS: usize = 3;
 
+/// How many records are read to tell whether a write was overtaken. One is enough unless the operation ids of two requests collide.
+const OVERTAKING_READS_MAX: usize = 8;
+
 /// The parsed document of an operation, which the primary keeps until it is indexed.
 pub(crate) struct Prepared {
     pub(crate) seq_no: SeqNo,
@@ -541,6 +544,38 @@ impl IndexShard {
         inner.counters.indexing.add(batch.indexed, if batch.indexed > 0 { took } else { Duration::ZERO });
         inner.counters.delete.add(batch.deleted, if batch.indexed == 0 { took } else { Duration::ZERO });
         Ok(batch.results)
+    }
+
+    /// Checks that a write would not be applied after a later write of its request to the same document. `later` has the operation ids
+    /// of those, ascending. A noop or a refused write leaves no record, so its retry would be decided anew, and could undo them.
+    ///
+    /// # Errors
+    /// A version conflict if one of `later` has been sequenced and this write has not.
+    pub async fn refuse_overtaken(&self, operation: &ParsedOperation, later: &[u64]) -> Result<()> {
+        let Some(&last) = later.last() else { return Ok(()) };
+        let sequenced: Vec<(u64, SeqNo)> = {
+            let sequencer = self.inner.sequencer.lock();
+            if !sequencer.operation_ids.is_skipped(operation.operation.operation_id, last) {
+                return Ok(());
+            }
+            let known = later.iter().filter_map(|&id| sequencer.operation_ids.get(id).map(|known| (id, known.seq_no)));
+            known.take(OVERTAKING_READS_MAX).collect()
+        };
+        let inner = Arc::clone(&self.inner);
+        let id = operation.id().to_owned();
+        blocking::run(move || {
+            for (operation_id, seq_no) in sequenced {
+                let logged = inner.log.read(seq_no, seq_no, 1)?.into_iter().next();
+                if logged.is_some_and(|logged| logged.operation_id == operation_id && logged.id == id) {
+                    inner.counters.version_conflicts.fetch_add(1, Ordering::Relaxed);
+                    return Err(
+                        inner.conflict(&id, "the request was retried, and a later item has already changed the document".to_owned())
+                    );
+                }
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Whether it refuses operations because the disk is full.
