@@ -52,7 +52,6 @@ fn assert_sources(node: &TestNode, index: &str, ids: Range<u32>) {
     }
 }
 
-/// The size of the store would include the translog.
 fn segment_bytes(node: &TestNode, index: &str) -> u64 {
     let listed = node.must(200, "GET", &format!("/{index}/_segments"), None);
     let segments = listed["indices"][index]["shards"]["0"][0]["segments"].as_object().unwrap();
@@ -73,6 +72,9 @@ fn a_vector_is_stored_once_and_returned_wherever_it_is_asked_for() {
     node.must(200, "PUT", "/v", Some(&index_body()));
     write(&node, 0..8);
     assert!(segment_bytes(&node, "v") < 8 * VECTORS_PER_DOCUMENT * VECTOR_BYTES_MAX, "{}", segment_bytes(&node, "v"));
+    let stats = node.must(200, "GET", "/v/_stats/store", None);
+    let store_bytes = stats["_all"]["primaries"]["store"]["size_in_bytes"].as_u64().unwrap();
+    assert!((1..8 * VECTORS_PER_DOCUMENT * VECTOR_BYTES_MAX).contains(&store_bytes), "the translog is left out: {store_bytes}");
     write(&node, 1..3);
     node.must(200, "POST", "/v/_forcemerge?max_num_segments=1", None);
     assert_sources(&node, "v", 0..8);

@@ -85,7 +85,7 @@ class Steps:
         # Otherwise the next steps would cost whatever the translog happens to hold.
         east.call("POST", f"/{INDEX}/_flush")
         stored = east.call("GET", f"/{INDEX}/_stats/store")["_all"]["total"]["store"]["size_in_bytes"]
-        print(f"  with its translog the index has {stored >> 20:,} MB, {stored / memory:.2f} times the memory of a node", flush=True)
+        print(f"  the index has {stored >> 20:,} MB, {stored / memory:.2f} times the memory of a node", flush=True)
         if must_exceed_memory and stored <= memory:
             raise Failure("the index fits into memory; raise --documents, lower --memory-mb, or add --small to only try the steps")
         with self.step("bootstrap under writes"), Repeated(lambda: data.write(east), WRITE_PAUSE_SECONDS):

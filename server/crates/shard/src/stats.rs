@@ -31,7 +31,7 @@ pub struct ShardStats {
     /// Documents whose fields could not be indexed.
     #[serde(default)]
     pub set_aside_docs: u64,
-    /// Bytes of the index and the translog on disk.
+    /// Bytes of the index and the translog on disk. Responses show [`Self::index_bytes`] as the store size.
     pub store_bytes: u64,
     /// Segments of the current searcher.
     pub segments: u64,
@@ -118,6 +118,11 @@ pub struct HeldStats {
 }
 
 impl ShardStats {
+    /// Returns the bytes of the index without the translog, which OpenSearch calls the store size.
+    pub fn index_bytes(&self) -> u64 {
+        self.store_bytes.saturating_sub(self.history_bytes)
+    }
+
     /// Returns the checkpoint up to which everything is durable on every in-sync copy, ignoring any ceiling.
     pub fn confirmed(&self) -> i64 {
         self.held.map_or(self.global_checkpoint, |held| held.confirmed_checkpoint)

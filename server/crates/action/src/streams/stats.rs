@@ -8,7 +8,6 @@ use crate::{Services, ShardsHeader};
 use serde_json::json;
 use tandem_common::{Context, Result, Subject, log};
 use tandem_query::SearchSource;
-use tandem_shard::ShardStats;
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use tandem_state::streams::DataStream;
 use tandem_state::{ClusterState, IndexMetadata};
@@ -45,7 +44,7 @@ pub async fn execute(services: &Services, context: &Context, names: &[String]) -
         let (copies, indices) = stats::execute(services, context, backing.clone(), true, false).await?;
         header.total += copies.total;
         header.successful += copies.successful;
-        let store_bytes = stats::sum_of(indices.iter().flat_map(|index| &index.copies)).map_or(0, |sum| sum.store_bytes);
+        let store_bytes = stats::sum_of(indices.iter().flat_map(|index| &index.copies)).map_or(0, |sum| sum.index_bytes());
         let maximum_timestamp = latest(services, context, backing, &stream).await.unwrap_or_else(|error| {
             log::debug!(data_stream = name, %error, "the latest timestamp is not known");
             0
@@ -75,9 +74,8 @@ pub(crate) async fn contents(services: &Services, context: &Context, state: &Clu
     let mut sum = Contents::default();
     for ((node, (uuid, shard)), copy) in copy_stats(services, context, vec![index.uuid.clone()]).await {
         if state.primary(&uuid, shard).is_some_and(|primary| primary.node.as_ref() == Some(&node)) {
-            let ShardStats { docs, store_bytes, history_bytes, .. } = copy.stats;
-            sum.docs += docs;
-            sum.bytes += store_bytes.saturating_sub(history_bytes);
+            sum.docs += copy.stats.docs;
+            sum.bytes += copy.stats.index_bytes();
         }
     }
     sum

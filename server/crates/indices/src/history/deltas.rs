@@ -115,7 +115,7 @@ async fn pin(services: &HistoryServices, context: &Context, request: wire::Begin
         })
         .await?;
     let (begin, stats) = (source.begin(), shard.stats());
-    let document_bytes = stats.store_bytes.saturating_sub(stats.history_bytes) / stats.docs.max(1);
+    let document_bytes = stats.index_bytes() / stats.docs.max(1);
     let answer = wire::BeginDeltaResponse {
         pin_id: 0,
         shared: begin.shared.0,

@@ -96,8 +96,8 @@ fn row(index: &IndexStats) -> Vec<Cell> {
         primaries.map(|stats| statistics::count(stats.deleted_docs)).into(),
         Cell::Number(index.creation_date),
         Cell::Text(iso_time(index.creation_date)),
-        total.map(|stats| Cell::Bytes(stats.store_bytes)).into(),
-        primaries.map(|stats| Cell::Bytes(stats.store_bytes)).into(),
+        total.map(|stats| Cell::Bytes(stats.index_bytes())).into(),
+        primaries.map(|stats| Cell::Bytes(stats.index_bytes())).into(),
     ];
     row.extend(STATISTICS.into_iter().flatten().flat_map(|stat| [total, primaries].map(|stats| stats.map_or(Cell::None, stat.value))));
     row.push("false".into());

@@ -105,7 +105,7 @@ fn row(index: &str, copy: &stats::ShardCopy, hosts: &HashMap<NodeId, String>, na
         if copy.primary { "p".into() } else { "r".into() },
         copy.state.into(),
         count(stats.map(|stats| stats.docs)),
-        stats.map_or(Cell::None, |stats| Cell::Bytes(stats.store_bytes)),
+        stats.map_or(Cell::None, |stats| Cell::Bytes(stats.index_bytes())),
         copy.node.as_ref().and_then(|node| hosts.get(node)).map(String::as_str).into(),
         copy.node.as_ref().map(NodeId::as_str).into(),
         node_cell(copy, hosts, names),

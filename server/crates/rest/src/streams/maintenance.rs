@@ -85,7 +85,7 @@ async fn upgrade(app: App, call: Call) -> Result<Response> {
 
 async fn upgrade_status(app: App, call: Call) -> Result<Response> {
     let (_, indices) = stats::execute(&app.services, &call.context, call.indices(IndicesOptions::default())?, true, false).await?;
-    let bytes = |index: &IndexStats| stats::sum_of(&index.copies).map_or(0, |sum| sum.store_bytes.saturating_sub(sum.history_bytes));
+    let bytes = |index: &IndexStats| stats::sum_of(&index.copies).map_or(0, |sum| sum.index_bytes());
     let sizes = |bytes: u64| json!({"size_in_bytes": bytes, "size_to_upgrade_in_bytes": 0, "size_to_upgrade_ancient_in_bytes": 0});
     let mut body = sizes(indices.iter().map(bytes).sum());
     body["indices"] = Value::Object(indices.iter().map(|index| (index.index.clone(), sizes(bytes(index)))).collect());

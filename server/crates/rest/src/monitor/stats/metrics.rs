@@ -43,7 +43,7 @@ impl MetricsJson {
         let tandem = (stats.set_aside_docs > 0).then_some(OwnDocsJson { set_aside: stats.set_aside_docs });
         Self {
             docs: has("docs").then_some(DocsJson { count: stats.docs, deleted: stats.deleted_docs, tandem }),
-            store: has("store").then_some(StoreJson { size_in_bytes: stats.store_bytes, reserved_in_bytes: 0 }),
+            store: has("store").then_some(StoreJson { size_in_bytes: stats.index_bytes(), reserved_in_bytes: 0 }),
             indexing: has("indexing").then(|| IndexingJson::of(stats)),
             get: has("get").then(|| GetStatsJson::of(stats)),
             search: has("search").then(|| SearchStatsJson::of(stats, &asked.groups)),
