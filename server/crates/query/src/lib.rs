@@ -14,6 +14,7 @@
 mod aggregations;
 mod deadline;
 mod dictionary;
+mod distance_bounds;
 mod expansions;
 mod explain;
 mod failure;

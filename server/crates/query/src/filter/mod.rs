@@ -9,6 +9,7 @@ mod key;
 mod matcher;
 mod matches;
 mod phrase;
+mod points;
 mod postings;
 mod probed;
 mod scorer;
@@ -28,7 +29,7 @@ use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use crate::term_lookups::term_info;
 use at_least::AtLeast;
-use column::{Accepted, AmongTexts, InColumn};
+use column::{AmongTexts, InColumn};
 use matcher::{Any, Every, Found, Matcher, Not, Same, scan};
 use phrase::VerifiedPhrase;
 use postings::Postings;
@@ -379,8 +380,8 @@ impl Filter {
                 let parts = columns.into_iter().zip(ranges).map(|(column, (_, bounds))| column::between(column, *bounds, documents));
                 Ok(Box::new(Every::new(parts.collect())))
             }
-            Filter::Predicate(ColumnPredicate { path, bounds, accepts, .. }) => match leaf.view.numbers(leaf.segment, path)? {
-                Some(column) => Ok(Box::new(Accepted::new(InColumn::new(column, *bounds, documents), accepts))),
+            Filter::Predicate(predicate) => match leaf.view.numbers(leaf.segment, &predicate.path)? {
+                Some(column) => Ok(points::predicate_matcher(predicate, &column, leaf)),
                 None => same(false),
             },
             Filter::Texts(path, between) => match leaf.view.numbers(leaf.segment, path)?.zip(leaf.view.texts(leaf.segment, path)?) {

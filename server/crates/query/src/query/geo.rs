@@ -6,6 +6,7 @@ use super::{
     Built, ColumnPredicate, Common, Query, QueryBuilder, QueryContext, constant, flag, nothing, number, parsing_at, shapes, text,
     unsupported,
 };
+use crate::distance_bounds::CircleBounds;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use tandem_common::json::{Node, NodeValue, java_double};
@@ -449,11 +450,15 @@ impl Shape {
         let (envelopes, key) = (self.envelopes(), format!("{self:?}"));
         let (bottom, top) = envelopes.first().map_or((-90.0, 90.0), |envelope| (envelope.min.y.max(-90.0), envelope.max.y.min(90.0)));
         let bounds = (GeoPoint { latitude: bottom, longitude: -180.0 }.encode(), GeoPoint { latitude: top, longitude: 180.0 }.encode());
+        let encoded = |longitude: f64| GeoPoint { latitude: 0.0, longitude: longitude.clamp(-180.0, 180.0) }.encode() as u32;
+        let longitudes = envelopes.iter().map(|envelope| (encoded(envelope.min.x), encoded(envelope.max.x))).collect();
+        let circle = if let Shape::Circle { center, meters } = self { Some(CircleBounds::new(center, meters)) } else { None };
         let accepts = Arc::new(move |bits| {
             let point = GeoPoint::decode(bits);
-            envelopes.iter().any(|envelope| (envelope.min.x..=envelope.max.x).contains(&point.longitude)) && self.holds(point)
+            envelopes.iter().any(|envelope| (envelope.min.x..=envelope.max.x).contains(&point.longitude))
+                && circle.as_ref().and_then(|circle| circle.contains(point)).unwrap_or_else(|| self.holds(point))
         });
-        ColumnPredicate { path, bounds, accepts, key: Some(key) }
+        ColumnPredicate { path, bounds, longitudes, accepts, key: Some(key) }
     }
 
     fn holds(&self, place: GeoPoint) -> bool {

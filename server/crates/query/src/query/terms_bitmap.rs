@@ -62,7 +62,7 @@ impl QueryBuilder for BitmapQuery {
 
 fn by_column(path: String, bitmap: RoaringBitmap) -> Built {
     let accepts = Arc::new(move |number| bitmap.contains(tantivy::u64_to_i64(number) as u32));
-    Box::new(ColumnPredicate { path, bounds: (0, u64::MAX), accepts, key: None })
+    Box::new(ColumnPredicate { path, bounds: (0, u64::MAX), longitudes: Vec::new(), accepts, key: None })
 }
 
 fn indexed_values(context: &QueryContext<'_>, field: Field) -> Result<RoaringBitmap> {

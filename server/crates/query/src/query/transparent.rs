@@ -133,6 +133,8 @@ pub(crate) struct ColumnPredicate {
     pub(crate) path: String,
     /// Inclusive bounds of the accepted values.
     pub(crate) bounds: (u64, u64),
+    /// Inclusive ranges that cover the encoded longitudes of the accepted points. Empty for other values than points.
+    pub(crate) longitudes: Vec<(u32, u32)>,
     pub(crate) accepts: Accepts,
     /// Tells the function from any other, if its matches may be cached.
     pub(crate) key: Option<String>,

@@ -3,6 +3,7 @@
 use super::columns::{pick_double, values};
 use super::keys::{no_columns, text_of};
 use super::{Computed, SortMode, SortOrder, SortSpec};
+use crate::distance_bounds::DistanceBounds;
 use crate::query::{QueryContext, parsing_at};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -123,10 +124,14 @@ impl GeoSort {
         // OpenSearch leaves the simplest sort to Lucene, which always measures arcs.
         let is_simplest =
             self.origins.len() == 1 && unit == 1.0 && spec.nested.is_none() && (mode, spec.order) == (SortMode::Min, SortOrder::Asc);
+        let origins: Vec<GeoPoint> =
+            self.origins.iter().map(|&(longitude, latitude)| GeoPoint { latitude, longitude }.normalized()).collect();
+        let is_plane = self.is_plane && !is_simplest;
         Ok(Distances {
             column: leaf.map_or(Ok(None), |(_, leaf)| context.shard.view(segment).numbers(segment, &leaf.path))?,
-            origins: self.origins.iter().map(|&(longitude, latitude)| GeoPoint { latitude, longitude }.normalized()).collect(),
-            is_plane: self.is_plane && !is_simplest,
+            arc_bounds: if is_plane { None } else { origins.first().copied().map(DistanceBounds::new) },
+            origins,
+            is_plane,
             unit,
             mode,
         })
@@ -136,6 +141,8 @@ impl GeoSort {
 /// The distances of the documents of one segment.
 pub(crate) struct Distances {
     pub(crate) column: Option<Arc<NumberColumn>>,
+    /// For the first origin, unless distances are measured on a plane.
+    arc_bounds: Option<DistanceBounds>,
     origins: Vec<GeoPoint>,
     is_plane: bool,
     unit: f64,
@@ -154,7 +161,8 @@ impl Distances {
     /// Returns a cheap lower bound on the distance of a document.
     pub(crate) fn at_least(&self, doc: DocId) -> f64 {
         let (Some(column), [origin]) = (&self.column, self.origins.as_slice()) else { return 0.0 };
-        column.values(doc).map(|code| distance_at_least(*origin, GeoPoint::decode(code))).fold(f64::INFINITY, f64::min) / self.unit
+        let bound = |point: GeoPoint| distance_at_least(*origin, point).max(self.arc_bounds.map_or(0.0, |bounds| bounds.at_least(point)));
+        column.values(doc).map(GeoPoint::decode).map(bound).fold(f64::INFINITY, f64::min) / self.unit
     }
 }
 

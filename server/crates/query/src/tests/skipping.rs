@@ -62,3 +62,30 @@ fn searches_under_a_range_find_what_a_plain_scan_finds() {
         }
     }
 }
+
+#[test]
+fn the_list_of_points_finds_what_a_plain_scan_finds() {
+    let random = &mut Random(2);
+    let mut point = || [random.below(361) as f64 - 180.0, random.below(181) as f64 - 90.0];
+    let mapping = json!({"properties": {"place": {"type": "geo_point"}}});
+    let shard = open(Mapping::parse(&mapping, &MappingRules::default()).unwrap(), |schema, writer| {
+        for number in 0..2_000_usize {
+            let places: Vec<[f64; 2]> = (0..number % 3).map(|_| point()).collect();
+            index_document(schema, writer, number, &if places.is_empty() { json!({}) } else { json!({"place": places}) });
+        }
+        writer.commit().unwrap();
+    });
+    let outcome = |body: &Value| {
+        let found = search(&shard, body);
+        (found.total, found.top_docs.iter().map(|top| top.seq_no).collect::<Vec<_>>())
+    };
+    for _ in 0..40 {
+        let center = point();
+        let sides = json!({"top": 45, "bottom": 0, "left": center[0], "right": (center[0] + 240.0) % 360.0 - 180.0});
+        for query in [json!({"geo_distance": {"distance": "2000km", "place": center}}), json!({"geo_bounding_box": {"place": sides}})] {
+            let body = json!({"query": query, "sort": [{"_geo_distance": {"place": center}}]});
+            assert_eq!(outcome(&body), outcome(&with(&body, json!({"terminate_after": 1_000_000}))), "{body}");
+        }
+    }
+    assert!(shard.views()[0].derived.bytes() > 30_000, "the list is cached");
+}
