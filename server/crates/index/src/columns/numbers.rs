@@ -187,6 +187,24 @@ impl NumberColumn {
         }
     }
 
+    /// Begins to load the values of scattered documents, so that the waits for memory overlap. Does nothing unless rows equal doc ids.
+    pub fn prefetch(&self, docs: impl Iterator<Item = DocId>) {
+        if let (Values::Packed(packed), ColumnIndex::Full) = (&self.values, &self.index) {
+            docs.for_each(|doc| packed.prefetch(doc));
+        }
+    }
+
+    /// Appends the values of rows of any blocks, in one loop whose reads overlap. The rows must exist.
+    pub fn gather_scattered(&self, rows: &[u32], into: &mut Vec<u64>) {
+        match &self.values {
+            Values::Packed(packed) => {
+                rows.iter().for_each(|row| packed.prefetch(*row));
+                into.extend(rows.iter().map(|row| packed.get(*row)));
+            }
+            Values::Library(values) => into.extend(rows.iter().map(|row| values.get_val(*row))),
+        }
+    }
+
     /// Appends the values of some rows of one block. The rows must exist.
     pub fn gather(&self, block: usize, rows: &[u32], into: &mut Vec<u64>) {
         match &self.values {

@@ -7,6 +7,7 @@
 
 use crate::vint::take_number;
 use bitpacking::{BitPacker as _, BitPacker1x};
+use prefetch_index::prefetch_index;
 use tantivy::directory::OwnedBytes;
 
 /// The number of values in a block. The last block of a column may have fewer.
@@ -171,6 +172,7 @@ impl Packed {
         self.least.wrapping_add(steps.wrapping_mul(self.divisor))
     }
 
+    #[inline]
     fn head(&self, block: usize) -> Head {
         match &self.heads {
             Heads::Plain(bits) => Head { start: block * BLOCK / 8 * usize::from(*bits), bits: *bits, ..Head::default() },
@@ -205,9 +207,17 @@ impl Packed {
     }
 
     /// Returns the value of one row.
+    #[inline]
     pub(super) fn get(&self, row: u32) -> u64 {
         let head = self.head(row as usize / BLOCK);
         self.number(head.value(self.data.get(head.start..).unwrap_or_default(), row as usize % BLOCK))
+    }
+
+    /// Begins to load the value of a row from memory.
+    #[inline]
+    pub(super) fn prefetch(&self, row: u32) {
+        let head = self.head(row as usize / BLOCK);
+        prefetch_index(self.data.as_slice(), head.start + (row as usize % BLOCK) * usize::from(head.bits) / 8);
     }
 
     /// Decodes the steps of a block and returns their count. Requires `has_steps`.

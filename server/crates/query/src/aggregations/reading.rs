@@ -16,6 +16,9 @@ use tantivy::{DocId, InvertedIndexReader};
 /// Decoding a whole block costs as much as this many single-value lookups.
 const SINGLE_MAX: usize = 64;
 
+/// A batch whose documents are on average further apart than this is not divided into blocks.
+const SCATTERED_GAP: usize = 32;
+
 /// Reading one dictionary term costs as much as counting this many documents from doc values.
 const DOCUMENTS_PER_TERM: usize = 500;
 
@@ -40,6 +43,14 @@ impl Read<u64> {
         self.values.clear();
         let Some(column) = column else { return };
         let (cardinality, mut from) = (column.cardinality(), 0);
+        if cardinality == Cardinality::Full
+            && let [first, .., last] = docs
+            && first.abs_diff(*last) as usize > docs.len() * SCATTERED_GAP
+        {
+            self.at.extend(0..docs.len() as u32);
+            column.gather_scattered(docs, &mut self.values);
+            return;
+        }
         while let Some((first, rest)) = docs.get(from..).and_then(|rest| Some((*rest.first()?, rest))) {
             let is_beside = |doc: &DocId| doc ^ first < BLOCK as DocId;
             // Usually the whole batch is in one block, which a loop without an early exit finds out much faster.

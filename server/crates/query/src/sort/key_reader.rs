@@ -161,10 +161,22 @@ fn word_ord(data: &FieldData, mode: SortMode, docs: &[DocId]) -> Option<u64> {
 
 impl KeyReader {
     /// Returns a document's key for an ascending sort.
+    #[inline]
     pub(crate) fn key(&self, doc: DocId, score: Score) -> u64 {
         match self {
+            KeyReader::Score => key_of_score(score),
             KeyReader::Nested(inner, children) => inner.key_of(&children.before(doc, |child| inner.has_value(child)), (doc, score)),
             reader => reader.key_of(&[doc], (doc, score)),
+        }
+    }
+
+    /// Begins to load the values of these documents from memory.
+    pub(crate) fn prefetch(&self, docs: impl Iterator<Item = DocId>) {
+        if let KeyReader::Number(Numbers { column: Some(column), .. })
+        | KeyReader::Text { texts: Some((column, _)), .. }
+        | KeyReader::Distance(Distances { column: Some(column), .. }) = self
+        {
+            column.prefetch(docs);
         }
     }
 

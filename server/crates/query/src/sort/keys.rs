@@ -419,6 +419,12 @@ pub(crate) fn text_of(value: &Value) -> String {
 /// Returns the `u64` values that order a document: one for each sort key, or several where a script computes a string.
 pub(crate) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
     let mut words = SmallVec::new();
+    push_keys(&mut words, keys, readers, doc, score);
+    words
+}
+
+#[inline]
+fn push_keys(words: &mut SmallVec<[u64; 2]>, keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) {
     for (key, reader) in keys.iter().zip(readers) {
         match reader.text_script() {
             None => words.push(key.key(reader, doc, score)),
@@ -428,15 +434,14 @@ pub(crate) fn all_keys(keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, 
             }
         }
     }
-    words
 }
 
 /// As [`all_keys`], where the first value is known.
 pub(crate) fn keys_from(first: u64, keys: &[SortKey<'_>], readers: &[KeyReader], doc: DocId, score: Score) -> SmallVec<[u64; 2]> {
     match (keys, readers) {
         ([_, keys @ ..], [reader, readers @ ..]) if reader.text_script().is_none() => {
-            let mut words = all_keys(keys, readers, doc, score);
-            words.insert(0, first);
+            let mut words = SmallVec::from_buf_and_len([first, 0], 1);
+            push_keys(&mut words, keys, readers, doc, score);
             words
         }
         _ => all_keys(keys, readers, doc, score),

@@ -17,11 +17,18 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
-use tandem_index::columns::{BLOCK, NumberColumn, first_bits, group_blocks, set_bits};
+use tandem_index::columns::{BLOCK, BlockBits, NumberColumn, first_bits, group_blocks, set_bits};
 use tantivy::DocId;
 
 /// If fewer than one in this many documents match, nearly every block is competitive but has at most one match.
 const RARE: u64 = 100;
+
+/// With fewer candidates than this in a block, their keys are read one by one.
+const SINGLE_MAX: u32 = 24;
+
+fn is_sparse(bits: &BlockBits) -> bool {
+    bits.iter().map(|word| word.count_ones()).sum::<u32>() < SINGLE_MAX
+}
 
 /// One segment that is searched.
 struct Segment<'m, 's> {
@@ -152,14 +159,8 @@ impl Sorting<'_, '_> {
         for segment in segments {
             let mut block = segment.found.matches()?.next(0);
             while block != NO_BLOCK && !deadline.ends() {
-                for at in set_bits(&segment.found.matches()?.block(block)?) {
-                    let doc = u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX);
-                    if let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first())
-                        && !key.exceeds(reader, doc, best.worst_key())
-                    {
-                        self.offer(segment, doc, key.key(reader, doc, 0.0), best)?;
-                    }
-                }
+                let bits = segment.found.matches()?.block(block)?;
+                self.offer_each(segment, block, &bits, best)?;
                 block = segment.found.matches()?.next(block + 1);
             }
         }
@@ -264,6 +265,10 @@ impl Sorting<'_, '_> {
                 return Ok(());
             }
         }
+        if segment.found.matches()?.counted_in(block..block + 1).is_some_and(|matches| matches < SINGLE_MAX) {
+            let bits = segment.found.matches()?.block(block)?;
+            return self.offer_each(segment, block, &bits, best);
+        }
         let Some(blocks) = self.blocks(segment) else { return Ok(()) };
         let (after, worst) = (segment.first_key_after(), best.worst_key());
         let mut bits = first_bits((segment.found.leaf.segment.max_doc() as usize).saturating_sub(block * BLOCK).min(BLOCK));
@@ -277,12 +282,35 @@ impl Sorting<'_, '_> {
         if bits.iter().any(|word| *word != 0) {
             bits = segment.found.matches()?.among(block, bits)?;
         }
-        if let Some(blocks) = self.blocks(segment).filter(|_| lacks_keys && bits.iter().any(|word| *word != 0)) {
+        if lacks_keys && is_sparse(&bits) {
+            return self.offer_each(segment, block, &bits, best);
+        }
+        if lacks_keys && let Some(blocks) = self.blocks(segment) {
             blocks.read(block, keys);
         }
         for at in set_bits(&bits) {
             let key = keys.get(at).copied().unwrap_or(u64::MAX);
             self.offer(segment, u32::try_from(block * BLOCK + at).unwrap_or(DocId::MAX), key, best)?;
+        }
+        Ok(())
+    }
+
+    /// Offers some documents of a block, without decoding the keys of the others.
+    fn offer_each(&self, segment: &Segment<'_, '_>, block: usize, bits: &BlockBits, best: &mut impl SegmentCollector) -> Result<()> {
+        let (Some(key), Some(reader)) = (self.keys.first(), segment.readers.first()) else { return Ok(()) };
+        let doc_at = |at: usize| (block * BLOCK + at) as DocId;
+        if is_sparse(bits) {
+            reader.prefetch(set_bits(bits).map(doc_at));
+        }
+        let after = segment.first_key_after();
+        for doc in set_bits(bits).map(doc_at) {
+            if key.exceeds(reader, doc, best.worst_key()) {
+                continue;
+            }
+            let first_key = key.key(reader, doc, 0.0);
+            if first_key >= after || reader.text_script().is_some() {
+                self.offer(segment, doc, first_key, best)?;
+            }
         }
         Ok(())
     }
