@@ -8,6 +8,7 @@ use super::text::{field_counts, term_counts, words};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, SynonymQuery, nothing, text, texts, unknown_field};
 use crate::explain::Explain;
 use crate::statistics::Counts;
+use crate::term_lookups::read_postings;
 use tandem_analysis::{Model, Similarity, WordStatistics};
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -153,8 +154,7 @@ impl CombinedTerm {
             let (field, weight) = (terms[0].0.field(), terms[0].1);
             lengths.push((norms(reader, field)?, weight));
             for (term, _) in terms {
-                postings
-                    .extend(reader.inverted_index(field)?.read_postings(term, IndexRecordOption::WithFreqs)?.map(|found| (found, weight)));
+                postings.extend(read_postings(reader, term, IndexRecordOption::WithFreqs)?.map(|found| (found, weight)));
             }
         }
         let mut scorer = CombinedScorer { postings, lengths, model: self.model.clone(), statistics: self.statistics, boost, doc: 0 };

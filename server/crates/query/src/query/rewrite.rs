@@ -5,6 +5,7 @@ use super::similarity::by_bm25;
 use super::text::{field_counts, with_frequency};
 use super::transparent::Constant;
 use super::{Built, QueryContext, any_of, boosted, constant, nothing, text};
+use crate::term_lookups;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_mapping::{FieldType, LeafField};
@@ -80,7 +81,9 @@ impl Rewrite {
                 terms = &terms[..size.min(context.clauses_max).min(terms.len())];
             }
         }
-        let doc_freq = |expanded: &ExpandedTerm| expanded.doc_freq.unwrap_or_else(|| context.shard.doc_freq(&expanded.term).unwrap_or(0));
+        let doc_freq = |expanded: &ExpandedTerm| {
+            expanded.doc_freq.unwrap_or_else(|| term_lookups::doc_freq(context.shard, &expanded.term).unwrap_or(0))
+        };
         let frequencies: Vec<u64> = terms.iter().map(doc_freq).collect();
         let highest = frequencies.iter().copied().max().unwrap_or(0);
         let counts = (field, field_counts(context, leaf, field));

@@ -3,7 +3,7 @@
 use super::similarity::{TermScoring, is_constant};
 use super::{Built, EXPANSIONS_MAX, QueryContext};
 use crate::statistics::Counts;
-use crate::term_lookups::doc_freq;
+use crate::term_lookups::{doc_freq, unrestricted_doc_freq};
 use crate::{Resolved, index_error};
 use std::sync::Arc;
 use tandem_analysis::AnalyzerRegistry;
@@ -109,7 +109,8 @@ impl Bm25StatisticsProvider for FieldStatistics<'_> {
     }
 
     fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        let local = || self.query.visible.as_ref().map_or_else(|| self.searcher.doc_freq(term), |visible| visible.doc_freq(term));
+        let local =
+            || self.query.visible.as_ref().map_or_else(|| unrestricted_doc_freq(self.searcher, term), |visible| visible.doc_freq(term));
         self.query.doc_freq(self.searcher, term, local)
     }
 }
@@ -162,7 +163,7 @@ pub(super) fn field_counts(context: &QueryContext<'_>, leaf: &LeafField, field: 
     let shard = context.shard;
     let tokens: u64 = if leaf.field_type == FieldType::Boolean {
         // Boolean fields have no norms, so each value counts as one token.
-        [true, false].map(|value| shard.doc_freq(&Term::from_field_bool(field, value)).unwrap_or(0)).iter().sum()
+        [true, false].map(|value| doc_freq(shard, &Term::from_field_bool(field, value)).unwrap_or(0)).iter().sum()
     } else {
         shard.tokens(field).unwrap_or(0)
     };

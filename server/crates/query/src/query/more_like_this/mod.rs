@@ -16,7 +16,7 @@ use super::similarity::by_bm25;
 use super::text::{field_counts, scored, with_frequency};
 use super::{Built, QueryBuilder, QueryContext, any_of, boosted, nothing};
 use crate::term_vectors::{DocumentTerms, TermFilter, has_terms, tf_idf};
-use crate::{Lookup, index_error};
+use crate::{Lookup, index_error, term_lookups};
 use request::{Examples, Item};
 use serde_json::Value;
 use std::collections::{BTreeMap, HashSet};
@@ -166,7 +166,7 @@ impl MoreLikeThis {
             let (mut most, mut found) = (0, None);
             for (leaf, field) in numbers.iter().filter_map(searchable) {
                 let term = Term::from_field_text(field, text);
-                let doc_freq = context.shard.doc_freq(&term).map_err(index_error)?;
+                let doc_freq = term_lookups::doc_freq(context.shard, &term).map_err(index_error)?;
                 if doc_freq > most {
                     (most, found) = (doc_freq, Some((leaf, term)));
                 }
@@ -185,7 +185,7 @@ impl MoreLikeThis {
 /// Unlike in a `term` query, keywords are scored with BM25 too.
 fn scored_term(context: &QueryContext<'_>, leaf: &LeafField, term: &Term) -> Built {
     if leaf.field_type == FieldType::Keyword {
-        let (field, frequency) = (term.field(), context.shard.doc_freq(term).unwrap_or(0));
+        let (field, frequency) = (term.field(), term_lookups::doc_freq(context.shard, term).unwrap_or(0));
         return with_frequency(context, (field, field_counts(context, leaf, field)), [term], frequency, by_bm25(text_term(term)));
     }
     scored(context, leaf, std::slice::from_ref(term), word_query(context, leaf, term))

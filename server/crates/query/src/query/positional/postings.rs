@@ -1,5 +1,6 @@
 //! The union of the postings of several terms, with positions.
 
+use crate::term_lookups::read_postings;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use tantivy::postings::{Postings, SegmentPostings};
@@ -21,7 +22,7 @@ impl UnionPostings {
     pub(super) fn open(reader: &SegmentReader, terms: &[Term]) -> tantivy::Result<Self> {
         let mut postings = Vec::new();
         for term in terms {
-            postings.extend(reader.inverted_index(term.field())?.read_postings(term, IndexRecordOption::WithFreqsAndPositions)?);
+            postings.extend(read_postings(reader, term, IndexRecordOption::WithFreqsAndPositions)?);
         }
         let ahead = postings.iter().map(DocSet::doc).zip(0..).map(Reverse).collect();
         let mut union = UnionPostings { postings, doc: 0, current: Vec::new(), ahead, positions: Vec::new() };
