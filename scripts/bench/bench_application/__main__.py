@@ -15,6 +15,7 @@ update   500 updates, or one for update-single, with their refresh and merges.
 mix      a search among 40 a second, alone and beside 20 updates a second, whose cost is included.
 
 It fails if a server refuses a request, if the counts of hits, facets or suggestions differ, or if a kind of search finds nothing.
+The rival's counts may differ for a phrase prefix with more than 50 expansions, because they depend on its segments.
 """
 
 import argparse

@@ -1,5 +1,6 @@
 """The indices of a shop, and their seeded documents: products, offers with nested variants, and long articles."""
 
+import functools
 import json
 import random
 import re
@@ -109,6 +110,11 @@ class Catalogue:
             if len(words) >= length:
                 return " ".join(words[-length:])
         raise Failure("the text has no English words")
+
+    @functools.cached_property
+    def title_terms(self) -> set[str]:
+        """The terms of the field `title` of all products."""
+        return {word for number in range(self.sizes[PRODUCTS]) for word in self.title(number).split()}
 
     def description(self, number: int) -> str:
         return " ".join(self.paragraph(number * step + step) for step in (7, 11, 13, 17)[: 1 + number % 4])

@@ -29,6 +29,8 @@ MIX_SEARCHES_PER_SECOND = 40
 # A round of a mix is this much longer than one of a search, so that it spans refreshes.
 MIX_ROUND_FACTOR = 5
 SEARCHES_MIN = 5
+# The default of `max_expansions`.
+EXPANSIONS_MAX = 50
 
 
 def counts(response: Body) -> list[int]:
@@ -40,6 +42,15 @@ def counts(response: Body) -> list[int]:
         *(bucket.get("doc_count", 0) for facet in facets for bucket in facet.get("buckets", [facet])),
         *(len(entry["options"]) for entries in response.get("suggest", {}).values() for entry in entries),
     ]
+
+
+def depends_on_segments(request: Request, catalogue: Catalogue) -> bool:
+    """Whether a phrase prefix has too many expansions. Lucene then takes the first in segment order, so its counts cannot be compared."""
+    text = json.loads(request.body).get("query", {}).get("match_phrase_prefix", {}).get("title")
+    if text is None:
+        return False
+    prefix = text.split()[-1]
+    return sum(term.startswith(prefix) for term in catalogue.title_terms) > EXPANSIONS_MAX
 
 
 def with_exact_total(request: Request) -> Request:
@@ -134,6 +145,8 @@ class Comparison:
             for number, request in enumerate(requests):
                 ours, *others = (counts(responses[number]) for _, responses in turns)
                 has_matched |= any(ours)
+                if self.options.rival and others[-1] != ours and depends_on_segments(request, self.catalogue):
+                    others.pop()
                 if any(other != ours for other in others):
                     self.problems.setdefault(name, f"Tandem counts {ours}, the others {others}, for {request.body.decode()}")
             return [cost for cost, _ in turns]
