@@ -7,7 +7,7 @@ use crate::monitor::slow_log;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::env::{clock, simulation};
+use tandem_common::env::{clock, fs, simulation};
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
@@ -45,7 +45,8 @@ pub(super) struct QueriedHere {
     pub(super) answer: Answered,
     /// Whether the shard counts as skipped.
     pub(super) skipped: bool,
-    took: Duration,
+    /// `None` if the search has read from the disk.
+    took: Option<Duration>,
 }
 
 /// A query phase request for a local copy.
@@ -59,6 +60,8 @@ pub(super) struct LocalQuery {
     pub(super) node: NodeId,
     /// Whether to run the fetch phase in the same call.
     pub(super) with_hits: bool,
+    /// Whether a query that is expected to be fast runs on the calling thread.
+    pub(super) may_run_inline: bool,
     /// The searcher of a reader context; `None` for the current one.
     pub(super) searcher: Option<ShardSearcher>,
     /// Whether the shard may count as skipped.
@@ -84,17 +87,18 @@ impl LocalQuery {
             state: services.cluster.state(),
             node: services.cluster.local_node().id.clone(),
             with_hits: false,
+            may_run_inline: false,
             searcher: None,
             pre_filter: false,
             restriction: None,
         }
     }
 
-    /// Runs the query. With `light`, a query that is expected to be fast runs inline on this thread.
+    /// Runs the query.
     ///
     /// # Errors
     /// The query fails, or an awaited checkpoint does not arrive in time.
-    pub(super) async fn run(self, light: Option<&LightSearches>) -> Result<QueriedHere> {
+    pub(super) async fn run(self, light: &LightSearches) -> Result<QueriedHere> {
         let awaited = match &self.source.awaited {
             Some(awaited) => show(&self.shard, awaited).await?,
             None => 0,
@@ -102,18 +106,26 @@ impl LocalQuery {
         if self.searcher.is_none() {
             shards::begin_search(&self.state, &self.shard).await;
         }
+        let _running = light.begin();
         // Restricting a new searcher takes a pass over the shard.
-        let Some(light) = light.filter(|_| self.restriction.is_none()) else { return self.run_on_blocking_pool(awaited).await };
+        if !self.may_run_inline || self.restriction.is_some() || simulation::is_active() {
+            return self.run_on_blocking_pool(awaited).await;
+        }
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
-        if light.expects(kind)
+        if let Some(timeout) = light.inline_timeout(kind, self.source.size())
             && self.is_promptly_cancellable()
-            && !simulation::is_active()
-            && let Some(queried) = budget::within(light::LIMIT, || blocking::here(|| self.search(awaited)))
         {
-            queried.iter().for_each(|queried| light.took(kind, queried.took));
-            return queried;
+            let began = clock::now();
+            let finished = budget::within(timeout, || blocking::here(|| self.search(awaited)));
+            light.ran_inline(clock::now().saturating_duration_since(began));
+            if let Some(queried) = finished {
+                queried.iter().for_each(|queried| light.took(kind, queried.took));
+                return queried;
+            }
+            light.took(kind, None);
         }
         let queried = self.run_on_blocking_pool(awaited).await?;
+        light.ran_on_pool();
         light.took(kind, queried.took);
         Ok(queried)
     }
@@ -139,6 +151,7 @@ impl LocalQuery {
     fn run_phases(&self, awaited: usize) -> Result<QueriedHere> {
         let Self { shard, source, settings, now_millis, .. } = self;
         let _running = shard.running_query();
+        let disk_reads = fs::disk_reads_of_thread();
         let began = clock::now();
         let mut searcher = self.searcher.clone().unwrap_or_else(|| shards::searcher(&self.state, shard));
         searcher.node = Some(self.node.clone());
@@ -164,7 +177,7 @@ impl LocalQuery {
         let hits = if self.with_hits { self.fetch_all(&searcher, &mut result)? } else { Vec::new() };
         let may_skip = self.pre_filter && result.top_docs.is_empty() && result.total.unwrap_or(0) == 0;
         let skipped = may_skip && source.query.as_ref().is_some_and(|query| !query.can_match(&searcher, settings, *now_millis));
-        let took = clock::now().saturating_duration_since(began);
+        let took = (fs::disk_reads_of_thread() == disk_reads).then(|| clock::now().saturating_duration_since(began));
         Ok(QueriedHere { shard: Arc::clone(shard), searcher, hits, answer: (result, suggested, checkpoint, awaited), skipped, took })
     }
 

@@ -25,6 +25,9 @@ pub fn stream<'a>(
     requests: Vec<Result<SearchRequest>>,
     max_concurrent: Option<usize>,
 ) -> BoxStream<'a, Result<SearchResponse>> {
+    if requests.len() > 1 {
+        services.light_searches.expect_overlap();
+    }
     let searches = futures::stream::iter(requests).map(move |request| async move {
         // Light searches run inline, and many in a row would occupy a network thread.
         tokio::task::yield_now().await;

@@ -126,9 +126,9 @@ async fn query(
         let shard = services.indices.serving(context, &(index.uuid.clone(), number)).await?;
         let query = LocalQuery::new(services, shard, Arc::clone(source), now_millis, Arc::clone(&index.settings));
         let query = LocalQuery { with_hits: keep == Keep::Hits, pre_filter, restriction: restriction.cloned(), ..query };
-        let may_be_light = asking.is_single.then_some(&*services.light_searches);
+        let query = LocalQuery { may_run_inline: asking.is_single, ..query };
         let QueriedHere { shard, searcher, hits, skipped, answer: (result, suggested, checkpoint, awaited), .. } =
-            query.run(may_be_light).await?;
+            query.run(&services.light_searches).await?;
         let snapshot = match keep {
             Keep::Nothing => Snapshot::None,
             Keep::Searcher => Snapshot::Here { shard, searcher },
@@ -232,7 +232,7 @@ pub async fn answer_query(services: &Services, context: &Context, request: wire:
     let query = LocalQuery::new(services, shard, Arc::new(decode(&request.source)?), request.now_millis, settings);
     let query = LocalQuery { pre_filter: request.pre_filter, restriction: permission::from_wire(&request.restriction)?, ..query };
     let source = Arc::clone(&query.source);
-    let QueriedHere { shard, searcher, answer, skipped, .. } = query.run(None).await?;
+    let QueriedHere { shard, searcher, answer, skipped, .. } = query.run(&services.light_searches).await?;
     let aggregations = answer.0.aggregations.as_deref().map(to_wire).transpose()?.unwrap_or_default();
     let mut reader = ReaderContext::new(key.0, shard, searcher);
     reader.expanded = source.fetch_reuses_expansions().then_some(source);

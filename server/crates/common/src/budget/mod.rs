@@ -22,7 +22,7 @@ pub use allowance::Allowance;
 pub use breaker::{Breaker, Excess, MemoryUse, Reservation};
 pub use requests::{cancel_after, guard, limit_validation, mark_heavy, move_to_pool, serve_change, serve_read};
 pub use step::{Per, Step, grant};
-pub use time::{end_slice, is_late, until_timeout, with_timeout, within};
+pub use time::{abandon_slice, check_slice, end_slice, is_late, until_timeout, with_timeout, within};
 
 use crate::env::{clock, heap};
 use crate::error::{Error, Result};
@@ -342,6 +342,14 @@ mod tests {
             let outcome = Budget::for_pool(Some(Arc::clone(&flag))).enter(|| stopping(Stops::UntilChange, work));
             assert_eq!(outcome.is_ok(), commits);
         }
+    }
+
+    #[test]
+    fn only_work_in_a_slice_is_abandoned() {
+        let hour = Duration::from_secs(3_600);
+        abandon_slice();
+        assert_eq!(within(hour, abandon_slice), None);
+        assert_eq!(within(hour, check_slice), Some(()));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The time limits of a piece of work.
 
-use super::{Budget, CURRENT, Stop, catching, check_at_next_tick};
+use super::{Budget, CURRENT, Stop, catching, check_at_next_tick, unwind};
 use crate::env::clock::{self, Instant};
 use crate::error::{Error, Result};
 use crate::units::format_time;
@@ -68,6 +68,20 @@ pub fn within<T>(slice: Duration, work: impl FnOnce() -> T) -> Option<T> {
     let mut budget = Budget::current();
     budget.times.end_of_slice = Some(clock::now() + slice);
     budget.enter(|| catching(|| Some(work()), |stop| matches!(stop, Stop::EndOfSlice).then_some(None)))
+}
+
+/// Stops the work under [`within`] if its time is over. It is for steps that may wait for the disk, for which ticks check too rarely.
+pub fn check_slice() {
+    if CURRENT.with_borrow(|current| current.budget.times.end_of_slice).is_some_and(|end| clock::now() >= end) {
+        unwind(Stop::EndOfSlice);
+    }
+}
+
+/// Stops the work under [`within`] before a long step that cannot be stopped. Other work goes on.
+pub fn abandon_slice() {
+    if CURRENT.with_borrow(|current| current.budget.times.end_of_slice.is_some()) {
+        unwind(Stop::EndOfSlice);
+    }
 }
 
 /// Lets the work under [`within`] finish, because the rest must not be done twice.

@@ -45,7 +45,7 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use tandem_common::cache::Cache;
-use tandem_common::{Error, Result};
+use tandem_common::{Error, Result, budget};
 use tantivy::columnar::{DynamicColumn, DynamicColumnHandle, StrColumn};
 use tantivy::index::SegmentId;
 use tantivy::schema::Field;
@@ -183,6 +183,8 @@ impl SegmentView {
             usage::HITS.count();
             return Ok(open);
         }
+        // Opening may read the whole files, to verify their checksums.
+        budget::abandon_slice();
         let opened = SegmentVectors::of_files(&|extension| self.files.open(extension)).inspect_err(|_| usage::FAILED_LOADS.count());
         let opened: OpenVectors = opened.map_err(failed)?.into_iter().map(Arc::new).collect();
         usage::LOADS.count();

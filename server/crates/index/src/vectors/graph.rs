@@ -8,8 +8,11 @@ use prefetch_index::prefetch_index;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 use std::sync::atomic::{self, AtomicU32};
+use tandem_common::budget;
 
 pub(super) const NO_LINK: u32 = u32::MAX;
+/// The lists of a search begin with room for this many nodes, so that they rarely grow.
+const NODES_EXPECTED: usize = 1_024;
 
 /// A vector, by its ordinal in the segment, with its distance from the query. Nearer sorts first.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +81,12 @@ pub(super) struct Visited {
 
 impl Visited {
     pub(super) fn new(count: usize) -> Self {
-        Self { bits: vec![0; count.div_ceil(64)], nodes: Vec::new(), fresh: Vec::new(), measured: Vec::new() }
+        Self {
+            bits: vec![0; count.div_ceil(64)],
+            nodes: Vec::with_capacity(NODES_EXPECTED),
+            fresh: Vec::new(),
+            measured: Vec::with_capacity(NODES_EXPECTED),
+        }
     }
 
     /// Marks the nodes of a list of links, and leaves the new ones in `fresh`.
@@ -164,8 +172,11 @@ impl<'g, L: Link> Graph<'g, L> {
     /// Returns the nearest nodes of a level, nearest first, or `None` if the search gives up.
     pub(super) fn search_level(&self, beam: &Beam<'_>, starts: &[Neighbor], level: usize, visited: &mut Visited) -> Option<Vec<Neighbor>> {
         visited.restart(starts);
-        let mut candidates: BinaryHeap<_> = starts.iter().copied().map(Reverse).collect();
-        let mut nearest: BinaryHeap<_> = starts.iter().copied().filter(|start| (beam.accepts)(start.ordinal)).take(beam.ef).collect();
+        let expected = beam.ef.min(NODES_EXPECTED);
+        let mut candidates: BinaryHeap<Reverse<Neighbor>> = BinaryHeap::with_capacity(4 * expected);
+        candidates.extend(starts.iter().copied().map(Reverse));
+        let mut nearest: BinaryHeap<Neighbor> = BinaryHeap::with_capacity(expected);
+        nearest.extend(starts.iter().copied().filter(|start| (beam.accepts)(start.ordinal)).take(beam.ef));
         let worst =
             |nearest: &BinaryHeap<Neighbor>| if nearest.len() < beam.ef { None } else { nearest.peek().map(|worst| worst.distance) };
         while let Some(Reverse(candidate)) = candidates.pop() {
@@ -175,6 +186,7 @@ impl<'g, L: Link> Graph<'g, L> {
             if visited.nodes.len() > beam.visits_max {
                 return None;
             }
+            budget::check_slice();
             visited.step(self.list(candidate.ordinal, level));
             let known = visited.measured.len();
             beam.probe.measure(&mut visited.fresh, worst(&nearest), &mut visited.measured);

@@ -198,10 +198,15 @@ impl<'v> Probe<'v> {
                 return;
             }
             if let Some(bound) = bound {
-                ordinals.retain(|ordinal| {
-                    let Estimate { distance, error } = estimate(*ordinal);
-                    distance - SCREENING_MARGIN * error <= bound
-                });
+                let mut kept = 0;
+                for at in 0..ordinals.len() {
+                    let ordinal = ordinals[at];
+                    let Estimate { distance, error } = estimate(ordinal);
+                    // No branch, because the outcome cannot be predicted.
+                    ordinals[kept] = ordinal;
+                    kept += usize::from(distance - SCREENING_MARGIN * error <= bound);
+                }
+                ordinals.truncate(kept);
             }
         }
         for ordinal in ordinals.iter() {

@@ -145,6 +145,7 @@ impl SegmentVectors {
         let mut ordinals: Vec<u32> = Vec::new();
         for start in (0..count).step_by(SCAN_STEP as usize) {
             budget::tick();
+            budget::check_slice();
             ordinals.clear();
             ordinals.extend((start..count.min(start + SCAN_STEP)).filter(|ordinal| accepts(*ordinal)));
             probe.measure(&mut ordinals, None, &mut found);

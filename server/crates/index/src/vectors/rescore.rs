@@ -37,6 +37,7 @@ pub(super) fn rescore(probe: &Probe<'_>, mut candidates: Vec<Neighbor>, wanted: 
     let mut pending = candidates.iter().map(|candidate| candidate.ordinal);
     loop {
         budget::tick();
+        budget::check_slice();
         let worst = if nearest.len() < wanted.count { None } else { nearest.peek().map(|worst| worst.distance) };
         // Rounding can make a cosine distance negative, and its ties must be read too.
         let may_be_wanted = |bound: f32| worst.is_none_or(|worst| bound <= worst.max(floor)) && (wanted.is_competitive)(bound);

@@ -6,6 +6,8 @@ use super::file::{Encoding, FieldInfo};
 use super::quantizer::Quantizer;
 use super::{SegmentVectors, Wanted, distance};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
+use tandem_common::budget;
 use tandem_mapping::field_types::Quantization::{Bits1, Bits8, Bits16};
 use tandem_mapping::field_types::SpaceType::{self, Cosine, Hamming, InnerProduct, L1, L2, Linf};
 use tantivy::directory::OwnedBytes;
@@ -201,4 +203,13 @@ fn the_rotation_never_changes() {
 fn every_dimension_counts_once() {
     let vector: Vec<f32> = (1..=37_u8).map(f32::from).collect();
     assert_eq!(distance(L1, &vector, &[0.0; 37]), 703.0);
+}
+
+#[test]
+fn a_vector_search_stops_at_the_end_of_its_slice() {
+    let vectors = Stored::new(L2, Encoding::Floats, &random(0, 100, WIDTH)).with_graph(None);
+    let query = [0.0; WIDTH];
+    assert!(budget::within(Duration::ZERO, || vectors.search(&query, 30, &|_| true, usize::MAX, &top_ten())).is_none());
+    budget::checkpoint();
+    assert!(budget::within(Duration::ZERO, || vectors.scan(&query, &|_| true, &top_ten())).is_none());
 }

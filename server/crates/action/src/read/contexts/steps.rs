@@ -84,7 +84,7 @@ pub(super) async fn run(
         Step::Query { source, now_millis, pre_filter } => {
             let source = filtered(&reader, source)?;
             let query = LocalQuery { pre_filter, ..local_query(services, &reader, searcher, Arc::clone(&source), now_millis, settings) };
-            let mut queried = query.run(None).await?;
+            let mut queried = query.run(&services.light_searches).await?;
             if kind == Kind::Scroll {
                 *reader.cursor.lock() = Some(Cursor::new(source, now_millis, &queried.answer.0));
             }
@@ -158,7 +158,8 @@ async fn next_page(services: &Services, reader: &ReaderContext, searcher: ShardS
     let window = MAX_RESULT_WINDOW.get(&settings);
     let needed = reader.cursor.lock().as_ref().and_then(|cursor| Some((Arc::new(cursor.next_query(window)?), cursor.now_millis)));
     if let Some((query, now_millis)) = needed {
-        let queried = local_query(services, reader, searcher, Arc::clone(&query), now_millis, settings).run(None).await?;
+        let queried =
+            local_query(services, reader, searcher, Arc::clone(&query), now_millis, settings).run(&services.light_searches).await?;
         reader.cursor.lock().iter_mut().for_each(|cursor| cursor.fill(&query, &queried.answer.0));
     }
     let cursor = reader.cursor.lock();

@@ -8,8 +8,8 @@ use crate::sort::keys::index_error;
 use std::cmp::Reverse;
 use std::collections::HashSet;
 use std::sync::Arc;
-use tandem_common::Result;
 use tandem_common::settings::catalogue::KNN_FILTERED_EXACT_THRESHOLD;
+use tandem_common::{Result, budget};
 use tandem_index::columns::{BlockBits, seq_no_of};
 use tandem_index::vectors::{Neighbor, SegmentVectors, Wanted, cut_after_ties, distance, score};
 use tandem_mapping::field_types::SpaceType;
@@ -102,6 +102,7 @@ impl<'n> Nearest<'n> {
         let mut hits = Vec::new();
         for (found, _, segment) in best {
             for ordinal in if self.query.expand_nested_docs { segment.siblings(found.ordinal) } else { vec![found.ordinal] } {
+                budget::check_slice();
                 let distance = distance(self.space, &self.query.vector, &segment.vectors.of_ordinal(ordinal));
                 hits.push((segment.leaf.segment.segment_id(), segment.vectors.docs()[ordinal as usize], score(self.space, distance)));
             }
