@@ -275,6 +275,9 @@ impl<'a> Reader<'a> {
             loop {
                 let Some(outer) = open.last_mut() else { return Ok(node) };
                 outer.add(node);
+                if let Open::Array(array) = &mut *outer {
+                    self.further_numbers(&mut array.items)?;
+                }
                 self.skip_blanks();
                 let close = self.location();
                 match (outer, self.bytes.get(self.at)) {
@@ -301,6 +304,25 @@ impl<'a> Reader<'a> {
                 let Some(done) = open.pop() else { return self.unexpected("expected a value") };
                 node = done.done(close);
             }
+        }
+    }
+
+    /// Parses the numbers that follow an item of an array on the same line. It is a shortcut for vectors, which have hundreds.
+    fn further_numbers(&mut self, items: &mut Vec<Node<'a>>) -> Result<()> {
+        loop {
+            let start = match self.bytes.get(self.at..) {
+                Some([b',', b' ', ..]) => self.at + 2,
+                Some([b',', ..]) => self.at + 1,
+                _ => return Ok(()),
+            };
+            if !matches!(self.bytes.get(start), Some(b'-' | b'0'..=b'9')) {
+                return Ok(());
+            }
+            budget::tick();
+            self.at = start;
+            let location = self.location();
+            let value = NodeValue::Number(self.number()?);
+            items.push(Node { value, start, end: self.at, location, close: location, key_location: location });
         }
     }
 
@@ -463,6 +485,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    #[inline]
     fn digits(&mut self) -> usize {
         let start = self.at;
         // Eight bytes at a time, because a vector has hundreds of long numbers.
@@ -481,11 +504,11 @@ impl<'a> Reader<'a> {
         self.at - start
     }
 
+    #[inline(always)]
     fn number(&mut self) -> Result<&'a str> {
         let start = self.at;
-        if self.bytes.get(self.at) == Some(&b'-') {
-            self.at += 1;
-        }
+        // No branch, because the signs in a vector cannot be predicted.
+        self.at += usize::from(self.bytes.get(start) == Some(&b'-'));
         let first = self.bytes.get(self.at).copied();
         let count = self.digits();
         if count == 0 {

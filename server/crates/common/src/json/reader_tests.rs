@@ -60,3 +60,12 @@ fn duplicate_keys_are_found_in_large_objects() {
 fn depth_is_bounded_without_overflow() {
     assert!(matches!(parse("[".repeat(5_000).as_bytes()), Err(Error::StreamConstraints { .. })));
 }
+
+#[test]
+fn the_shortcut_for_numbers_gives_the_same_trees_and_errors() {
+    for text in ["[1, -2.5e3, 0, null, 4,\n5, [6, 7], 8 ]", "[1, 2, 03]", "[1, -]", "[1, 2x]", "[1, 2, ]", "[1, 2, ", "[1, 2"] {
+        // The shortcut takes no tabs.
+        let with_tabs = text.replace(' ', "\t");
+        assert_eq!(parse_with_breaks(text.as_bytes()), parse_with_breaks(with_tabs.as_bytes()), "{text}");
+    }
+}

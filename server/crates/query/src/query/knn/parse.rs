@@ -19,7 +19,7 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     for field in options.fields() {
         let (key, value) = field?;
         match key {
-            "vector" if value.is_array() => query.vector = value.items().map(|item| element(item?)).collect::<Result<_>>()?,
+            "vector" if value.is_array() => query.vector = elements(value)?,
             "k" => query.k = Some(usize::try_from(whole(value)?).unwrap_or(0)),
             "min_score" => query.min_score = Some(number(value)? as f32),
             "max_distance" => query.max_distance = Some(number(value)? as f32),
@@ -40,14 +40,21 @@ pub(in crate::query) fn parse(body: &Node<'_>, depth: usize) -> Result<Query> {
     common.query("knn", query)
 }
 
-fn element(item: &Node<'_>) -> Result<f32> {
-    if let NodeValue::Number(text) = &item.value
-        && let Ok(element) = text.parse::<f32>()
-        && element.is_finite()
-    {
-        return Ok(element);
+fn elements(array: &Node<'_>) -> Result<Vec<f32>> {
+    let NodeValue::Array(items) = &array.value else { return Ok(Vec::new()) };
+    let mut vector = Vec::with_capacity(items.len());
+    for item in array.items() {
+        let item = item?;
+        if let NodeValue::Number(text) = &item.value
+            && let Ok(element) = text.parse::<f32>()
+            && element.is_finite()
+        {
+            vector.push(element);
+        } else {
+            vector.push(number(item)? as f32);
+        }
     }
-    Ok(number(item)? as f32)
+    Ok(vector)
 }
 
 fn requires(what: &str) -> Error {
