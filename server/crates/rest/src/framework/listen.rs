@@ -3,11 +3,13 @@
 use super::dispatch::Dispatcher;
 use super::pace::Awaited;
 use super::request_target::TargetRepair;
+use super::self_wakes::SelfWakes;
 use crate::connections::{Connections, Usage, share_of_descriptors};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use parking_lot::Mutex;
+use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -135,6 +137,7 @@ async fn serve_connection(
     let mut connection = pin!(builder.serve_connection(TokioIo::new(socket), service));
     let mut stopping = pin!(stopping);
     let mut ending = false;
+    let self_wakes = Arc::new(SelfWakes::default());
     loop {
         tokio::select! {
             biased;
@@ -142,7 +145,7 @@ async fn serve_connection(
                 ending = true;
                 connection.as_mut().graceful_shutdown();
             }
-            outcome = &mut connection => {
+            outcome = poll_fn(|context| self_wakes.drive(connection.as_mut(), context.waker())) => {
                 if let Err(error) = outcome {
                     log::debug!(%error, "connection ended");
                 }

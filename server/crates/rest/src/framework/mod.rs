@@ -18,5 +18,6 @@ pub(crate) mod render;
 pub(crate) mod request_target;
 pub(crate) mod respond;
 pub(crate) mod routes;
+mod self_wakes;
 pub(crate) mod typed;
 pub(crate) mod unsent;
