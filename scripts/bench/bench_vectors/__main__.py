@@ -8,6 +8,7 @@
 Vectors are generated from a seed, or come from --embeddings, a file that `python3 -m bench_vectors.embed` can make with a model. They are
 sent as Python prints 32-bit floats. Both engines have one graph with m 16 and ef_construction 100, and return the ids of the 10 nearest.
 Times are the medians of the rounds' means, and each round has new queries. "search" is the query phase within the node.
+The part "disk" waits until the translog is trimmed, about 90 s after loading.
 
 It fails if an engine cannot reach the recall, or if _source differs from what was sent.
 """
@@ -29,7 +30,7 @@ from lib.processes import Node, begin_run
 from . import data, storage
 from .search import Faiss, Tandem, compare
 
-PARTS = ("search", "faiss", "merge", "link")
+PARTS = ("search", "faiss", "disk", "merge", "link")
 # A smaller segment has no graph.
 VECTORS_MIN = 1000
 
@@ -69,22 +70,29 @@ def memory_limit(node: Node) -> float:
 def measure_indices(options: argparse.Namespace, folder: pathlib.Path, vectors: data.Floats, queries: data.Floats) -> None:
     batches = numpy.split(queries, 1 + options.rounds)
     exact = data.exact_neighbours(vectors, batches[0])
-    rivals = [Faiss(vectors, options.space)] if "faiss" in options.only else []
+    rivals: list[Faiss] = []
 
     def print_default_recall(tandem: Tandem) -> None:
         print(f"recall with the default parameters: {data.recall(tandem.search(batches[0], None)[1], exact):.3f}", flush=True)
 
-    for compression in options.compression:
+    for position, compression in enumerate(options.compression):
         print(f"\ncompression {compression}", flush=True)
         with running(options.tandem, folder, compression, None) as node:
             storage.create(node, vectors.shape[1], options.space, compression)
             storage.load(node, vectors)
         with running(options.tandem, folder, compression, options.memory) as node:
             print(f"restarted as process {node.pid}, with {memory_limit(node) / 1e6:,.0f} MB", flush=True)
+            # All that does not write to this node runs while its translog ages.
+            if position == 0 and "link" in options.only:
+                storage.measure_link(options.tandem, folder, vectors, options.space)
+            if position == 0 and "faiss" in options.only:
+                rivals.append(Faiss(vectors, options.space))
             tandem = Tandem(node)
             print_default_recall(tandem)
             if "search" in options.only or rivals:
                 compare([tandem, *rivals], batches, exact, options.recall)
+            if "disk" in options.only:
+                storage.measure_disk(node, len(vectors))
             if "merge" in options.only:
                 storage.measure_merges(node, vectors)
                 print_default_recall(tandem)
@@ -98,9 +106,9 @@ def run(options: argparse.Namespace, folder: pathlib.Path) -> None:
     rows = data.read(options.embeddings, count) if options.embeddings else data.generate(count, options.dimension)
     vectors, queries = numpy.split(rows, [options.vectors])
     print(f"{len(vectors):,} vectors of {vectors.shape[1]} dimensions, {options.space}", flush=True)
-    if "link" in options.only:
+    if options.only == ["link"]:
         storage.measure_link(options.tandem, folder, vectors, options.space)
-    if options.only != ["link"]:
+    else:
         measure_indices(options, folder, vectors, queries)
 
 

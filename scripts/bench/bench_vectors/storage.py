@@ -22,6 +22,7 @@ THRESHOLD = "index.knn.advanced.approximate_threshold"
 BULK_VECTORS = 250
 ADDITIONS = 20
 LINK_VECTORS = 2000
+TRIM_TIMEOUT_SECONDS = 300
 
 
 @contextlib.contextmanager
@@ -70,9 +71,19 @@ def load(node: Node, vectors: Floats) -> None:
     stats = call(node.url, "GET", f"/{INDEX}/_stats")["_all"]["primaries"]
     if stats["docs"]["count"] != len(vectors):
         raise Failure(f"the index has {stats['docs']['count']:,} of {len(vectors):,} vectors")
-    print(f"bytes of a vector on disk, without the translog: {stats['store']['size_in_bytes'] / len(vectors):,.0f}", flush=True)
     if call(node.url, "GET", f"/{INDEX}/_source/0")["v"] != vectors[0].tolist():
         raise Failure("_source differs from what was sent")
+
+
+def measure_disk(node: Node, count: int) -> None:
+    """Waits until the node has trimmed its translog, about 90 s after the last write. What remains of the translog is counted."""
+
+    def settled_bytes() -> int | None:
+        copy = call(node.url, "GET", f"/{INDEX}/_stats?level=shards")["indices"][INDEX]["shards"]["0"][0]
+        return None if copy["tandem"]["history"]["operations"] else int(copy["store"]["size_in_bytes"])
+
+    size = awaited("the translog to be trimmed", settled_bytes, TRIM_TIMEOUT_SECONDS, pause=1)
+    print(f"bytes of a vector on disk, once the translog is trimmed: {size / count:,.0f}", flush=True)
 
 
 def measure_merges(node: Node, vectors: Floats) -> None:
