@@ -145,3 +145,10 @@ async fn two_force_merges_at_once_merge_once() {
     let stats = shard.stats();
     assert_eq!((stats.merged_docs, stats.segments), (3, 1));
 }
+
+#[tokio::test]
+async fn a_shard_without_segments_has_a_store_size() {
+    let store = TestStore::new();
+    let shard = store.primary().await;
+    assert!(shard.stats().index_bytes() > 0);
+}
