@@ -75,6 +75,8 @@ impl PointList {
         if count < SCANS_PER_BUILD || !(count / 2).is_power_of_two() {
             return None;
         }
+        // Sorting cannot be stopped.
+        budget::abandon_slice();
         budget::require(u64::from(column.rows()) * size_of::<PointEntry>() as u64).ok()?;
         let list = Arc::new(Self::build(column, leaf.segment.max_doc()));
         cache.keep(key(), &list, size_of_val(list.points.as_slice()) + size_of_val(list.strips.as_slice()));
