@@ -7,6 +7,7 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 use tandem_cli::{Arguments, complain, say};
 use tandem_common::env::{machine, memory, resident};
+use tandem_common::inline_work::INLINE_WORK;
 use tandem_common::{Error, Result, blocking, build, log};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -23,8 +24,11 @@ pub fn main() -> ExitCode {
     let arguments = Arguments::from_command_line();
     // This must run before any other thread starts.
     memory::use_ordinary_pages();
+    // Inline searches may use every processor, and must leave one thread free.
+    let network_threads = std::thread::available_parallelism().map_or(1, usize::from) + 1;
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     builder
+        .worker_threads(network_threads)
         .thread_stack_size(tandem_query::STACK_BYTES)
         .max_blocking_threads(blocking::divide_pool())
         .thread_keep_alive(IDLE_THREAD_LIFETIME);
@@ -57,6 +61,7 @@ async fn run(arguments: &Arguments) -> Result<()> {
     let config = arguments.config()?;
     logging::start_configured(&config.settings());
     machine::raise_open_files_max();
+    INLINE_WORK.watch(tokio::runtime::Handle::current())?;
     tandem_analysis::set_config_folder(&config.folder())?;
     for warning in &config.warnings {
         log::warn!("{warning}");

@@ -37,6 +37,6 @@ fn threads_do_not_grow_with_the_number_of_shards() {
         }
     });
     let processors = std::thread::available_parallelism().unwrap().get().max(2);
-    // The figures of docs/operate/cluster.md: 64 on two processors, and 14 that are ending.
-    assert!(most <= 38 + 13 * processors + 2 * (2 * processors + 3), "{most} threads on {processors} processors");
+    // The figures of docs/operate/cluster.md: 66 on two processors, and 14 that are ending.
+    assert!(most <= 40 + 13 * processors + 2 * (2 * processors + 3), "{most} threads on {processors} processors");
 }

@@ -22,6 +22,7 @@ pub mod feature_level;
 pub mod float;
 pub mod hash;
 pub mod ids;
+pub mod inline_work;
 pub mod interner;
 mod join;
 pub mod json;

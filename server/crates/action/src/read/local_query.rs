@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs, simulation};
+use tandem_common::inline_work::INLINE_WORK;
 use tandem_common::settings::Definition;
 use tandem_common::settings::catalogue::{
     MAX_DOCVALUE_FIELDS, MAX_INNER_RESULT_WINDOW, MAX_TERMS_COUNT, QUERY_DEFAULT_FIELD, QUERY_STRING_LENIENT, REQUEST_CACHE_ENABLE,
@@ -114,6 +115,7 @@ impl LocalQuery {
         let kind = light::kind_of(self.shard.shard_id(), &self.source);
         if let Some(timeout) = light.inline_timeout(kind, self.source.size())
             && self.is_promptly_cancellable()
+            && let Some(_permit) = INLINE_WORK.admit()
         {
             let began = clock::now();
             let finished = budget::within(timeout, || blocking::here(|| self.search(awaited)));
