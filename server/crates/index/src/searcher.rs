@@ -263,11 +263,11 @@ impl ShardSearcher {
         Ok(GetResult { version: found.version, seq_no: found.seq_no, op_term: found.op_term, routing, source })
     }
 
-    /// Returns the size of this searcher's segment files in `folder`. tantivy's own space usage requires every field of a segment to be in
-    /// the searcher's schema, which is briefly untrue after a field is added. Blocking, but reads only file metadata.
+    /// Returns the size of this searcher's segment files and of the last commit in `folder`. tantivy's own space usage requires every field of a
+    /// segment to be in the searcher's schema, which is briefly untrue after a field is added. Blocking, but reads only file metadata.
     pub fn bytes_in(&self, folder: &Path) -> u64 {
         let mine: HashSet<String> = self.searcher.segment_readers().iter().map(|reader| reader.segment_id().uuid_string()).collect();
-        bytes_of(folder, |segment| mine.contains(segment))
+        bytes_of(folder, |segment| mine.contains(segment)) + fs::file_len(&folder.join("meta.json")).unwrap_or(0)
     }
 }
 

@@ -134,9 +134,6 @@ impl Role {
     }
 }
 
-/// The store size of a shard without segments, as in OpenSearch. It stands for the metadata of the commit.
-const EMPTY_INDEX_BYTES: u64 = 208;
-
 /// How long the first search on a search-idle shard waits for a refresh.
 const FIRST_SEARCH_WAIT: Duration = Duration::from_secs(1);
 
@@ -315,7 +312,7 @@ impl IndexShard {
         let durable = SeqNo(inner.durable.load(Ordering::Relaxed));
         let max_seq_no = inner.log.max_seq_no();
         let readers = searcher.searcher.segment_readers();
-        let index_bytes = searcher.bytes_in(&store::open::index_folder(&inner.path)).max(EMPTY_INDEX_BYTES);
+        let index_bytes = searcher.bytes_in(&store::open::index_folder(&inner.path));
         ShardStats {
             docs: searcher.searcher.num_docs(),
             deleted_docs: readers.iter().map(|reader| u64::from(reader.num_deleted_docs())).sum(),
