@@ -1,4 +1,4 @@
-// The Console page against a real node.
+// The Dev Tools page against a real node.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -81,7 +81,7 @@ test("paths, parameters, keys and values are completed from the node's descripti
 });
 
 browserTest("a request is typed, completed and sent with the keyboard, and markup in its answer stays text", async (page) => {
-  await open(page, "console");
+  await open(page, "devtools");
   await editor(page).waitFor();
   await page.keyboard.press("n");
   await button(page, "Tab 2").waitFor();
@@ -96,7 +96,7 @@ browserTest("a request is typed, completed and sent with the keyboard, and marku
   await page.keyboard.press("Control+Enter");
   await answer(page, `GET ${INDEX}/_search`).getByText("onerror").waitFor();
   assert.equal(await page.locator("#injected").count(), 0);
-  await checkLooks(page, "console");
+  await checkLooks(page, "devtools");
 
   await page.keyboard.press("Control+i");
   await shows(page, `GET ${INDEX}/_search\n{"query":{"term":{"author":"Melville"}}}`);
@@ -107,7 +107,7 @@ browserTest("a request is typed, completed and sent with the keyboard, and marku
 });
 
 browserTest("a pasted curl command is sent, and the server accepts what is copied as curl", async (page) => {
-  await open(page, "console");
+  await open(page, "devtools");
   await replaceAll(page, `curl -XPUT 'localhost:9200/${INDEX}/_doc/2' -H 'Content-Type: application/json' -d '{"title":"a"}'`);
   await shows(page, `PUT /${INDEX}/_doc/2\n{\n  "title": "a"\n}`);
   await paste(page, `\n\nGET ${INDEX}/_doc/2\nGET ${INDEX}/_doc/none`);
@@ -136,7 +136,7 @@ browserTest("tabs and the history survive a reload, and a saved request outlives
   const name = `a/b ${MARKUP}`;
   await open(page, `console?${new URLSearchParams({ request: `GET ${INDEX}/_count` })}`);
   await shows(page, `GET ${INDEX}/_count`);
-  await until("the link has been used up", () => page.url().endsWith("#/console"));
+  await until("the link has been used up", () => page.url().endsWith("#/devtools"));
   await button(page, "Send").click();
   await answer(page, "_count").getByText("200", { exact: true }).waitFor();
   await replaceAll(page, "GET _cat/aliases");

@@ -4,10 +4,10 @@
 import { useState } from "preact/hooks";
 import { Toggle } from "../cluster/common.jsx";
 import { path } from "../lib/api.js";
-import { bytes, plural, seconds } from "../lib/format.js";
+import { bytes, exactDateTime, plural, seconds } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
 import { Button, ErrorNote, Field, FormDialog, Note, Scroll, toast } from "../ui/index.js";
-import { bodyOf, iso, listOf, pathOf, renaming } from "./model.js";
+import { bodyOf, listOf, pathOf, renaming } from "./model.js";
 
 /** @import { Member } from "../indices/types.js" */
 /** @import { Form, Plan } from "./types.js" */
@@ -81,8 +81,8 @@ function PlanView({ plan }) {
   return (
     <section class="stack" aria-label="The plan">
       <p>
-        Restores {plan.whole_cluster ? "the whole cluster" : "these"} to {iso(plan.at_millis)}. It copies {bytes(plan.bytes)} and replays{" "}
-        {plural(plan.operations, "operation")}, in about {seconds(plan.estimated_millis / 1000)}.
+        Restores {plan.whole_cluster ? "the whole cluster" : "these"} to {exactDateTime(plan.at_millis)}. It copies {bytes(plan.bytes)} and
+        replays {plural(plan.operations, "operation")}, in about {seconds(plan.estimated_millis / 1000)}.
         {plan.stays_off.length > 0 && ` These stay off until you turn them on: ${plan.stays_off.join(", ")}.`}
       </p>
       <Scroll label="What is restored">

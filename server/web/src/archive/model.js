@@ -2,7 +2,7 @@
 // What the Archive page says and sends, as pure functions.
 
 import { path } from "../lib/api.js";
-import { plural, seconds } from "../lib/format.js";
+import { dateTime, plural, seconds } from "../lib/format.js";
 import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
 
 /** @import { Tone } from "../ui/index.js" */
@@ -48,7 +48,7 @@ export function describeArchive(name, status) {
     .sort(worstFirst);
   if (worst) return { ...worst, title: `The archive of ${name} has ${plural(problems.length, "problem")}`, detail: options };
   const checked = check
-    ? `The check at ${iso(check.at_millis)} found ${plural(check.shards, "shard")} equal.`
+    ? `The check at ${dateTime(check.at_millis)} found ${plural(check.shards, "shard")} equal.`
     : "It has not been checked yet.";
   return { tone: "ok", title: `${name} can be restored to ${seconds(behind / 1000)} ago`, detail: `${options} ${checked}` };
 }

@@ -5,13 +5,13 @@ import "./archive.css";
 import { useRef, useState } from "preact/hooks";
 import { Refusal } from "../cluster/common.jsx";
 import { path } from "../lib/api.js";
-import { failure as inWords, plural } from "../lib/format.js";
+import { dateTime, exactDateTime, failure as inWords, plural } from "../lib/format.js";
 import { useAction, useCurrent } from "../lib/hooks.js";
 import { Headline } from "../status/headline.jsx";
 import { Problems } from "../status/problems.jsx";
 import { Badge, Button, Empty, ErrorNote, Field, Meter, Note, Panel } from "../ui/index.js";
 import { RestoreDialog, SnapshotDialog } from "./dialogs.jsx";
-import { API, describeArchive, iso, pathOf } from "./model.js";
+import { API, describeArchive, pathOf } from "./model.js";
 import { TimeLine } from "./timeline.jsx";
 
 /** @import { Member } from "../indices/types.js" */
@@ -136,7 +136,7 @@ function Repository({ cluster, repository, onBegun }) {
               <div class="grow">
                 {name} <Badge tone={state === "SUCCESS" ? "ok" : "warn"}>{state.toLowerCase().replace("_", " ")}</Badge>
                 <small class="below">
-                  {iso(start)}, {plural(indices.length, "index", "indices")}
+                  {dateTime(start)}, {plural(indices.length, "index", "indices")}
                 </small>
               </div>
               <Button small label={`Restore from ${name}`} onClick={() => setSnapshot(name)}>
@@ -165,7 +165,7 @@ function Restores({ restores }) {
         {restores.toReversed().map(({ id, at_millis, state, shards, shards_done, failures }) => (
           <li key={id}>
             <div class="grow">
-              To {iso(at_millis)} <Badge tone={state === "done" ? "ok" : state === "failed" ? "bad" : "info"}>{state}</Badge>
+              To {exactDateTime(at_millis)} <Badge tone={state === "done" ? "ok" : state === "failed" ? "bad" : "info"}>{state}</Badge>
               <small class="below">
                 {failures.length > 0 ? `${failures[0].index}: ${failures[0].reason}` : `${shards_done} of ${plural(shards, "shard")}`}
               </small>

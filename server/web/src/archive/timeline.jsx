@@ -3,6 +3,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
+import { exactDateTime } from "../lib/format.js";
 import { useCurrent } from "../lib/hooks.js";
 import { Badge, Button, ErrorNote, Field, Note } from "../ui/index.js";
 import { describe, EMPTY_FORM, iso, pathOf, placeOf, undoOf } from "./model.js";
@@ -57,13 +58,13 @@ export function TimeLine({ cluster, repository, id, from, to, snapshots, round, 
           />
         </Field>
         <div class="row ends">
-          <small>{iso(from)}</small>
+          <small>{exactDateTime(from)}</small>
           <span class="row">
             <Badge tone="info">snapshot</Badge>
             <Badge tone="warn">deletion</Badge>
             <Badge tone="bad">gap</Badge>
           </span>
-          <small>{iso(to)}</small>
+          <small>{exactDateTime(to)}</small>
         </div>
         <div>
           <Button kind="primary" onClick={() => onRestore({ ...EMPTY_FORM, at })}>
@@ -84,7 +85,7 @@ export function TimeLine({ cluster, repository, id, from, to, snapshots, round, 
               <div class="grow">
                 {describe(event)}
                 <small class="below">
-                  {iso(event.before_millis)} to {iso(event.at_millis)}
+                  {exactDateTime(event.before_millis)} to {exactDateTime(event.at_millis)}
                 </small>
               </div>
               {event.type !== "gap" && (

@@ -1,6 +1,6 @@
 // Why a copy of a shard is where it is, or is nowhere.
 
-import { seconds } from "../lib/format.js";
+import { dateTime, seconds } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { Badge, Button, Dialog, ErrorNote, Note, toast } from "../ui/index.js";
 
@@ -49,7 +49,7 @@ export function Explanation({ cluster, copy, onClose }) {
                   {unassigned.details && `: ${unassigned.details}`}
                 </dd>
                 <dt>Since</dt>
-                <dd>{new Date(unassigned.at).toLocaleString("en-GB")}</dd>
+                <dd>{dateTime(unassigned.at)}</dd>
                 {data.remaining_delay_in_millis > 0 && (
                   <>
                     <dt>Waits for its node</dt>

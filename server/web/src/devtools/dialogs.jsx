@@ -1,6 +1,7 @@
 // The history, and what the API's description says of a request.
 
 import { useState } from "preact/hooks";
+import { dateTime } from "../lib/format.js";
 import { Badge, Button, Dialog, Empty } from "../ui/index.js";
 import { toneOf } from "./answers.jsx";
 import { typeName } from "./complete.js";
@@ -29,7 +30,7 @@ export function HistoryDialog({ user, onPick, onClose }) {
             <li key={text}>
               <button type="button" class="saved-entry" onClick={() => onPick(text)}>
                 <code>{text.slice(0, 200).replace(/\s+/g, " ")}</code>
-                <small>{[new Date(millis).toLocaleString("sv-SE"), cluster].filter(Boolean).join(" · ")}</small>
+                <small>{[dateTime(millis), cluster].filter(Boolean).join(" · ")}</small>
               </button>
               <Badge tone={toneOf(status)}>{status ?? "no answer"}</Badge>
             </li>

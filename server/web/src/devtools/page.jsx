@@ -1,4 +1,4 @@
-// The Console page: an editor for requests, and their answers.
+// The Dev Tools page: an editor for requests, and their answers.
 
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useKeys } from "../lib/hooks.js";
@@ -115,7 +115,7 @@ function Workspace({ cluster, params }) {
   useLayoutEffect(() => {
     if (!params.request) return;
     tabs.add({ text: textOf({ text: params.request }) });
-    navigate("console", {}, { replace: true });
+    navigate("devtools", {}, { replace: true });
   }, [params.request]);
   useEffect(() => void live.routes(), [live]);
   useEffect(() => setProblem(), [tab.id]);
@@ -226,8 +226,9 @@ function Workspace({ cluster, params }) {
 }
 
 export default {
-  id: "console",
-  title: "Console",
+  id: "devtools",
+  formerId: "console",
+  title: "Dev Tools",
   fill: true,
   Page: (props) => <Workspace key={props.cluster.user} {...props} />,
   keys: [

@@ -24,8 +24,17 @@ export const seconds = known((value) => {
   return two(whole / 86_400, "d", (whole % 86_400) / 3600, "h");
 });
 
-/** The local time of day of a moment in epoch milliseconds. */
-export const clock = known((millis) => new Date(millis).toLocaleTimeString("en-GB"));
+/** Epoch milliseconds or an ISO date as "2026-05-04 14:04:59 UTC", like the times in the server's sentences. */
+export const dateTime = (time) => exactDateTime(time).replace(/\.\d+/, "");
+
+/** Like `dateTime`, with milliseconds, which tell restore points apart. */
+export function exactDateTime(time) {
+  const date = new Date(time ?? Number.NaN);
+  return Number.isNaN(date.getTime()) ? UNKNOWN : date.toISOString().replace("T", " ").replace("Z", " UTC");
+}
+
+/** The time of day, "14:04:59 UTC", for the axis of a chart. */
+export const clock = (time) => dateTime(time).replace(/^\S+ /, "");
 
 /** plural(2, "index", "indices") is "2 indices". */
 export function plural(value, one, many = `${one}s`) {

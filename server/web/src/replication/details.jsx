@@ -2,7 +2,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
-import { bytes, clock, count, failure as inWords, plural, seconds } from "../lib/format.js";
+import { bytes, count, dateTime, failure as inWords, plural, seconds } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { href } from "../lib/router.js";
 import { Badge, Button, Dialog, ErrorNote, Note, Scroll } from "../ui/index.js";
@@ -62,7 +62,7 @@ export function FollowerDetails({ model, follower: opened, history, fleet, open,
         </dl>
         {failure && (
           <Note tone="bad">
-            {failure.at_millis && `${clock(failure.at_millis)}: `}
+            {failure.at_millis && `${dateTime(failure.at_millis)}: `}
             {inWords(failure.reason)}
           </Note>
         )}

@@ -1,7 +1,7 @@
 // The dialogs that change who leads a group.
 
 import { useState } from "preact/hooks";
-import { plural } from "../lib/format.js";
+import { dateTime, plural } from "../lib/format.js";
 import { useLoad } from "../lib/hooks.js";
 import { ErrorNote, Field, FormDialog, Note, Scroll } from "../ui/index.js";
 import { useSwitchover, Verdict } from "./choice.jsx";
@@ -53,7 +53,7 @@ export function GroupPromoteDialog({ model, group: opened, open, onChanged, onCl
               .reverse()
               .map(({ moment, at, before_deletion_of: deleted }) => (
                 <option key={moment} value={moment}>
-                  at {new Date(at).toLocaleString("en-GB")}
+                  at {dateTime(at)}
                   {deleted && `, before ${deleted.join(", ")} was deleted`}
                 </option>
               ))}

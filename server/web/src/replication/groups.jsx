@@ -1,6 +1,6 @@
 // The list of groups: their common checkpoint, synchronous state, delay and lead.
 
-import { bytes, count, plural, seconds } from "../lib/format.js";
+import { bytes, count, dateTime, plural, seconds } from "../lib/format.js";
 import { useAction } from "../lib/hooks.js";
 import { labelFor, toneFor } from "../status/labels.js";
 import { Badge, Button, Empty, ErrorNote, Note, Panel } from "../ui/index.js";
@@ -63,7 +63,7 @@ function Group({ group, twin, open, onChanged }) {
     ],
     waiting != null && ["Waiting writes", count(waiting)],
     delay && ["Delay", definition.apply_delay, `holds ${plural(delay.held_operations, "operation")}, ${bytes(delay.held_bytes)}`],
-    delay?.earliest && ["Can go back to", new Date(delay.earliest.at).toLocaleString("en-GB")],
+    delay?.earliest && ["Can go back to", dateTime(delay.earliest.at)],
     lead && ["Lead", lead.leader ?? "nobody", `epoch ${lead.epoch}, ${lead.state.replaceAll("_", "-")}`],
     lead && ["Voters", <Voters key="voters" voters={lead.voters} />],
   ].filter(Boolean);

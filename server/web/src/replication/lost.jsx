@@ -3,7 +3,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
-import { count, plural } from "../lib/format.js";
+import { count, dateTime, plural } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { Badge, Button, Dialog, ErrorNote, FormDialog, Note, Panel, toast } from "../ui/index.js";
 import { outcomeOf, STATES, toTheEnd } from "./lost.js";
@@ -74,8 +74,8 @@ function IndexRow({ site, lost, open }) {
       <div class="grow">
         <strong>{lost.index}</strong> <Badge tone={lost.pending ? "warn" : "ok"}>{count(lost.pending)} pending</Badge>
         <small class="below">
-          in {site.name}, since {new Date(lost.saved_at).toLocaleString("en-GB")}: {count(lost.replayed)} replayed, {count(lost.discarded)}{" "}
-          discarded{lost.unreadable_lines > 0 && `, ${plural(lost.unreadable_lines, "damaged line")}`}
+          in {site.name}, since {dateTime(lost.saved_at)}: {count(lost.replayed)} replayed, {count(lost.discarded)} discarded
+          {lost.unreadable_lines > 0 && `, ${plural(lost.unreadable_lines, "damaged line")}`}
         </small>
       </div>
       <div class="row">

@@ -89,9 +89,6 @@ export function outlookOf(site, alias, groups) {
   return { sentences: [...new Set(sentences)], lateWrites, asOf: leader.last_known?.at };
 }
 
-/** @param {string} time */
-export const timeOf = (time) => new Date(time).toLocaleString("en-GB");
-
 /**
  * @param {Readiness | undefined} answer
  * @returns {Row}

@@ -2,7 +2,7 @@
 // The operations that the clusters run or have run: their list, and the progress of one.
 
 import { useState } from "preact/hooks";
-import { failure as inWords } from "../lib/format.js";
+import { dateTime, failure as inWords } from "../lib/format.js";
 import { useAction, useLoad } from "../lib/hooks.js";
 import { Badge, Button, copy, Dialog, ErrorNote, Icon, Note, Panel } from "../ui/index.js";
 import { dropsOf, isRunning, operationPath, operationsOf, outcomeOf, progressOf, titleOf } from "./operations.js";
@@ -40,7 +40,7 @@ export function Operations({ model, open }) {
               <Badge tone={TONES[operation.state]}>{operation.state}</Badge>
               <small class="below">{operation.error?.reason ?? progressOf(operation)}</small>
             </div>
-            {operation.started_at && <small>{new Date(operation.started_at).toLocaleString("en-GB")}</small>}
+            {operation.started_at && <small>{dateTime(operation.started_at)}</small>}
           </li>
         ))}
       </ul>

@@ -3,9 +3,9 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
-import { plural } from "../lib/format.js";
+import { dateTime, plural } from "../lib/format.js";
 import { Badge, Button, FormDialog, Note, Panel } from "../ui/index.js";
-import { some, timeOf } from "./missing.js";
+import { some } from "./missing.js";
 import { API } from "./model.js";
 import { groupPath, PATIENT } from "./requests.js";
 
@@ -31,7 +31,7 @@ export function Promotions({ model }) {
               <strong>{record.group ? `group ${record.group}` : some(record.indices)}</strong>{" "}
               <Badge>{CAUSES[record.cause] ?? record.cause}</Badge>
               <small class="below">
-                {plural(record.promoted, "index", "indices")} in {site.name}, from {record.leader_alias}, at {timeOf(record.at)}
+                {plural(record.promoted, "index", "indices")} in {site.name}, from {record.leader_alias}, at {dateTime(record.at)}
               </small>
               {Object.entries(record.missing ?? {}).map(([index, why]) => (
                 <small key={index} class="below">

@@ -1,9 +1,10 @@
 // @ts-check
 // For each leader, the table of what its loss would cost.
 
+import { dateTime } from "../lib/format.js";
 import { Badge, Note, Panel } from "../ui/index.js";
 import { Verdict } from "./choice.jsx";
-import { missingOf, outlookOf, timeOf } from "./missing.js";
+import { missingOf, outlookOf } from "./missing.js";
 
 /** @import { PageProps, Site } from "./types.js" */
 
@@ -41,7 +42,7 @@ export function Readiness({ model }) {
                 <Badge tone={row.verdict.tone}>{row.verdict.text}</Badge>
                 {row.asOf && (
                   <small class="below">
-                    when {leader.name} last answered, at {timeOf(row.asOf)}
+                    when {leader.name} last answered, at {dateTime(row.asOf)}
                   </small>
                 )}
                 {row.problems.map((problem) => (
@@ -82,7 +83,7 @@ export function WillBeMissing({ site, alias, group }) {
           {warning}
         </Note>
       ))}
-      {!outlook.sentences.length && outlook.asOf && <p>Nothing else was missing at {timeOf(outlook.asOf)}.</p>}
+      {!outlook.sentences.length && outlook.asOf && <p>Nothing else was missing at {dateTime(outlook.asOf)}.</p>}
     </>
   );
 }

@@ -3,7 +3,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
-import { plural, seconds } from "../lib/format.js";
+import { dateTime, plural, seconds } from "../lib/format.js";
 import { Badge, Button, Field, FormDialog, Panel, toast } from "../ui/index.js";
 import { API } from "./model.js";
 import { PATIENT } from "./requests.js";
@@ -12,9 +12,6 @@ import { PATIENT } from "./requests.js";
 
 const PAGE_ROWS = 5;
 const TONES = /** @type {const} */ ({ opening: "info", open: "info", ended: "muted", failed: "bad" });
-
-/** @param {string} time */
-const local = (time) => new Date(time).toLocaleString("en-GB");
 
 /** @param {PageProps} props */
 export function Rehearsals({ model, open }) {
@@ -38,7 +35,7 @@ export function Rehearsals({ model, open }) {
       {!all.length && <p class="pad">A rehearsal opens a writable branch of a group for a test application. Replication goes on.</p>}
       {schedules.map(({ site, schedule }) => (
         <p key={`${site.id} ${schedule.group}`} class="pad">
-          {site.name} rehearses {schedule.group} next on {local(schedule.next_at)}.
+          {site.name} rehearses {schedule.group} next on {dateTime(schedule.next_at)}.
         </p>
       ))}
       <ul class="entries">
@@ -79,19 +76,19 @@ const isRunningOf = (rehearsal, group) => rehearsal.group === group.name && !reh
 
 /** Returns the sentences of a report. @param {Site} site @param {Rehearsal} rehearsal */
 function report(site, { group, user, started_at, opened_in_millis = 0, expires_at, ended_at, reason, branch, would_have_lost, tried }) {
-  const lines = [`Group ${group} in ${site.name}, started on ${local(started_at)}${user ? ` by ${user}` : ""}.`];
+  const lines = [`Group ${group} in ${site.name}, started on ${dateTime(started_at)}${user ? ` by ${user}` : ""}.`];
   if (branch && opened_in_millis) {
     const { writes, gets, shard_searches } = tried.total;
     lines.push(
-      `Opened in ${seconds(opened_in_millis / 1000)}, with ${plural(branch.indices, "index", "indices")} as of ${local(branch.moment_at)}.`,
+      `Opened in ${seconds(opened_in_millis / 1000)}, with ${plural(branch.indices, "index", "indices")} as of ${dateTime(branch.moment_at)}.`,
       ...Object.entries(branch.left_out).map(([index, why]) => `Left out: ${index} ${why}.`),
       `Tried: ${plural(writes, "write")}, ${plural(gets, "get")}, ${plural(shard_searches, "shard search", "shard searches")}.`,
     );
   }
   if (would_have_lost) lines.push(loss(would_have_lost), ...would_have_lost.problems.map((problem) => `Not ready: ${problem.reason}`));
   if (would_have_lost?.trials) lines.push(`The readiness rests on ${plural(would_have_lost.trials.count, "preflight check")}.`);
-  if (expires_at) lines.push(`Ends on ${local(expires_at)}.`);
-  if (reason) lines.push(ended_at ? `Ended on ${local(ended_at)}: ${reason}.` : `Waiting: ${reason}.`);
+  if (expires_at) lines.push(`Ends on ${dateTime(expires_at)}.`);
+  if (reason) lines.push(ended_at ? `Ended on ${dateTime(ended_at)}: ${reason}.` : `Waiting: ${reason}.`);
   return lines;
 }
 

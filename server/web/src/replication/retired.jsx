@@ -3,7 +3,7 @@
 
 import { useState } from "preact/hooks";
 import { path } from "../lib/api.js";
-import { bytes, plural } from "../lib/format.js";
+import { bytes, dateTime, plural } from "../lib/format.js";
 import { useCurrent } from "../lib/hooks.js";
 import { Badge, Button, ErrorNote, Field, FormDialog, Note, Panel, toast } from "../ui/index.js";
 import { some } from "./missing.js";
@@ -73,7 +73,7 @@ export function Retired({ model, open }) {
 }
 
 /** @param {RetiredIndex} retired */
-const since = (retired) => new Date(retired.retired_at).toLocaleString("en-GB");
+const since = (retired) => dateTime(retired.retired_at);
 
 /** @param {DialogProps & Subject} props */
 function RestoreDialog({ site, retired, onChanged, onClose }) {

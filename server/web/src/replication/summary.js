@@ -1,10 +1,10 @@
 // @ts-check
 // The first line of the Replication page: the worst of what the servers report, and the next steps to offer. Pure.
 
-import { plural } from "../lib/format.js";
+import { dateTime, plural } from "../lib/format.js";
 import { conditionOf } from "../shell/fleet.js";
 import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
-import { missingOf, outlookOf, some, timeOf } from "./missing.js";
+import { missingOf, outlookOf, some } from "./missing.js";
 import { isRunning, operationsOf, progressOf, titleOf } from "./operations.js";
 
 /** @import { Group, Link, Model, Operation, Site, Split, StoredSplit } from "./types.js" */
@@ -191,7 +191,7 @@ function describeOutlook({ site, leader, followers }) {
   const outlook = outlookOf(site, followers[0].raw.leader_alias, groups);
   if (!outlook) return "";
   const { sentences, lateWrites, asOf } = outlook;
-  const before = asOf ? `When ${leader.name} last answered, at ${timeOf(asOf)}, nothing was missing beyond the lag.` : "";
+  const before = asOf ? `When ${leader.name} last answered, at ${dateTime(asOf)}, nothing was missing beyond the lag.` : "";
   return [sentences.length ? `Something will be missing: ${sentences.join("; ")}.` : before, ...lateWrites].join(" ").trim();
 }
 

@@ -1,6 +1,6 @@
 // The clusters side by side, with what flows between them.
 
-import { clock, count, seconds } from "../lib/format.js";
+import { count, dateTime, seconds } from "../lib/format.js";
 import { href } from "../lib/router.js";
 import { conditionOf } from "../shell/fleet.js";
 import { SignInDialog } from "../shell/sign-in.jsx";
@@ -146,7 +146,8 @@ function SiteCard({ site, model, fleet, open, onAddCluster }) {
         </Button>
       ) : cluster ? (
         <p class="muted">
-          {cluster.state === "down" && `No node has answered this browser${cluster.downSince ? ` since ${clock(cluster.downSince)}` : ""}.`}
+          {cluster.state === "down" &&
+            `No node has answered this browser${cluster.downSince ? ` since ${dateTime(cluster.downSince)}` : ""}.`}
         </p>
       ) : (
         <p class="muted">

@@ -150,7 +150,7 @@ function Page({ cluster, params }) {
               Copy link
             </Button>
             {isLoaded && (
-              <a class="button small quiet" href={href("console", { request })}>
+              <a class="button small quiet" href={href("devtools", { request })}>
                 <Icon name="terminal" />
                 As a request
               </a>
@@ -161,7 +161,7 @@ function Page({ cluster, params }) {
       <ErrorNote error={search.index ? !loaded.loading && loaded.error : indices.error} />
       {!search.index && indices.data?.length === 0 && (
         <Empty title="There is no index to search">
-          <a href={href("console", { request: 'POST /books/_doc?refresh\n{\n  "title": "Moby-Dick"\n}\n' })}>Add a first document</a>
+          <a href={href("devtools", { request: 'POST /books/_doc?refresh\n{\n  "title": "Moby-Dick"\n}\n' })}>Add a first document</a>
         </Empty>
       )}
       {isLoaded && (

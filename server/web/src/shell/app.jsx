@@ -1,6 +1,6 @@
 // The frame around all pages: navigation, the choice of a cluster, signing in, and the keys that work everywhere.
 //
-// A page is `{id, title, Page, keys, fill, showsAllClusters, hidesOldAnswers}`.
+// A page is `{id, formerId, title, Page, keys, fill, showsAllClusters, hidesOldAnswers}`.
 // `Page` gets the chosen `cluster`, the route's `params` and the `fleet`.
 
 import "./shell.css";
@@ -11,7 +11,7 @@ import { href, navigate, useRoute } from "../lib/router.js";
 import { Button, Empty, ErrorNote, Icon, Note, Toasts } from "../ui/index.js";
 import { ClustersDialog } from "./clusters-dialog.jsx";
 import { conditionOf } from "./fleet.js";
-import { Help } from "./help.jsx";
+import { DIGIT_KEYS, Help } from "./help.jsx";
 import { openingOf } from "./opening.js";
 import { SignInPanel } from "./sign-in.jsx";
 import { toggleTheme } from "./theme.js";
@@ -21,12 +21,16 @@ const ICONS = {
   replication: "replicate",
   cluster: "grid",
   search: "search",
-  console: "terminal",
+  devtools: "terminal",
   load: "upload",
   migrate: "arrow",
   indices: "stack",
   doctor: "pulse",
   archive: "clock",
+  snapshots: "save",
+  security: "lock",
+  history: "chart",
+  queries: "hourglass",
 };
 /** Stands in until it is known which page the console opens on. */
 const UNDECIDED = { id: "", title: "Console", showsAllClusters: true, Page: () => <Empty title="Connecting…" /> };
@@ -40,7 +44,7 @@ export function App({ fleet, pages }) {
   const onPairKnown = (answer) => setPaired((first) => first ?? answer);
   opening.current ??= openingOf(fleet);
   const start = isPaired === false ? opening.current : "status";
-  const page = pages.find((page) => page.id === id) ?? pages.find((page) => page.id === start) ?? UNDECIDED;
+  const page = pages.find((page) => page.id === id || page.formerId === id) ?? pages.find((page) => page.id === start) ?? UNDECIDED;
   const cluster = page.showsAllClusters ? fleet.home : fleet.find(params.cluster);
   const clusters = fleet.clusters.toSorted((a, b) => a.title.localeCompare(b.title));
   const [dialog, setDialog] = useState(params.clusters ? "clusters" : null);
@@ -52,7 +56,7 @@ export function App({ fleet, pages }) {
     main.current.focus({ preventScroll: true });
   };
   useKeys({
-    ...Object.fromEntries(pages.map((page, i) => [i, () => go(href(page.id))])),
+    ...Object.fromEntries(pages.slice(0, DIGIT_KEYS).map((page, i) => [i, () => go(href(page.id))])),
     c: () => go(linkTo(clusters[(clusters.indexOf(cluster) + 1) % clusters.length])),
     t: toggleTheme,
     "?": () => setDialog("help"),
@@ -78,14 +82,6 @@ export function App({ fleet, pages }) {
           </svg>
           <span>Tandem</span>
         </span>
-        <nav class="pages" aria-label="Pages">
-          {pages.map((other, i) => (
-            <a key={other.id} href={href(other.id)} aria-current={other === page ? "page" : undefined} aria-keyshortcuts={`${i}`}>
-              <Icon name={ICONS[other.id]} />
-              {other.title}
-            </a>
-          ))}
-        </nav>
         <nav class="chooser" aria-label="Clusters">
           {clusters.map((other) => (
             <a
@@ -106,6 +102,19 @@ export function App({ fleet, pages }) {
           <Button kind="quiet" icon="moon" label="Switch between light and dark" onClick={toggleTheme} />
           <Button kind="quiet" icon="help" label="Keyboard shortcuts" class="wide-only" onClick={() => setDialog("help")} />
         </div>
+        <nav class="pages" aria-label="Pages">
+          {pages.map((other, i) => (
+            <a
+              key={other.id}
+              href={href(other.id)}
+              aria-current={other === page ? "page" : undefined}
+              aria-keyshortcuts={i < DIGIT_KEYS ? `${i}` : undefined}
+            >
+              <Icon name={ICONS[other.id]} />
+              {other.title}
+            </a>
+          ))}
+        </nav>
       </header>
       <main ref={main} tabIndex={-1} class={page.fill ? "fill" : ""}>
         <h1 class="sr-only">{page.title}</h1>

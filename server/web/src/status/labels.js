@@ -1,6 +1,7 @@
 // @ts-check
 // The colours and words for the server's assessment. What a server leaves out, as release 0.11 does, is shown as unknown.
 
+import { dateTime } from "../lib/format.js";
 /** @import { Tone } from "../ui/index.js" */
 /** @import { DataLoss, IndexProtection, PairStatus } from "./types.js" */
 
@@ -32,9 +33,6 @@ export const worstFirst = (one, other) => WORST_FIRST.indexOf(one.tone) - WORST_
 /** @param {string} word such as `split_brain` */
 export const labelFor = (word) => word.charAt(0).toUpperCase() + word.slice(1).replaceAll("_", " ");
 
-/** @param {string | number} time shown in UTC, like the times in the server's sentences */
-export const utcTime = (time) => `${new Date(time).toISOString().slice(0, 19).replace("T", " ")} UTC`;
-
 /**
  * @param {string} index
  * @param {IndexProtection} [protection]
@@ -61,7 +59,7 @@ export function lossLabel(loss) {
  * @returns {{tone: Tone, text: string, detail: string}}
  */
 export function failoverLabel({ automatic, would_happen: wouldHappen, reason, maintenance_until: until }) {
-  if (until) return { tone: "warn", text: "Suspended", detail: `for maintenance, until ${utcTime(until)}` };
+  if (until) return { tone: "warn", text: "Suspended", detail: `for maintenance, until ${dateTime(until)}` };
   if (!automatic) return { tone: "muted", text: "Not set up", detail: reason };
   if (wouldHappen) return { tone: "ok", text: "Standby would take over", detail: reason };
   if (wouldHappen === false) return { tone: "warn", text: "Would not happen", detail: reason };

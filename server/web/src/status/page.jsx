@@ -1,6 +1,7 @@
 // @ts-check
 // The Status page: the server's assessment of the pair, as `tandem dr status` prints it, and the operations of the pair.
 
+import { dateTime } from "../lib/format.js";
 import "./status.css";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { href } from "../lib/router.js";
@@ -8,7 +9,7 @@ import { Demo } from "../replication/demo.jsx";
 import { Badge, Empty, Panel } from "../ui/index.js";
 import { Actions } from "./actions.jsx";
 import { Headline } from "./headline.jsx";
-import { failoverLabel, labelFor, lossLabel, toneFor, utcTime } from "./labels.js";
+import { failoverLabel, labelFor, lossLabel, toneFor } from "./labels.js";
 import { OperationDialog } from "./operation-dialog.jsx";
 import { Problems, Sentence } from "./problems.jsx";
 import { Sites } from "./sites.jsx";
@@ -30,7 +31,11 @@ function Page({ cluster, fleet, onPairKnown }) {
   return (
     <div class="pair-status">
       {status ? (
-        <Headline tone={toneFor(status.state)} title={status.headline} text={`Reported by ${status.answered_by} at ${utcTime(receivedAt)}`}>
+        <Headline
+          tone={toneFor(status.state)}
+          title={status.headline}
+          text={`Reported by ${status.answered_by} at ${dateTime(receivedAt)}`}
+        >
           <a class="button" href={href("replication")}>
             {isAlone ? "Set up replication" : "Groups, rules and connections"}
           </a>
@@ -69,7 +74,7 @@ function Page({ cluster, fleet, onPairKnown }) {
 
 /** @param {{status: PairStatus}} props */
 function Facts({ status: { data_loss: loss, failover, archive, leader } }) {
-  const restorable = archive?.restorable_to ? `; restorable to ${utcTime(archive.restorable_to)}` : "";
+  const restorable = archive?.restorable_to ? `; restorable to ${dateTime(archive.restorable_to)}` : "";
   return (
     <div class="pair-facts">
       <Fact title={`Data loss if ${leader.name} were lost now`} {...lossLabel(loss)} />

@@ -3,6 +3,7 @@
 const PATHS = {
   alert: "M8 2 1.5 13.5h13zM8 6.5v3M8 11.5v.1",
   arrow: "M2 8h12M10 4l4 4-4 4",
+  chart: "M2 2v12h12M4.5 10.5l3-4 2.5 2L13.5 4",
   check: "M3 8.5l3.5 3.5L13 4.5",
   clock: "M8 2a6 6 0 1 0 0 12A6 6 0 0 0 8 2M8 5v3l2 1.5",
   close: "M4 4l8 8M12 4l-8 8",
@@ -10,6 +11,7 @@ const PATHS = {
   down: "M4 6l4 4 4-4",
   grid: "M2.5 2.5h4v4h-4zM9.5 2.5h4v4h-4zM2.5 9.5h4v4h-4zM9.5 9.5h4v4h-4z",
   help: "M5.5 5.5a2.5 2.5 0 1 1 3.7 2.2C8.4 8.2 8 8.7 8 10M8 13v.1",
+  hourglass: "M4 2h8v2L4 12v2h8v-2L4 4z",
   link: "M6.5 9.5l3-3M7 4.5l1-1a3.2 3.2 0 0 1 4.5 4.5l-1 1M9 11.5l-1 1A3.2 3.2 0 0 1 3.5 8l1-1",
   lock: "M3.5 7h9v7h-9zM5.5 7V4.5a2.5 2.5 0 0 1 5 0V7",
   minus: "M3 8h10",
