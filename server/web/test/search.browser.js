@@ -53,7 +53,7 @@ browserTest(
 
     await page.getByLabel("Query").fill("message:(disk");
     await page.keyboard.press("Enter");
-    await page.getByRole("alert").getByText("Failed to parse query").waitFor();
+    await page.getByRole("alert").getByText("At character 9: This bracket is not closed.").waitFor();
     await page.getByLabel("Query").fill("disk");
     await page.keyboard.press("Enter");
     await finds(page, "30 documents");
@@ -142,3 +142,46 @@ browserTest("markup in names, values, matches and the URL stays text, and long n
   await finds(page, "1 document");
   await button(page, "Document 1").waitFor();
 });
+
+browserTest(
+  "DQL is the default, marks its mistakes, and leaves old links and saved searches in Lucene's syntax",
+  async (page) => {
+    const ask = async (text) => {
+      await page.getByLabel("Query").fill(text);
+      await page.keyboard.press("Enter");
+    };
+    await open(page, `search?index=${LOGS}`);
+    const counts = {
+      "level:error and message:disk": 6,
+      "n > 99": 20,
+      "n:(1 or 2)": 2,
+      'not "is slow"': 90,
+      "lev*:err*": 12,
+      "at:2026-03-01": 48,
+      "message.keyword:the disk*": 30,
+    };
+    for (const [text, count] of Object.entries(counts)) {
+      await ask(text);
+      await finds(page, `${count} documents`);
+    }
+    await ask("levle:error");
+    await page.getByRole("alert").getByText('There is no field "levle"').waitFor();
+    await ask(MARKUP);
+    await page.getByRole("alert").getByText(MARKUP).waitFor();
+    await ask("n:>99");
+    await page.getByRole("alert").getByText("At character 3").waitFor();
+    await checkLooks(page, "search-mistake");
+    await page.getByLabel("Language").selectOption("Lucene");
+    await finds(page, "20 documents");
+
+    await open(page, `search?index=${LOGS}&q=n:>109`);
+    await finds(page, "10 documents");
+    await api.put("/_saved_objects/search/former", { index: LOGS, q: "n:>114" });
+    await page.getByLabel("Language").selectOption("DQL");
+    await button(page, "Open").click();
+    await page.getByRole("button", { name: /^former/ }).click();
+    await finds(page, "5 documents");
+    await api.delete("/_saved_objects/search/former");
+  },
+  IN_UTC,
+);

@@ -59,3 +59,14 @@ test("a document is flattened whatever its keys are", () => {
     ["__proto__", ["d"]],
   ]);
 });
+
+test("a new search is in DQL, an old link stays in Lucene's syntax, and a choice is kept", () => {
+  assert.deepEqual(
+    [{}, { q: "a" }, { language: "toString" }].map((params) => fromParams(params).language),
+    ["dql", "lucene", "dql"],
+  );
+  for (const language of ["dql", "lucene"]) {
+    for (const q of ["", "a"]) assert.equal(fromParams(toParams({ ...fromParams({}), q, language })).language, language);
+  }
+  assert.deepEqual(bodyOf(fromParams({ q: "n > 2", language: "dql" }), FIELDS, 0).query.bool.must, [{ range: { n: { gt: "2" } } }]);
+});

@@ -4,9 +4,10 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useKeys } from "../lib/hooks.js";
 import { Button, Field, FormDialog } from "../ui/index.js";
 import { isDate, timeFieldOf } from "./query.js";
-import { describeFilter, OPERATORS, withFilter } from "./state.js";
-import { absolute, moment, RANGES, stamp, stampFor } from "./time.js";
+import { describeFilter, LANGUAGES, OPERATORS, withFilter } from "./state.js";
+import { absolute, moment, RANGES, stamp, stampFor, TIME_ZONE } from "./time.js";
 
+const EXAMPLES = { dql: 'field:value and number > 10 and not "a phrase"', lucene: 'words, "a phrase", field:value AND number:>10' };
 const GROUPS = { index: "Indices", alias: "Aliases", "data stream": "Data streams" };
 /** The value of the option that opens a dialog. No index and no range can have it. */
 const OTHER = " ";
@@ -51,7 +52,7 @@ function RangeDialog({ search, fields, change, onClose }) {
       <Field label="From">
         <input name="from" type="datetime-local" step="1" defaultValue={local(search.from)} />
       </Field>
-      <Field label="To" hint={`Times are in ${Intl.DateTimeFormat().resolvedOptions().timeZone}. An empty end is open.`}>
+      <Field label="To" hint={`Times are in ${TIME_ZONE}. An empty end is open.`}>
         <input name="to" type="datetime-local" step="1" defaultValue={local(search.to)} />
       </Field>
     </FormDialog>
@@ -63,13 +64,16 @@ function rangeName({ from, to }) {
   return `${end(from)} to ${end(to)}`;
 }
 
-export function QueryBar({ search, indices, fields, change, onIndex, onSubmit }) {
+export function QueryBar({ search, indices, fields, error, change, onIndex, onSubmit }) {
   const [dialog, setDialog] = useState();
   const [input, picker] = [useRef(), useRef()];
   // The field is not controlled, so that what is being typed survives the arrival of an answer.
   useLayoutEffect(() => {
     input.current.value = search.q;
   }, [search.q, search.index]);
+  useLayoutEffect(() => {
+    if (error && input.current.value === search.q) input.current.setSelectionRange(error.start, error.start);
+  }, [search.q, error?.start]);
   useKeys({ "/": () => input.current.focus(), i: () => picker.current.querySelector("select").focus() });
   const submit = (event) => {
     event.preventDefault();
@@ -86,7 +90,25 @@ export function QueryBar({ search, indices, fields, change, onIndex, onSubmit })
             return names.length > 0 && <optgroup label={label}>{names}</optgroup>;
           })}
         </Choice>
-        <input ref={input} class="mono" aria-label="Query" placeholder='words, "a phrase", field:value AND number:>10' spellcheck={false} />
+        <input
+          ref={input}
+          class="mono"
+          aria-label="Query"
+          aria-invalid={Boolean(error)}
+          placeholder={EXAMPLES[search.language]}
+          spellcheck={false}
+        />
+        <select
+          aria-label="Language"
+          value={search.language}
+          onChange={({ target }) => change({ language: target.value, q: input.current.value })}
+        >
+          {Object.entries(LANGUAGES).map(([value, name]) => (
+            <option key={value} value={value}>
+              {name}
+            </option>
+          ))}
+        </select>
         {fields.some(isDate) && (
           <Choice
             aria-label="Time range"

@@ -9,7 +9,7 @@ import { exactField, findTopValues } from "./query.js";
 const SHOWN_MAX = 200;
 
 function TopValues({ cluster, search, fields, field, onFilter }) {
-  const deps = [field, search.index, search.q, search.time, search.from, search.to, JSON.stringify(search.filters)];
+  const deps = [field, search.index, search.q, search.language, search.time, search.from, search.to, JSON.stringify(search.filters)];
   const { data, error } = useLoad((signal) => findTopValues(cluster, search, fields, field, signal), deps);
   return (
     <div class="search-top">

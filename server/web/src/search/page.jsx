@@ -11,8 +11,10 @@ import { Filters, QueryBar } from "./controls.jsx";
 import { Documents } from "./documents.jsx";
 import { Fields } from "./fields.jsx";
 import { Histogram } from "./histogram.jsx";
-import { bodyOf, findBars, findDocuments, timeFieldOf } from "./query.js";
-import { fromParams, PAGE_SIZE, toParams, WINDOW_MAX, withFilter } from "./state.js";
+import { Mistake } from "./mistake.jsx";
+import { bodyOf, findBars, findDocuments, readQuery, timeFieldOf } from "./query.js";
+import { fromParams, LANGUAGES, PAGE_SIZE, toParams, WINDOW_MAX, withFilter } from "./state.js";
+import { TIME_ZONE } from "./time.js";
 import "./search.css";
 
 const NO_FIELDS = [];
@@ -29,6 +31,11 @@ const toggleColumn = (name) =>
     page,
     columns: columns.includes(name) ? columns.filter((other) => other !== name) : [...columns, name],
   }));
+
+function describeSaved(content) {
+  const { index, q, language } = fromParams(content);
+  return q ? `${index} · ${LANGUAGES[language]} · ${q}` : index;
+}
 
 function Pager({ page, total }) {
   const pages = Math.ceil(Math.min(total, WINDOW_MAX) / PAGE_SIZE);
@@ -50,8 +57,8 @@ function Pager({ page, total }) {
 }
 
 function Results({ cluster, search, fields, round }) {
-  const { index, q, filters, time, from, to } = search;
-  const matching = JSON.stringify([index, q, filters, time, from, to, round]);
+  const { index, q, language, filters, time, from, to } = search;
+  const matching = JSON.stringify([index, q, language, filters, time, from, to, round]);
   // "Now" stands still while the user turns pages, so that they do not shift.
   const now = useMemo(Date.now, [matching]);
   const found = useLoad((signal) => findDocuments(cluster, search, fields, now, signal), [matching, fields, search.sort, search.page]);
@@ -66,6 +73,7 @@ function Results({ cluster, search, fields, round }) {
         <div class="row" role="status">
           <h2>{plural(total, "document")}</h2>
           {found.loading ? <span class="spinner" /> : <small>{count(took)} ms</small>}
+          {timeFieldOf(search, fields) && <small>Times are in {TIME_ZONE}</small>}
         </div>
         {total > PAGE_SIZE || search.page > 1 ? <Pager page={search.page} total={total} /> : null}
       </header>
@@ -118,7 +126,9 @@ function Page({ cluster, params }) {
   const refresh = () => setRound((n) => n + 1);
   useKeys({ r: refresh, s: () => search.index && setDialog("save"), o: () => setDialog("open") });
 
-  const request = `GET /${search.index}/_search\n${JSON.stringify(bodyOf(search, fields, Date.now()), null, 2)}\n`;
+  const { error, warnings } = isLoaded ? readQuery(search, fields) : {};
+  const mistake = error ?? warnings?.[0];
+  const request = isLoaded && !error && `GET /${search.index}/_search\n${JSON.stringify(bodyOf(search, fields, Date.now()), null, 2)}\n`;
   const close = () => setDialog();
   return (
     <>
@@ -127,8 +137,9 @@ function Page({ cluster, params }) {
           search={search}
           indices={indices.data ?? []}
           fields={fields}
+          error={error}
           change={change}
-          onIndex={(index) => navigate("search", { index })}
+          onIndex={(index) => navigate("search", toParams(fromParams({ index, language: search.language })))}
           onSubmit={(q) => (q === search.q ? refresh() : change({ q }))}
         />
         <div class="row">
@@ -149,7 +160,7 @@ function Page({ cluster, params }) {
             >
               Copy link
             </Button>
-            {isLoaded && (
+            {request && (
               <a class="button small quiet" href={href("devtools", { request })}>
                 <Icon name="terminal" />
                 As a request
@@ -159,6 +170,7 @@ function Page({ cluster, params }) {
         </div>
       </div>
       <ErrorNote error={search.index ? !loaded.loading && loaded.error : indices.error} />
+      {mistake && <Mistake query={search.q} mistake={mistake} tone={error ? "bad" : "warn"} />}
       {!search.index && indices.data?.length === 0 && (
         <Empty title="There is no index to search">
           <a href={href("devtools", { request: 'POST /books/_doc?refresh\n{\n  "title": "Moby-Dick"\n}\n' })}>Add a first document</a>
@@ -167,7 +179,7 @@ function Page({ cluster, params }) {
       {isLoaded && (
         <div key={search.index} class="search-body">
           <Fields cluster={cluster} search={search} fields={fields} onColumn={toggleColumn} onFilter={addFilter} />
-          <Results cluster={cluster} search={search} fields={fields} round={round} />
+          {!error && <Results cluster={cluster} search={search} fields={fields} round={round} />}
         </div>
       )}
       {dialog === "save" && (
@@ -185,7 +197,7 @@ function Page({ cluster, params }) {
           cluster={cluster}
           kind="search"
           title="Saved searches"
-          describe={(content) => [fromParams(content).index, fromParams(content).q].filter(Boolean).join(" · ")}
+          describe={describeSaved}
           onOpen={({ name, content }) => navigate("search", toParams({ ...fromParams(content), name }))}
           onClose={close}
         />

@@ -1,8 +1,10 @@
 // Turns a search into requests, and their answers into what the page shows.
 
 import { errorOf, path } from "../lib/api.js";
+import { translateDql } from "./dql.js";
+import { QueryError } from "./dql-syntax.js";
 import { PAGE_SIZE, parseSort } from "./state.js";
-import { intervalFor, moment } from "./time.js";
+import { intervalFor, moment, TIME_ZONE } from "./time.js";
 
 /** Private-use characters around a match. Unlike tags they cannot be mistaken for markup. */
 export const MARKS = ["\ue000", "\ue001"];
@@ -39,10 +41,24 @@ function clause({ field, op, value }, fields) {
   return nested ? { nested: { path: nested.name, query, ignore_unmapped: true } } : query;
 }
 
+/** Reads the text of the query into `{query, warnings}` or `{error}`. Only the cluster finds the mistakes in Lucene's syntax. */
+export function readQuery({ q, language }, fields) {
+  if (!q.trim()) return {};
+  if (language === "lucene") return { query: { query_string: { query: q, analyze_wildcard: true } } };
+  try {
+    return translateDql(q, fields, TIME_ZONE);
+  } catch (error) {
+    if (error instanceof QueryError) return { error };
+    throw error;
+  }
+}
+
 /** Returns the query of a search at the moment `now`. */
 export function queryOf(search, fields, now) {
   const clauses = (not) => search.filters.filter((filter) => Boolean(filter.not) === not).map((filter) => clause(filter, fields));
-  const must = search.q.trim() ? [{ query_string: { query: search.q, analyze_wildcard: true } }] : [];
+  const { query, error } = readQuery(search, fields);
+  if (error) throw error;
+  const must = query ? [query] : [];
   const [filter, time, gte, lt] = [clauses(false), timeFieldOf(search, fields), moment(search.from, now), moment(search.to, now)];
   if (time && (gte ?? lt) !== undefined) filter.push({ range: { [time]: { gte, lt, format: "epoch_millis" } } });
   const parts = Object.entries({ must, filter, must_not: clauses(true) }).filter(([, list]) => list.length > 0);
@@ -99,8 +115,7 @@ export async function findBars(cluster, search, fields, now, signal) {
   }
   if (!(min <= max)) return undefined;
   const interval = intervalFor(max - min);
-  const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const histogram = { field, fixed_interval: interval.name, time_zone, min_doc_count: 0, extended_bounds: { min, max } };
+  const histogram = { field, fixed_interval: interval.name, time_zone: TIME_ZONE, min_doc_count: 0, extended_bounds: { min, max } };
   const buckets = (await aggregate({ bars: { date_histogram: histogram } }))?.bars.buckets ?? [];
   const bars = buckets.map(({ key, doc_count }, i) => ({ from: key, to: buckets[i + 1]?.key ?? key + interval.millis, count: doc_count }));
   return bars.length > 0 ? { bars, interval } : undefined;

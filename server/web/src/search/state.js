@@ -4,6 +4,8 @@ export const PAGE_SIZE = 50;
 /** The default `index.max_result_window`. */
 export const WINDOW_MAX = 10_000;
 
+export const LANGUAGES = { dql: "DQL", lucene: "Lucene" };
+
 export const OPERATORS = { is: "is", exists: "exists", gte: "is at least", lte: "is at most" };
 const NEGATED = { is: "is not", exists: "does not exist", gte: "is not at least", lte: "is not at most" };
 
@@ -23,7 +25,7 @@ function list(json) {
 }
 
 /**
- * Reads `{index, q, filters, columns, sort, page, time, from, to, name}`. A filter is `{field, op, value, not}`, and `sort` is a field
+ * Reads `{index, q, language, filters, columns, sort, page, time, from, to, name}`. A filter is `{field, op, value, not}`, and `sort` is a field
  * with `:asc` or `:desc`. `time` is the time field: empty to choose one, `-` for none.
  */
 export function fromParams(params) {
@@ -32,6 +34,8 @@ export function fromParams(params) {
     isText(filter?.field) && Object.hasOwn(OPERATORS, filter.op) && (filter.op === "exists" || isText(filter.value));
   return {
     ...Object.fromEntries(["index", "q", "sort", "time", "from", "to", "name"].map((name) => [name, text(name)])),
+    // Links and saved searches of release 0.11 name no language, and their queries are in Lucene's.
+    language: Object.hasOwn(LANGUAGES, text("language")) ? params.language : text("q") ? "lucene" : "dql",
     filters: list(text("filters")).filter(isFilter),
     columns: [...new Set(list(text("columns")).filter(isText))],
     page: Math.min(WINDOW_MAX / PAGE_SIZE, Math.max(1, Number.parseInt(text("page"), 10) || 1)),
@@ -42,6 +46,7 @@ export function fromParams(params) {
 export function toParams({ filters, columns, page, ...texts }) {
   const json = (items) => (items.length > 0 ? JSON.stringify(items) : "");
   const params = { ...texts, filters: json(filters), columns: json(columns), page: page > 1 ? String(page) : "" };
+  if (!params.q && params.language === "dql") params.language = "";
   return Object.fromEntries(Object.entries(params).filter(([, value]) => value));
 }
 

@@ -4,6 +4,8 @@ const UNITS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const INTERVALS = "1ms 10ms 50ms 100ms 500ms 1s 5s 10s 30s 1m 5m 10m 30m 1h 3h 12h 1d 3d 7d 30d 90d 365d".split(" ");
 const BARS_MAX = 100;
 
+export const TIME_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
 export const RANGES = {
   "": "All time",
   "now-15m": "Last 15 minutes",
