@@ -13,15 +13,20 @@ import load from "./load/page.jsx";
 import migrate from "./migrate/page.jsx";
 import replication from "./replication/page.jsx";
 import search from "./search/page.jsx";
+import security from "./security/page.jsx";
 import { App } from "./shell/app.jsx";
 import { Fleet } from "./shell/fleet.js";
 import { followTheme } from "./shell/theme.js";
+import snapshots from "./snapshots/page.jsx";
 import status from "./status/page.jsx";
 
 followTheme();
 const fleet = new Fleet(location.origin);
 fleet.start();
 render(
-  <App fleet={fleet} pages={[status, replication, cluster, search, devtools, load, migrate, indices, doctor, archive]} />,
+  <App
+    fleet={fleet}
+    pages={[status, replication, cluster, search, devtools, load, migrate, indices, doctor, archive, snapshots, security]}
+  />,
   document.getElementById("app"),
 );

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { bodyOf, describeArchive, EMPTY_FORM, placeOf, undoOf } from "../src/archive/model.js";
+import { bodyOf, describeArchive, EMPTY_FORM, placeOf, startBodyOf, startWarnings, undoOf } from "../src/archive/model.js";
 
 /** @import { Status } from "../src/archive/types.js" */
 
@@ -40,4 +40,13 @@ test("an undo goes back to just before the deletion, and beside an index that st
   assert.deepEqual(undo("script"), { ...plain, indices: undefined, definitions: ["script/a"] });
   assert.equal(bodyOf({ ...EMPTY_FORM, prefix: "$1\\" }).rename_replacement, "\\$1\\\\$0");
   assert.deepEqual([placeOf(5, 0, 20), placeOf(-1, 0, 20), placeOf(7, 7, 7)], [25, 0, 0]);
+});
+
+test("a start never drops the encryption silently, and names what is given up", () => {
+  const values = { repository: "b", interval: "1s", retention: "1d", key: "", encrypt: "on" };
+  assert.deepEqual(startBodyOf(values, { state: "off", problems: [] }), { ...values, key: undefined, encrypt: true });
+  assert.throws(() => startBodyOf(values, { state: "off" }), /0\.12/);
+  const plan = { ...values, retention_millis: 1, key_id: "2", other_key_ids: [] };
+  assert.deepEqual(startWarnings({ state: "off" }, plan), []);
+  assert.equal(startWarnings({ state: "stopped", repository: "a", key_id: "1", retention_millis: 7 }, plan).length, 3);
 });

@@ -6,7 +6,7 @@ import { dateTime, plural, seconds } from "../lib/format.js";
 import { NO_ASSESSMENT, toneFor, worstFirst } from "../status/labels.js";
 
 /** @import { Tone } from "../ui/index.js" */
-/** @import { Event, Form, Status } from "./types.js" */
+/** @import { Event, Form, StartPlan, Status } from "./types.js" */
 
 export const API = "/_plugins/_archive";
 /** @type {Form} */
@@ -33,7 +33,7 @@ export function describeArchive(name, status) {
     return {
       tone: "warn",
       title: `${name} has no archive`,
-      detail: "To start it, and get its key: tandem archive start REPOSITORY --encrypt",
+      detail: "The archive is a continuous backup in a repository, from which you can restore to any second.",
     };
   if (state === "standby") return { tone: "info", title: "The leader writes the archive", detail: `${name} goes on when it takes over.` };
   if (!problems)
@@ -105,3 +105,28 @@ export function bodyOf({ at, indices, definitions, prefix, key, overwrite }, tim
  * @param {number} to
  */
 export const placeOf = (millis, from, to) => Math.max(0, Math.min(100, ((millis - from) / Math.max(1, to - from)) * 100));
+
+/**
+ * @param {Record<string, string>} values of the form that starts the archive
+ * @param {Status} before
+ */
+export function startBodyOf({ repository, interval, retention, key, encrypt }, before) {
+  const body = { repository, interval: interval.trim(), retention: retention.trim(), key: key.trim() || undefined };
+  if (before.problems) return { ...body, encrypt: Boolean(encrypt) };
+  if (encrypt) throw new Error("Encryption needs Tandem 0.12 or newer.");
+  return body;
+}
+
+/**
+ * @param {Status} before
+ * @param {StartPlan} plan
+ */
+export function startWarnings({ key_id, repository, retention, retention_millis = 0 }, plan) {
+  const warnings = [...(plan.notes ?? [])];
+  if (key_id && key_id !== plan.key_id) warnings.push(`The key changes. Keep the former one, ${key_id}: the times until now need it.`);
+  if (repository && repository !== plan.repository) warnings.push(`The archive leaves ${repository}. What it has there no longer expires.`);
+  if (retention_millis > plan.retention_millis) warnings.push(`The retention was ${retention}. Older times will be deleted.`);
+  if (plan.other_key_ids.length > 0)
+    warnings.push(`Earlier timelines in ${plan.repository} need other keys: ${plan.other_key_ids.join(", ")}.`);
+  return warnings;
+}

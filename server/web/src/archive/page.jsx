@@ -7,11 +7,15 @@ import { Refusal } from "../cluster/common.jsx";
 import { path } from "../lib/api.js";
 import { dateTime, exactDateTime, failure as inWords, plural } from "../lib/format.js";
 import { useAction, useCurrent } from "../lib/hooks.js";
+import { RepositoryDialog } from "../snapshots/dialogs.jsx";
+import { isWritable } from "../snapshots/model.js";
 import { Headline } from "../status/headline.jsx";
 import { Problems } from "../status/problems.jsx";
+import { useDialog } from "../ui/entries.jsx";
 import { Badge, Button, Empty, ErrorNote, Field, Meter, Note, Panel } from "../ui/index.js";
 import { RestoreDialog, SnapshotDialog } from "./dialogs.jsx";
 import { API, describeArchive, pathOf } from "./model.js";
+import { StartDialog } from "./start.jsx";
 import { TimeLine } from "./timeline.jsx";
 
 /** @import { Member } from "../indices/types.js" */
@@ -26,7 +30,7 @@ const PAGE_ROWS = 10;
  * @param {Member} cluster
  * @param {string} target
  * @param {number} every
- * @param {number} [round] a change asks again
+ * @param {number | string} [round] a change asks again
  */
 function useAnswer(cluster, target, every, round) {
   return useCurrent((signal) => cluster.get(target, { signal }), [target, round], every);
@@ -46,7 +50,19 @@ function Page({ cluster }) {
   // It is decided once, so that an open dialog stays while the status is asked again.
   const first = useRef(/** @type {string | undefined} */ (undefined));
   if (archive || status.error) first.current ??= archive?.repository ?? names[0];
+  // An archive that has just been started may be in another repository, and its time line is new.
+  const timeline = useRef(/** @type {string | undefined} */ (undefined));
+  if (archive?.state === "running") {
+    first.current = archive.repository;
+    timeline.current = archive.timeline;
+  }
   const repository = picked || first.current;
+  const writable = names.filter((name) => isWritable(repositories.data[name]));
+  const canStart = archive?.state === "off" || archive?.state === "stopped";
+  const { dialog, show, onClose } = useDialog(() => {
+    status.reload();
+    repositories.reload();
+  });
   return (
     <div class="archive">
       <Headline tone={tone} title={title} text={inWords(detail)} isQuiet>
@@ -55,7 +71,22 @@ function Page({ cluster }) {
             Check now
           </Button>
         )}
+        {canStart && writable.length > 0 && (
+          <Button
+            kind="primary"
+            icon="play"
+            onClick={() => show(<StartDialog {...{ cluster, onClose }} before={archive} repositories={writable} />)}
+          >
+            Start the archive
+          </Button>
+        )}
+        {repositories.data && writable.length === 0 && (
+          <Button icon="plus" onClick={() => show(<RepositoryDialog {...{ cluster, onClose }} />)}>
+            Add a repository
+          </Button>
+        )}
       </Headline>
+      {dialog}
       <Refusal error={status.error ?? check.error ?? repositories.error} />
       <Problems problems={archive?.problems ?? []} />
       {restores.data?.off.length > 0 && (
@@ -74,20 +105,20 @@ function Page({ cluster }) {
           </select>
         </Field>
       )}
-      {repository && <Repository key={repository} cluster={cluster} repository={repository} onBegun={restores.reload} />}
+      {repository && (
+        <Repository key={repository} cluster={cluster} repository={repository} running={timeline.current} onBegun={restores.reload} />
+      )}
       {repositories.data && !names.length && (
-        <Empty title="No repositories">
-          <code>tandem snapshot repositories add NAME LOCATION</code>
-        </Empty>
+        <Empty title="No repositories">The archive needs a repository: a bucket, or a folder that all nodes share.</Empty>
       )}
     </div>
   );
 }
 
-/** @param {{cluster: Member, repository: string, onBegun: () => void}} props */
-function Repository({ cluster, repository, onBegun }) {
+/** @param {{cluster: Member, repository: string, running?: string, onBegun: () => void}} props */
+function Repository({ cluster, repository, running, onBegun }) {
   const [round, setRound] = useState(0);
-  const found = useAnswer(cluster, pathOf(repository), SLOW_POLL_MILLIS, round);
+  const found = useAnswer(cluster, pathOf(repository), SLOW_POLL_MILLIS, `${round} ${running}`);
   const listed = useAnswer(cluster, path`/_snapshot/${repository}/_all`, SLOW_POLL_MILLIS, round);
   const [picked, setPicked] = useState("");
   const [asked, setAsked] = useState(/** @type {{first: Form, timeline?: string} | undefined} */ (undefined));

@@ -9,6 +9,8 @@ export type Status = {
   repository?: string;
   interval?: string;
   retention?: string;
+  retention_millis?: number;
+  key_id?: string;
   encrypted?: boolean;
   timeline?: string;
   behind_millis?: number;
@@ -35,7 +37,13 @@ export type Event = {
   before_millis: number;
 };
 
-export type Snapshot = { snapshot: string; state: string; indices: string[]; start_time_in_millis: number };
+export type Snapshot = {
+  snapshot: string;
+  state: string;
+  indices: string[];
+  start_time_in_millis: number;
+  failures?: { index: string; reason: string }[];
+};
 
 export type Plan = {
   timeline: string;
@@ -63,3 +71,15 @@ export type Restore = {
 
 /** The fields of the restore dialog. */
 export type Form = { at: string; indices: string; definitions: string; prefix: string; key: string; overwrite: boolean };
+
+/** The answer to the dry run of a start. It has a `key` if neither the cluster nor the request had one. */
+export type StartPlan = {
+  repository: string;
+  interval: string;
+  retention: string;
+  retention_millis: number;
+  key_id: string;
+  key?: string;
+  other_key_ids: string[];
+  notes?: string[];
+};

@@ -4,8 +4,12 @@ import { useRef } from "preact/hooks";
 import { useKeys, useLoad } from "../lib/hooks.js";
 import { ErrorNote } from "../ui/index.js";
 
-/** Polls a GET request. */
-export function usePolled(cluster, target, every) {
+/**
+ * Polls a GET request, or sends it once if `every` is 0.
+ *
+ * @returns {{data?: any, error?: unknown, loading: boolean, reload: () => void}}
+ */
+export function usePolled(cluster, target, every = 0) {
   return useLoad((signal) => cluster.get(target, { signal }), [cluster, target], { every });
 }
 

@@ -16,7 +16,9 @@ export function errorOf({ status, json, text }) {
   if (typeof error === "string") return new ApiError(status, "", error, json);
   const cause = error?.root_cause?.[0]?.reason;
   const reason = [error?.reason, cause !== error?.reason && cause].filter(Boolean).join(": ");
-  return new ApiError(status, error?.type ?? "", reason || json?.message || text || `HTTP ${status}`, json);
+  // The security API refuses a body with `{status, reason}`. Any further key is a detail, which only the whole text shows.
+  const securityReason = json?.status === "error" && Object.keys(json).length === 2 && json.reason;
+  return new ApiError(status, error?.type ?? "", reason || json?.message || securityReason || text || `HTTP ${status}`, json);
 }
 
 /** A template tag that percent-encodes its values: path`/${index}/_search`. */

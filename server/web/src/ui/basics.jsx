@@ -3,6 +3,7 @@
 import { cloneElement, toChildArray } from "preact";
 import { useId } from "preact/hooks";
 import { failure as inWords } from "../lib/format.js";
+import { explainRefusal } from "../lib/permissions.js";
 import { Icon } from "./icon.jsx";
 
 /** `kind` is "primary", "danger" or "quiet". `label` names a button that has only an icon. A busy button keeps the focus. */
@@ -68,6 +69,13 @@ export function Note({ tone = "info", children, ...rest }) {
 /** Shows an error next to the thing that it is about, or nothing. */
 export function ErrorNote({ error }) {
   if (!error) return null;
+  const refusal = explainRefusal(error);
+  if (refusal)
+    return (
+      <Note tone="warn" role="alert">
+        {refusal}
+      </Note>
+    );
   return (
     <Note tone="bad" role="alert">
       {error.message ?? String(error)} {error.type && error.status > 0 && <code>{error.type}</code>}

@@ -31,11 +31,14 @@ export function Dialog({ title, kind = "", onClose, children }) {
   );
 }
 
-/** A dialog with a form. `onSubmit` gets the values of the named fields; the dialog closes when it resolves, and shows what it throws. */
-export function FormDialog({ title, kind, submit, dismiss = "Cancel", danger, disabled, onSubmit, onClose, children }) {
+/**
+ * A dialog with a form. `onSubmit` gets the values of the named fields. The dialog shows what it throws, and closes when it resolves,
+ * unless it `staysOpen` for a further step.
+ */
+export function FormDialog({ title, kind, submit, dismiss = "Cancel", danger, disabled, staysOpen, onSubmit, onClose, children }) {
   const action = useAction(async (form) => {
     await onSubmit(Object.fromEntries(new FormData(form)));
-    onClose();
+    if (!staysOpen) onClose();
   });
   const send = (event) => {
     event.preventDefault();

@@ -21,12 +21,20 @@ export const Empty: Component<{ title: string }>;
 export const ErrorNote: Component<{ error: unknown }>;
 export const Field: Component<{ label: string; hint?: string }>;
 export const FormDialog: Component<
-  DialogProps & { submit: string; dismiss?: string; danger?: boolean; disabled?: boolean; onSubmit: () => unknown }
+  DialogProps & {
+    submit: string;
+    dismiss?: string;
+    danger?: boolean;
+    disabled?: boolean;
+    staysOpen?: boolean;
+    onSubmit: (values: Record<string, string>) => unknown;
+  }
 >;
 export const Icon: Component<{ name: string }>;
 export const Meter: Component<{ percent: number; tone?: Tone }>;
 export const Note: Component<{ tone?: Tone; role?: string }>;
 export const Panel: Component<{ title: string; actions?: ComponentChildren }>;
 export const Scroll: Component<{ label: string }>;
+export const Tabs: Component<{ label: string; current: string; tabs: { id: string; title: string; href: string }[] }>;
 export function copy(text: string, confirmation?: string): Promise<void>;
 export function toast(text: string, tone?: Tone): void;

@@ -1,0 +1,110 @@
+// @ts-check
+// The internal users.
+
+import { useState } from "preact/hooks";
+import { Toggle, usePolled } from "../cluster/common.jsx";
+import { newName } from "../lib/names.js";
+import { Entries, useDialog } from "../ui/entries.jsx";
+import { Badge, Button, ErrorNote, Field, FormDialog, toast } from "../ui/index.js";
+import { Lines } from "./fields.jsx";
+import { API, entryPath, labelled, linesOf, mappedRoles, patchOf } from "./model.js";
+
+/** @import { SecuredMember, User, Values } from "./types.js" */
+
+/** @param {{cluster: SecuredMember}} props */
+export function Users({ cluster }) {
+  const { data, error, reload } = usePolled(cluster, `${API}/internalusers`);
+  const mappings = usePolled(cluster, `${API}/rolesmapping`);
+  const { dialog, show, onClose, removal } = useDialog(reload);
+  /** @param {[string, User]} entry */
+  const entryOf = ([name, user]) => ({
+    name,
+    badge: name === cluster.user && <Badge tone="info">you</Badge>,
+    lines: [
+      user.description,
+      ...labelled({
+        Roles: user.opendistro_security_roles,
+        "Mapped by name to": mappedRoles(name, user, mappings.data ?? {}),
+        "Backend roles": user.backend_roles,
+      }),
+    ],
+    actions: (
+      <>
+        <Button small label={`Edit ${name}`} onClick={() => show(<UserDialog {...{ cluster, name, user, onClose }} />)}>
+          Edit…
+        </Button>
+        {name !== cluster.user &&
+          removal("Delete", name, "The user can no longer sign in, and the tasks and policies that run as this user fail.", () =>
+            cluster.delete(entryPath("internalusers", name)),
+          )}
+      </>
+    ),
+  });
+  const create = (
+    <Button kind="primary" icon="plus" onClick={() => show(<UserDialog {...{ cluster, onClose }} />)}>
+      Create a user
+    </Button>
+  );
+  return (
+    <>
+      <Entries title="Users" entries={data && Object.entries(data).map(entryOf)} error={error ?? mappings.error} action={create} />
+      {dialog}
+    </>
+  );
+}
+
+/** @param {{cluster: SecuredMember, name?: string, user?: User, onClose: () => void}} props */
+function UserDialog({ cluster, name = "", user, onClose }) {
+  const roles = usePolled(cluster, `${API}/roles`);
+  const held = user?.opendistro_security_roles ?? [];
+  const [chosen, setChosen] = useState(held);
+  /** @param {Values} values */
+  const save = async (values) => {
+    const { password, description } = values;
+    if (password !== values.repeated) throw new Error("The two passwords differ.");
+    const body = { password, description, opendistro_security_roles: chosen, backend_roles: linesOf(values.backend_roles) };
+    if (user) await cluster.call("PATCH", entryPath("internalusers", name), patchOf(user, body));
+    else await cluster.put(entryPath("internalusers", newName(values.name, await cluster.get(`${API}/internalusers`))), body);
+    // Polling with the old password would count as failed sign-ins.
+    const isOwnPassword = password && name === cluster.user;
+    if (isOwnPassword) cluster.signOut();
+    toast(isOwnPassword ? "Sign in with your new password" : "Saved the user");
+  };
+  return (
+    <FormDialog title={user ? `Edit ${name}` : "Create a user"} kind="wide" submit="Save" onSubmit={save} onClose={onClose}>
+      {!user && (
+        <Field label="Name">
+          <input type="text" name="name" required autofocus autocomplete="off" />
+        </Field>
+      )}
+      <Field
+        label="Password"
+        hint={user ? "Leave it empty to keep the password." : "At least 12 characters, or 8 with lower case, upper case and digits."}
+      >
+        <input type="password" name="password" required={!user} autocomplete="new-password" />
+      </Field>
+      <Field label="Repeat the password">
+        <input type="password" name="repeated" autocomplete="new-password" />
+      </Field>
+      <Field label="Description">
+        <input type="text" name="description" defaultValue={user?.description} />
+      </Field>
+      <ErrorNote error={roles.error} />
+      <fieldset class="security-group">
+        <legend>Roles</legend>
+        <div class="security-roles">
+          {[...new Set([...held, ...Object.keys(roles.data ?? {}).sort()])].map((role) => (
+            <Toggle
+              key={role}
+              checked={chosen.includes(role)}
+              onChange={() => setChosen(chosen.includes(role) ? chosen.filter((other) => other !== role) : [...chosen, role])}
+            >
+              {role}
+            </Toggle>
+          ))}
+        </div>
+      </fieldset>
+      <Lines label="Backend roles" name="backend_roles" items={user?.backend_roles} hint="Groups that the mapping of a role can name." />
+    </FormDialog>
+  );
+}

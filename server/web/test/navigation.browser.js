@@ -1,0 +1,20 @@
+// @ts-check
+// The links to the pages.
+
+import assert from "node:assert/strict";
+import { browserTest, open } from "./harness.js";
+
+browserTest(
+  "all pages fit one row of 1,366 pixels, and Dev Tools has its old address too",
+  async (/** @type {import("playwright-core").Page} */ page) => {
+    await page.setViewportSize({ width: 1366, height: 768 });
+    await open(page, `console?${new URLSearchParams({ request: "GET /from-a-link" })}`);
+    await page.locator(".cm-content").getByText("from-a-link").waitFor();
+    assert.equal(await page.locator(".pages [aria-current]").innerText(), "Dev Tools");
+    const boxes = await page.locator(".pages a").evaluateAll((links) => links.map((link) => link.getBoundingClientRect().toJSON()));
+    assert.ok(boxes.every(({ top, right }) => top === boxes[0].top && right <= 1366));
+    assert.ok(await page.evaluate(() => document.documentElement.scrollHeight <= innerHeight));
+    await page.getByRole("link", { name: "Security" }).click();
+    await page.getByText("Security is off").waitFor();
+  },
+);

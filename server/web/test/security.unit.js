@@ -1,0 +1,43 @@
+// @ts-check
+// The requests and explanations of the Security page.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { errorOf } from "../src/lib/api.js";
+import { newName } from "../src/lib/names.js";
+import { explainRefusal } from "../src/lib/permissions.js";
+import { linesOf, patchOf, permissionsOf, tokenBodyOf } from "../src/security/model.js";
+
+test("an edit sends only what has changed, and no empty password", () => {
+  const before = { backend_roles: ["cn=a,dc=b"], attributes: { team: "cart" }, description: "old" };
+  const after = { backend_roles: linesOf(" cn=a,dc=b\r\n\n"), password: "", description: "" };
+  assert.deepEqual(patchOf(before, after), [{ op: "add", path: "/description", value: "" }]);
+});
+
+test("roles keep their rules, and tokens have their own keys", () => {
+  const values = { name: "t", days: "2", "patterns.3": "a*", "actions.3": "read", "dls.3": "{}", "fls.3": "~b", "masked.3": "c" };
+  assert.deepEqual(permissionsOf(values).index_permissions, [
+    { index_patterns: ["a*"], allowed_actions: ["read"], dls: "{}", fls: ["~b"], masked_fields: ["c"] },
+  ]);
+  assert.deepEqual(tokenBodyOf(values), {
+    name: "t",
+    duration_seconds: 172_800,
+    cluster_permissions: [],
+    index_permissions: [{ index_pattern: ["a*"], allowed_actions: ["read"] }],
+  });
+  assert.throws(() => tokenBodyOf({ name: "t" }), /at least one/);
+});
+
+test("a new entry does not replace another", () => {
+  for (const name of [" admin ", "..", " "]) assert.throws(() => newName(name, { admin: {} }), /another name/);
+  assert.equal(newName("constructor"), "constructor");
+});
+
+test("a missing permission is explained, and a block is not taken for one", () => {
+  const explain = (/** @type {string} */ message) => explainRefusal({ status: 403, message }) ?? "";
+  assert.match(explain("no permissions for [bulk[s]] and User [name=a]"), /^You lack the permission bulk\[s\]\. /);
+  assert.match(explain("No permission to access REST API: User a"), /security_rest_api_access/);
+  assert.match(explain("starting the archive needs all permissions and [x]"), /full administrator/);
+  assert.equal(explain("index [a] blocked by: [FORBIDDEN/8]"), "");
+  assert.equal(errorOf({ status: 400, json: { status: "error", reason: "Weak password" }, text: "{}" }).message, "Weak password");
+});
