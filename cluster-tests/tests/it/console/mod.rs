@@ -2,6 +2,7 @@
 
 mod doctor;
 mod foreign;
+mod history;
 
 use crate::NODE;
 use serde_json::{Value, json};

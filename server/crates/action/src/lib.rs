@@ -95,6 +95,10 @@ pub struct ServiceParts {
     pub machine: Arc<Machine>,
     /// Counts the requests that this node has coordinated.
     pub requests: Arc<monitor::request_stats::RequestCounter>,
+    /// A day of this node's figures and events.
+    pub metric_history: Arc<monitor::metric_history::MetricHistory>,
+    /// The slowest searches that this node has coordinated.
+    pub top_queries: Arc<monitor::top_queries::TopQueries>,
     /// The sums over the shard copies that this node has and had.
     pub shard_totals: Arc<monitor::shard_totals::ShardTotals>,
     /// The connection counts of the REST listener.

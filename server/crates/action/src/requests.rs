@@ -4,9 +4,11 @@ use super::Services;
 use super::ask::{Handler, STATS_TIMEOUT, ask};
 use super::certificates::{self, NodeCertificates};
 use super::monitor::hot_threads::{self, BusyThreads};
+use super::monitor::metric_history::NodeHistory;
 use super::monitor::node_stats::{NodeStats, local_stats, local_stats_without_shards};
 use super::monitor::stores::{self, Store};
 use super::monitor::tasks::{self, NodeTasksRequest, Task, TaskInfo};
+use super::monitor::top_queries::{TopQueriesFilter, TopQuery};
 use super::write::refresh;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +18,7 @@ use tandem_analysis::AnalyzerRegistry;
 use tandem_cluster::ClusterService;
 use tandem_cluster::service::PendingChange;
 use tandem_common::context::DEFAULT_TIMEOUT;
+use tandem_common::env::clock;
 use tandem_common::{Context, Error, HistoryId, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, Settings, blocking, log};
 use tandem_indices::history::follower_levels::known_followers;
 use tandem_indices::recovery::progress::RecoveryCounters;
@@ -84,6 +87,14 @@ crate::requests! {
     GetPendingChanges -> Vec<PendingChange>, "PendingChanges" => "PendingChanges" { Ok(services.cluster.pending_changes()) }
     /// Samples the node's threads for this interval.
     GetHotThreads(interval: Duration) -> BusyThreads, "HotThreads" => "HotThreads" { hot_threads::watch(interval).await }
+    /// The node's figures and events between two times. From feature level 12 on.
+    GetMetricHistory(from: i64, to: i64) -> NodeHistory, "MetricHistory" => "MetricHistory" {
+        Ok(services.metric_history.between(from, to))
+    }
+    /// The node's slowest searches. From feature level 12 on.
+    GetTopQueries(filter: TopQueriesFilter) -> Vec<Arc<TopQuery>>, "TopQueries" => "TopQueries" {
+        Ok(services.top_queries.find(&filter, clock::wall_millis()))
+    }
     /// Lists or cancels the node's tasks.
     ListTasks(request: NodeTasksRequest) -> Vec<TaskInfo>, "Tasks" => "Tasks" { tasks::handle_local(services, request).await }
     /// Gets one running or completed task, optionally waiting this long for it to complete.

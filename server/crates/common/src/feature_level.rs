@@ -113,6 +113,8 @@ pub const BY_QUERY_RECORDS: u32 = 12;
 pub const ARCHIVED_FILES: u32 = 12;
 /// A restore can ignore what was written to the repository after a time.
 pub const RESTORE_IGNORE_AFTER: u32 = 12;
+/// The requests for the history and the slowest searches of a node, and the settings of the latter.
+pub const HISTORY_AND_TOP_QUERIES: u32 = 12;
 /// Clusters are revoked by their UUIDs.
 pub const REVOKED_CLUSTERS: u32 = 12;
 /// The generated CA can be replaced, and a preflight check compares the CAs of client certificates.

@@ -243,6 +243,11 @@ fn followers(services: &CcrServices, state: &ClusterState) -> Vec<(String, Follo
     found
 }
 
+/// Returns the largest lag of this node's follower shards, if it has any.
+pub fn local_lag_seconds(services: &CcrServices) -> Option<f64> {
+    followers(services, &services.cluster.state()).into_iter().map(|(_, stats)| stats.seconds_behind).reduce(f64::max)
+}
+
 /// Collects the statistics of all nodes, skipping those that do not respond.
 async fn everywhere(services: &CcrServices, context: &Context) -> Vec<ReplicationStats> {
     let nodes: Vec<NodeId> = services.cluster.state().nodes.keys().cloned().collect();

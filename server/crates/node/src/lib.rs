@@ -141,6 +141,8 @@ impl Node {
             history,
             machine: Arc::default(),
             requests: Arc::default(),
+            metric_history: Arc::default(),
+            top_queries: Arc::default(),
             shard_totals: Arc::default(),
             connections: Arc::default(),
             drain: Arc::default(),
@@ -172,6 +174,10 @@ impl Node {
     /// the join, because a node without a cluster must still respond to requests.
     #[tandem_common::boxed]
     pub async fn join(&self) {
+        let sampled = self.services.clone();
+        let lag = move || tandem_following::stats::local_lag_seconds(&sampled);
+        tandem_action::monitor::metric_history::start(&self.services, &self.data, Box::new(lag));
+        tandem_action::monitor::top_queries::start(&self.services);
         let services = self.services.clone();
         let data = self.data.clone();
         services.tasks.clone().spawn("join", async move {

@@ -1,7 +1,7 @@
 //! Reading an archive and restoring from it: `/_plugins/_archive/_repository`, `_restores` and `_turn_on`.
 
 mod render;
-mod time;
+pub(crate) mod time;
 
 use crate::framework::call::CLUSTER_MANAGER;
 use crate::framework::routes::Route;

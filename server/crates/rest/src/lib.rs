@@ -108,6 +108,8 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
                 monitor::nodes::routes(),
                 monitor::node_stats::routes(),
                 monitor::tasks::routes(),
+                monitor::history::routes(),
+                monitor::top_queries::routes(),
             ]
             .concat(),
         ),

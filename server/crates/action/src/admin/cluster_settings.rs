@@ -84,6 +84,9 @@ async fn change(services: &Services, context: &Context, body: Value, obeys_block
             let feature = format!("[{ALLOWED_REQUEST_FORWARDERS}]");
             services.cluster.state().require_feature_level(feature_level::FORWARDED_REQUESTS, &feature)?;
         }
+        if let Some((key, _)) = settings.iter().find(|(key, _)| key.starts_with("search.insights.") && !key.contains('*')) {
+            services.cluster.state().require_feature_level(feature_level::HISTORY_AND_TOP_QUERIES, &format!("[{key}]"))?;
+        }
         context.warnings.extend(warnings(settings));
     }
     // The persistent and the transient remote cluster settings must each be valid on their own.

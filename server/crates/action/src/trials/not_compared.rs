@@ -33,7 +33,7 @@ const NOT_COMPARED: &[&str] = &[
     "plugins.replication.replicate.delete_index plugins.replication.keep_deleted plugins.replication.leader.thread_pool.*",
     // They change logs, notifications or the text of an answer, and refuse nothing. The salt is also a secret.
     "log.format logger.* cluster.search.request.slowlog.* notifications.events.channels cluster.metadata.* search.phase_took_enabled",
-    "plugins.security.compliance.salt plugins.security.restapi.password_validation_error_message",
+    "plugins.security.compliance.salt plugins.security.restapi.password_validation_error_message search.insights.*",
     // They are compared under their new names.
     "reindex.remote.whitelist opendistro.index_state_management.enabled opendistro.index_state_management.allow_list",
 ];

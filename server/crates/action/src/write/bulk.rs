@@ -171,6 +171,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
     }
     services.requests.count_writes(&items);
     let took = clock::now().saturating_duration_since(began).saturating_sub(ingest_took.unwrap_or_default());
+    services.metric_history.count_write(took);
     Ok(BulkResponse { took, ingest_took, items })
 }
 

@@ -6,7 +6,7 @@ use tandem_common::units::iso_time;
 use tandem_mapping::field_types::{DateFormat, Rounding, parse_date_math};
 
 /// Parses a date, epoch milliseconds, or date math such as `now-5m`. A date without a zone is in UTC.
-pub(super) fn parse_time(text: &str) -> Result<i64> {
+pub(crate) fn parse_time(text: &str) -> Result<i64> {
     parse_date_math(&to_iso(text), &DateFormat::default(), clock::wall_millis(), Rounding::Down, None)
 }
 

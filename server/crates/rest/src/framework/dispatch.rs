@@ -107,6 +107,10 @@ impl Dispatcher {
         });
         let mut response = response(outcome, &view).await;
         verdict.apply(response.headers_mut());
+        // Some probes answer 503 on every healthy standby.
+        if !uri.path().starts_with("/_health/") {
+            self.services.metric_history.count_response(response.status().as_u16());
+        }
         // Drain an unread body so that it is not parsed as the next request. Most clients send all of it before they read the response.
         let is_drained = (!is_stranger || is_small(&body)) && body::drain(&mut body).await;
         if !is_drained && version < Version::HTTP_2 {

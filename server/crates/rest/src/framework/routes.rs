@@ -31,7 +31,7 @@ const WRITES: [&str; 3] = ["indices:data/write/bulk", "indices:data/write/index"
 /// Whether a request changes nothing, so that it can be stopped at any point and sent again.
 fn is_read(action: Action) -> bool {
     const FAMILIES: [&str; 3] = ["indices:data/read/", "indices:monitor/", "cluster:monitor/"];
-    const LAST_PARTS: [&str; 6] = ["get", "analyze", "query", "simulate", "simulate_index", "execute"];
+    const LAST_PARTS: [&str; 7] = ["get", "analyze", "query", "simulate", "simulate_index", "execute", "top_queries"];
     let has_context = ["scroll", "point_in_time"].iter().any(|kind| action.0.contains(kind));
     let ends_as_read = action.0.rsplit_once('/').is_some_and(|(_, last)| LAST_PARTS.contains(&last));
     !has_context && (ends_as_read || FAMILIES.iter().any(|family| action.0.starts_with(family)))

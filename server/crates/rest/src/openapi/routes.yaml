@@ -59,6 +59,8 @@ exceptions:
   "*/_nodes*": {level: = node indices shards}
   "*/_cluster/health*": {level: = cluster indices shards awareness_attributes}
   "*/_list/wlm_stats*": {order: = asc desc, sort: = node_id workload_group}
+  "*/_insights/*": {from: string}
+  "*/_console/history": {from: string}
   "*/_saved_objects/*": {kind: = request search}
 
 # The body of each route; the first pattern that matches counts. `?` marks an optional body, `lines of` NDJSON.

@@ -53,6 +53,7 @@ impl Search<'_> {
             expand::groups(self, &source, &mut response.hits).await?;
             response.phase_took.expand = clock::now().saturating_duration_since(began);
         }
+        self.services.top_queries.record(self.context, self.request, &source, &response);
         Ok(response)
     }
 

@@ -1,6 +1,6 @@
 //! Settings of logs.
 
-use crate::settings::SettingKind::{OneOf, Text, Time};
+use crate::settings::SettingKind::{Bool, Int, OneOf, Text, Time, TimeWithin};
 use std::time::Duration;
 
 pub(super) const LISTS: &[&[crate::settings::Definition]] = &[OF_NODE, OF_CLUSTER, OF_INDEX];
@@ -25,6 +25,12 @@ settings! {
     SLOW_REQUEST_DEBUG: Option<Duration> = "cluster.search.request.slowlog.threshold.debug", "-1", Time;
     /// A slower search request is logged at level trace; -1 for never.
     SLOW_REQUEST_TRACE: Option<Duration> = "cluster.search.request.slowlog.threshold.trace", "-1", Time;
+    /// Whether each node records its slowest searches. With false it forgets them.
+    TOP_QUERIES_ENABLED: bool = "search.insights.top_queries.latency.enabled", "true", Bool;
+    /// How many searches a node keeps of each window.
+    TOP_QUERIES_SIZE: usize = "search.insights.top_queries.latency.top_n_size", "10", Int { min: 1, max: 100 };
+    /// The length of a window of the slowest searches.
+    TOP_QUERIES_WINDOW: Option<Duration> = "search.insights.top_queries.latency.window_size", "5m", TimeWithin("1m", "1d");
 }
 
 settings! {
