@@ -8,9 +8,11 @@ import archive from "./archive/page.jsx";
 import cluster from "./cluster/page.jsx";
 import devtools from "./devtools/page.jsx";
 import doctor from "./doctor/page.jsx";
+import history from "./history/page.jsx";
 import indices from "./indices/page.jsx";
 import load from "./load/page.jsx";
 import migrate from "./migrate/page.jsx";
+import queries from "./queries/page.jsx";
 import replication from "./replication/page.jsx";
 import search from "./search/page.jsx";
 import security from "./security/page.jsx";
@@ -26,7 +28,7 @@ fleet.start();
 render(
   <App
     fleet={fleet}
-    pages={[status, replication, cluster, search, devtools, load, migrate, indices, doctor, archive, snapshots, security]}
+    pages={[status, replication, cluster, search, devtools, load, migrate, indices, doctor, archive, snapshots, security, history, queries]}
   />,
   document.getElementById("app"),
 );
