@@ -7,6 +7,7 @@
 //! - *How it fails*: a response without a required field cannot be read, which is an error and never an empty value.
 //! - *How it is tested*: by the tests of the command line against real nodes.
 
+pub mod alter;
 pub mod archive;
 pub mod client;
 pub mod doctor;
