@@ -1,5 +1,6 @@
 //! The command line, run as a user runs it.
 
+mod alter;
 mod archive;
 mod demo;
 mod export;

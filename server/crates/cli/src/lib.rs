@@ -9,6 +9,7 @@
 //! - *How it is tested*: unit tests and process tests.
 #![warn(missing_docs)]
 
+mod alter;
 mod api;
 mod archive;
 mod cat;
@@ -125,6 +126,8 @@ pub enum Verb {
     Load(Box<load::Arguments>),
     /// Writes the documents of an index to a file that `load` reads back
     Export(Box<export::Arguments>),
+    /// Changes the mapping, analyzers or shards of an index while it takes writes
+    Alter(Box<alter::Arguments>),
     /// Gives a cluster a standby, an archive or both, and waits until they are ready
     Protect(Box<protect::Arguments>),
     /// Operates a protected pair, at the address of either cluster
@@ -209,6 +212,7 @@ impl Arguments {
         let config = || self.config();
         // The futures are boxed, so that this one is not as large as the largest of them.
         let outcome = match verb {
+            Verb::Alter(arguments) => Box::pin(alter::run(arguments, output)).await,
             Verb::Archive(arguments) => Box::pin(archive::run(arguments, output)).await,
             Verb::Cat(arguments) => Box::pin(cat::run(arguments, output)).await,
             Verb::Certs(arguments) => Box::pin(certs::run(arguments, &config, output)).await,

@@ -21,6 +21,7 @@ mod switch;
 mod wait;
 mod watch;
 
+pub(crate) use operations::call_new;
 pub(crate) use readiness::readiness_lines;
 pub(crate) use tandem_api::overview::{Follower, Group, Overview};
 

@@ -79,7 +79,7 @@ fn row(operation: &OperationJson) -> (Tone, Vec<String>) {
 }
 
 /// Calls a route that the release before lacks.
-pub(super) async fn call_new<T: DeserializeOwned>(api: &Api, method: &str, path: &str, body: Option<&Value>) -> Result<T> {
+pub(crate) async fn call_new<T: DeserializeOwned>(api: &Api, method: &str, path: &str, body: Option<&Value>) -> Result<T> {
     api.request(method, path, body).await.map_err(|error| {
         if error.status() != 405 && !error.is(ErrorKind::UnknownRoute) {
             return error;
