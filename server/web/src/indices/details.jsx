@@ -7,6 +7,7 @@ import { bytes, count, plural } from "../lib/format.js";
 import { useCurrent } from "../lib/hooks.js";
 import { href } from "../lib/router.js";
 import { Badge, Dialog, ErrorNote, Field, FormDialog, Note, Scroll, toast } from "../ui/index.js";
+import { Alter } from "./alter.jsx";
 import { remove } from "./list.js";
 
 /** @import { Member, Row } from "./types.js" */
@@ -48,6 +49,7 @@ export function Details({ cluster, row, onClose }) {
           </dd>
         </dl>
         {row.status === "open" && <a href={href("search", { index })}>Search its documents</a>}
+        {row.status === "open" && <Alter cluster={cluster} row={row} />}
         <Part {...{ cluster, index }} title="Aliases" route="_alias" field="aliases" />
         <Part {...{ cluster, index }} title="Mapping" route="_mapping" field="mappings" />
         <Part {...{ cluster, index }} title="Settings" route="_settings?flat_settings=true" field="settings" />

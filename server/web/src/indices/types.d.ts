@@ -40,3 +40,33 @@ export type Evidence = {
 
 export type Protection = { tone: Tone; word: string; detail: string };
 export type Row = Index & { protection: Protection };
+
+export type RefusedDocument = { id: string; routing?: string; reason: string };
+
+/** The response to a dry run of `_alter`. */
+export type AlterPlan = {
+  documents: number;
+  size_in_bytes: number;
+  shards_after: number;
+  changes: string[];
+  sampled: number;
+  refused: RefusedDocument[];
+  blockers: string[];
+  warnings: string[];
+};
+
+export type AlterStatus = {
+  state: "running" | "done" | "cancelled" | "failed";
+  step?: "prepare" | "copy" | "verify" | "switch" | "retreat";
+  waiting_for?: string;
+  reason?: string;
+  ended_at?: string;
+  documents: number;
+  copied: number;
+  changes_applied: number;
+  documents_per_second?: number;
+  refused_count: number;
+  refused: RefusedDocument[];
+  old_index_id?: string;
+  old_index_expires_at?: string;
+};
