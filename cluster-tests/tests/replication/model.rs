@@ -5,7 +5,7 @@
 use crate::NODE;
 use crate::regions::seed;
 use std::ops::Range;
-use tandem_cluster_tests::chaos::model::{self, Fault, Plan};
+use tandem_cluster_tests::chaos::model::{self, AlterStep, Fault, Plan};
 use tandem_cluster_tests::chaos::regions::{changed_by, processes};
 
 /// The takeovers of a run. Indices pile up, so several short runs cost less than a long one.
@@ -68,4 +68,12 @@ fn clones_and_old_copies_lose_nothing() {
 fn the_follower_survives_what_its_leader_does_not() {
     let faults = [&Fault::OBEYED[..], &[Fault::LostDuringCopy; 3]].concat();
     answers_as_a_plain_cluster(&Plan { faults, ..Plan::with_processes(seed(23), 0) });
+}
+
+#[test]
+#[ignore = "nightly"]
+fn an_altered_index_equals_the_record_of_its_client() {
+    let faults = AlterStep::ALL.map(Fault::DuringAlter).to_vec();
+    let alter_faults = vec![Fault::LeaderKilled, Fault::NodeKilled];
+    answers_as_a_plain_cluster(&Plan { faults, alter_faults, secured: true, ..Plan::with_processes(seed(24), 0) });
 }

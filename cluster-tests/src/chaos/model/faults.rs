@@ -27,12 +27,13 @@ impl Director<'_> {
             Fault::LeaderFromOldCopy => self.play_scenario(fault, Self::put_leader_back),
             Fault::IndexingFails => self.play_scenario(fault, Self::fail_in_indexing),
             Fault::LostDuringCopy => self.play_scenario(fault, Self::lose_leader_during_copy),
+            Fault::DuringAlter(step) => self.play_scenario(fault, |director| director.alter_under_fault(step)),
             _ => self.hit_request(fault),
         }
     }
 
     /// Plays a fault that has a scenario of its own, heals all regions, and compares them.
-    fn play_scenario(&mut self, fault: Fault, scenario: fn(&mut Self) -> Checked) -> Checked {
+    fn play_scenario(&mut self, fault: Fault, scenario: impl FnOnce(&mut Self) -> Checked) -> Checked {
         self.begin_fault(fault)?;
         scenario(self)?;
         self.act(Act::Heal);
@@ -77,7 +78,7 @@ impl Director<'_> {
     }
 
     /// Sends the request and injects the fault, which is still in place afterwards.
-    fn inject(&mut self, fault: Fault, call: &Call) -> Checked<Response> {
+    pub(super) fn inject(&mut self, fault: Fault, call: &Call) -> Checked<Response> {
         let (leader, follower) = (self.leader, self.leader.other());
         Ok(match fault {
             Fault::LeaderKilled | Fault::LeaderRebuilt => self.send_before(call, &[Act::Kill(leader)]),
@@ -150,7 +151,7 @@ impl Director<'_> {
     }
 
     /// Ends the fault, and waits until the group is protected again. `emptied` comes back without its disks, if the plan allows it.
-    fn heal(&mut self, emptied: Option<Region>) -> Checked {
+    pub(super) fn heal(&mut self, emptied: Option<Region>) -> Checked {
         let plan = self.plan;
         // South follows one cluster, and the others trust one certificate authority.
         let may_be_rebuilt = |region: &Region| plan.rebuilds && !plan.secured && (!plan.south || *region != Region::East);

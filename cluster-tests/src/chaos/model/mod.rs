@@ -7,17 +7,19 @@
 //! - *How it fails*: the run ends at the first violation. The report lists the requests so far, and the first difference.
 //! - *How it is tested*: planted bugs, each of which a run must find.
 
+mod alter;
 mod copies;
 mod definitions;
 mod director;
 mod faults;
 mod obedience;
 mod plan;
+mod record;
 mod set_up;
 mod steps;
 mod view;
 
-pub use plan::{Change, Fault, Plan};
+pub use plan::{AlterStep, Change, Fault, Plan};
 
 use super::regions::operator::Operator;
 use super::regions::{Addresses, Report, Stage};

@@ -105,7 +105,7 @@ impl Director<'_> {
     }
 
     /// Sends the leader a request that the plain cluster does not get.
-    fn send_alone(&mut self, call: &Call) -> Checked {
+    pub(super) fn send_alone(&mut self, call: &Call) -> Checked {
         let (operator, leader) = (self.operator, self.leader);
         self.note(&format!("{} {}", leader.name(), call.shown));
         self.insist(&call.shown, || operator.send(leader, call.method, &call.target, call.body.as_ref()).map(drop))

@@ -104,6 +104,25 @@ pub enum Fault {
     IndexingFails,
     /// The leader is lost at some step of replacing an index by a resize or a restore.
     LostDuringCopy,
+    /// One of [`Plan::alter_faults`] hits this step of an online reindex.
+    DuringAlter(AlterStep),
+}
+
+/// How far an online reindex has come when a fault hits it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AlterStep {
+    Prepare,
+    Copy,
+    Verify,
+    /// Nothing keeps a run in this step, so the fault comes shortly before, during or after the switch.
+    Switch,
+    Done,
+    /// It is being cancelled.
+    Retreat,
+}
+
+impl AlterStep {
+    pub const ALL: [Self; 6] = [Self::Prepare, Self::Copy, Self::Verify, Self::Switch, Self::Done, Self::Retreat];
 }
 
 impl Fault {
@@ -138,6 +157,8 @@ pub struct Plan {
     /// What requests are drawn from.
     pub changes: Vec<Change>,
     pub faults: Vec<Fault>,
+    /// What [`Fault::DuringAlter`] draws from: faults that hit one request.
+    pub alter_faults: Vec<Fault>,
 }
 
 impl Plan {
@@ -158,6 +179,9 @@ impl Plan {
         }
         if !south && random.percent(30) {
             faults.insert(random.below(faults.len() + 1), *random.pick(&Fault::OBEYED));
+        }
+        if !south && random.percent(10) {
+            faults.insert(random.below(faults.len() + 1), Fault::DuringAlter(*random.pick(&AlterStep::ALL)));
         }
         let lease_millis = if nodes == 3 { 2_000 } else { 1_000 };
         Self { nodes, south, lease_millis, distance_millis, faults, ..Self::with_processes(seed, 0) }
@@ -186,6 +210,7 @@ impl Plan {
             distance_millis: 0,
             changes: Change::weighted(),
             faults,
+            alter_faults: [&Fault::TAKEOVERS[..], &Fault::OTHERS].concat(),
         }
     }
 

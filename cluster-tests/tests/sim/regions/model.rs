@@ -14,7 +14,7 @@
 use super::{HUNTED, PLAN_VARIABLE, seeds_of, stage};
 use crate::children::{self, Child, OUTCOME_VARIABLE, SEED_VARIABLE};
 use serde_json::{Value, json};
-use tandem_cluster_tests::chaos::model::{self, Plan};
+use tandem_cluster_tests::chaos::model::{self, AlterStep, Fault, Plan};
 use tandem_cluster_tests::chaos::regions::{Counts, changed_by};
 
 /// The test that a child process runs.
@@ -74,6 +74,50 @@ fn a_follower_that_is_kept_becomes_an_heir_after_its_clone_has_copied_an_index()
         let child = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan)]);
         assert!(child.wrong.is_empty(), "{}", told(&child));
     }
+}
+
+/// Plays each case with a seed of its own.
+fn alter_survives(nodes: usize, cases: &[(AlterStep, Fault)]) {
+    let seeds: Vec<u64> = (0..cases.len() as u64).collect();
+    let outcomes = children::in_turn(&seeds, |seed| {
+        let (step, fault) = cases[seed as usize];
+        let plan = json!({
+            "nodes": nodes, "lease_millis": 2_000, "south": false, "changes": ["Write"],
+            "faults": [Fault::DuringAlter(step)], "alter_faults": [fault],
+        });
+        let child = children::run_test(ONE_SEED, seed, &[(PLAN_VARIABLE, &plan.to_string())]);
+        eprintln!("seed {seed}, {fault:?} at {step:?}: {}", child.wrong.first().map_or("passed", String::as_str));
+        (!child.wrong.is_empty()).then(|| format!("{PLAN_VARIABLE}='{plan}' {}", told(&child)))
+    });
+    let failed: Vec<String> = outcomes.into_iter().flatten().collect();
+    assert!(failed.is_empty(), "{}", failed[0]);
+}
+
+fn at_each_step(faults: &[Fault]) -> Vec<(AlterStep, Fault)> {
+    faults.iter().flat_map(|fault| AlterStep::ALL.map(|step| (step, *fault))).collect()
+}
+
+#[test]
+#[ignore = "ci: slow"]
+fn an_alter_survives_a_restart_and_a_failover() {
+    let failovers = [AlterStep::Verify, AlterStep::Switch, AlterStep::Done].map(|step| (step, Fault::LeaderKilled));
+    alter_survives(1, &[&failovers[..], &[(AlterStep::Copy, Fault::NodeKilled)]].concat());
+}
+
+#[test]
+#[ignore = "nightly"]
+fn an_alter_survives_each_fault_at_each_step() {
+    let faults = Plan::simulated(0).alter_faults;
+    let mut cases = at_each_step(&faults);
+    // Each seed meets another instant of the switch.
+    cases.extend(faults.repeat(4).into_iter().map(|fault| (AlterStep::Switch, fault)));
+    alter_survives(1, &cases);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn an_alter_survives_kills_in_clusters_of_three() {
+    alter_survives(3, &at_each_step(&[Fault::NodeKilled, Fault::NodeKilled, Fault::LeaderKilled]));
 }
 
 /// Plants the bug in every node, until a seed shows a difference that it does not show without the bug.
