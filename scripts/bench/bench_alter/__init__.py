@@ -1,0 +1,1 @@
+"""Measures `tandem alter` on a protected pair that takes writes."""
