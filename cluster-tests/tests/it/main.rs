@@ -5,6 +5,7 @@
 mod abuse;
 mod access;
 mod aggregations;
+mod alter;
 mod archive_writer;
 mod ccr;
 mod ccr_cluster;

@@ -29,6 +29,7 @@ const CRATES: [&str; 28] = [
     "failover",
     "bridge",
     "archive",
+    "alter",
     "node",
     "load",
     "doctor",

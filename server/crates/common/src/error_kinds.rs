@@ -24,6 +24,8 @@ pub enum ErrorKind {
     PushRefused,
     /// A node has no route for a request of the command line.
     UnknownRoute,
+    /// An online reindex has replaced the index that a request was routed to. Nothing was written.
+    IndexAltered,
 }
 
 impl ErrorKind {
@@ -41,6 +43,7 @@ impl ErrorKind {
             Self::MissingConnection => ("missing_connection_exception", 400),
             Self::NotConfirmed => ("not_confirmed_exception", 400),
             Self::CannotFollow => ("cannot_follow_exception", 400),
+            Self::IndexAltered => ("index_altered_exception", 503),
             Self::ChangesGone => ("changes_gone_exception", 410),
             Self::PushRefused => ("push_refused_exception", 400),
             Self::UnknownRoute => ("unknown_route_exception", 400),

@@ -131,3 +131,5 @@ pub const MAPPINGS_AFTER_3_1: u32 = 12;
 pub const LOOKUP_AND_SPARSE_QUERIES: u32 = 12;
 /// Pipelines with the processor `text_chunking`.
 pub const TEXT_CHUNKING: u32 = 12;
+/// Online reindex: its records, its requests between nodes, and the switch on a follower.
+pub const ALTER: u32 = 12;

@@ -12,7 +12,7 @@ pub fn matches(asked: &str, index: &str) -> bool {
 pub fn is_visible(index: &tandem_proto::history::WatchedIndex) -> bool {
     let is_visible =
         split_backing_name(&index.name).map_or(!index.is_hidden && !index.name.starts_with('.'), |(stream, _)| !stream.starts_with('.'));
-    index.is_open && is_visible
+    index.is_open && is_visible && !tandem_state::alter::is_staged(&index.name)
 }
 
 /// Returns why `name` is invalid, with the messages of OpenSearch's replication plugin.

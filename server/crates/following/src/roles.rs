@@ -7,6 +7,7 @@ use tandem_common::json::to_bytes;
 use tandem_common::{Context, Error, Result, Subject};
 use tandem_indices::history::guard::VALIDATE;
 use tandem_security::access::{ANY_ACTION, Caller, REPLICATION_USER};
+use tandem_state::alter::final_name;
 use tandem_state::standby::holds_saved_objects;
 use tandem_state::{IndexMetadata, UseRoles};
 
@@ -62,7 +63,7 @@ pub fn require_changes(services: &Services, roles: Option<&UseRoles>, follower: 
     if holds_saved_objects(follower) && state.is_standby_member(follower) {
         return Ok(());
     }
-    let follower = state.indices.get(follower).map_or(follower, |index| index.wanted_name());
+    let follower = final_name(state.indices.get(follower).map_or(follower, |index| index.wanted_name()));
     let context = Context::background(tandem_common::Action(CHANGES));
     follower_role(services, &context, roles).map_or(Ok(()), |role| role.require_whole(&[CHANGES], follower))
 }

@@ -8,6 +8,7 @@ use tandem_common::settings::SettingScope;
 use tandem_common::settings::catalogue::scope_of;
 use tandem_common::{IndexUuid, SeqNo};
 use tandem_shard::{Fork, IndexShard, Lineage};
+use tandem_state::alter::final_name;
 use tandem_state::delay::{Cut, LeaderFork};
 use tandem_state::{ClusterState, IndexMetadata};
 
@@ -68,7 +69,12 @@ pub(crate) fn changed_since(state: &ClusterState, before: &ClusterState) -> Vec<
 pub(crate) fn needs_reopening(given: &IndexMetadata, now: &IndexMetadata) -> bool {
     let is_static_change = |key: &str| given.settings.get(key) != now.settings.get(key) && scope_of(key) == Some(SettingScope::IndexStatic);
     let may_differ = !Arc::ptr_eq(&given.settings, &now.settings);
-    given.name != now.name || (may_differ && given.settings.iter().chain(now.settings.iter()).any(|(key, _)| is_static_change(key)))
+    // The switch of an online reindex renames two indices that go on serving.
+    if now.has_retired_name() {
+        return false;
+    }
+    final_name(&given.name) != final_name(&now.name)
+        || (may_differ && given.settings.iter().chain(now.settings.iter()).any(|(key, _)| is_static_change(key)))
 }
 
 impl IndicesService {

@@ -18,8 +18,11 @@ use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
 use tandem_common::tasks::CancellationToken;
-use tandem_common::{Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, log, planted};
+use tandem_common::{
+    Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, ShardId, Tasks, log, planted,
+};
 use tandem_shard::{IndexShard, OpenShard};
+use tandem_state::alter::final_name;
 use tandem_state::command::{Command, ShardFailed, ShardStarted};
 use tandem_state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
 
@@ -599,7 +602,7 @@ pub(crate) async fn fail_copy(indices: &IndicesService, key: &ShardKey, reported
 /// Returns the parameters for opening the store of a local copy.
 pub(crate) fn open_shard(indices: &IndicesService, key: &ShardKey, index: &IndexMetadata) -> Result<OpenShard> {
     Ok(OpenShard {
-        shard: index.shard_id(key.1),
+        shard: ShardId { index: final_name(&index.name).to_owned(), ..index.shard_id(key.1) },
         path: indices.shard_folder(key),
         mapping: Arc::clone(&index.mapping),
         analysis: indices.analyzers.of(index)?,

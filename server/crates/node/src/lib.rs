@@ -43,7 +43,14 @@ const SOURCES: &[&dyn Source] = &[&tandem_bridge::RestSource { check_policy: lif
 
 /// Returns the handlers of the gRPC method `AskReplication`.
 pub fn replication_requests() -> Vec<&'static [Handler<CcrServices>]> {
-    [tandem_following::requests::ALL, tandem_failover::requests::ALL, tandem_bridge::requests::ALL, tandem_archive::REQUESTS].concat()
+    [
+        tandem_following::requests::ALL,
+        tandem_failover::requests::ALL,
+        tandem_bridge::requests::ALL,
+        tandem_archive::REQUESTS,
+        tandem_alter::REQUESTS,
+    ]
+    .concat()
 }
 
 /// The published addresses of a node's listeners.
@@ -205,6 +212,7 @@ impl Node {
             wiring::start(&services);
             tandem_bridge::start(&services);
             tandem_archive::start(&services);
+            tandem_alter::start(&services);
         });
         let context = Context::with_timeout(Subject::Node, Action("internal:cluster/coordination/join"), JOIN_WAIT);
         if let Err(error) = self.services.cluster.joined_unless_isolated(&context).await {

@@ -9,6 +9,7 @@
 //! - *How it is tested*: parsing and rendering by unit tests, the router in process.
 #![warn(missing_docs)]
 
+mod alter;
 mod archive;
 mod archive_check;
 mod archive_cleanup;
@@ -119,6 +120,7 @@ pub fn families() -> Vec<(&'static str, Vec<Route>)> {
         ("Index state management", lifecycle::routes()),
         ("Notifications", notifications::routes()),
         ("Snapshots", snapshots::routes()),
+        ("Online reindex", alter::routes()),
         ("Archive", [archive::routes(), archive_check::routes(), archive_cleanup::routes()].concat()),
         ("Restore to a time", archive_restore::routes()),
         ("Security", [security::routes(), certificates::routes()].concat()),

@@ -34,6 +34,14 @@ impl IndexShard {
         blocking::run(move || count(&searcher)).await
     }
 
+    /// Returns the ids and versions of the deletes up to `last` that still have a tombstone, sorted by id.
+    pub fn recent_deletes(&self, last: SeqNo) -> Vec<(String, i64)> {
+        let mut deletes: Vec<_> =
+            self.inner.sequencer.lock().versions.deletions(last).map(|(id, deleted)| (id.to_owned(), deleted.version)).collect();
+        deletes.sort_unstable();
+        deletes
+    }
+
     /// Returns a version that no document of the last refresh exceeds.
     ///
     /// # Errors

@@ -61,6 +61,9 @@ pub enum Condition {
     External(i64),
     /// The given version must be at least the current version, and replaces it.
     ExternalOrEqual(i64),
+    /// The document is copied from another index with this version, which replaces any other. No other node can ask for it.
+    #[serde(skip)]
+    Copied(i64),
 }
 
 /// A write whose document has been parsed and can be indexed.

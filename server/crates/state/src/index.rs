@@ -144,6 +144,12 @@ impl IndexMetadata {
     }
 
     fn refuse_field(&self, level: u32, find: fn(&Mapping) -> Option<String>) -> Result<()> {
+        if self.is_staged() && level < feature_level::ALTER {
+            let name = crate::alter::final_name(&self.name);
+            return Err(Error::illegal_argument(format!(
+                "[{name}] is being altered, which the follower cluster cannot follow until it is upgraded"
+            )));
+        }
         if self.mapping.compact_vectors() && level < feature_level::COMPACT_VECTORS {
             return Err(Error::illegal_argument(format!(
                 "[{}] cannot be followed until all nodes of the follower cluster are upgraded: its vectors require feature level [{}]",

@@ -100,8 +100,11 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
                 |index: &IndexMetadata| is_matched(index, part, options) || options.expands(index.state) && by_stream(index, part);
             // The wildcards of an application must not find the documents of its rehearsal.
             let is_in_reach = |index: &IndexMetadata| index.branch_prefix().is_none_or(|prefix| is_under(prefix, part));
-            let mut matched =
-                state.indices.values().filter(|index| is_meant(index) && !state.is_retired(index) && is_in_reach(index)).peekable();
+            let mut matched = state
+                .indices
+                .values()
+                .filter(|index| is_meant(index) && !state.is_retired(index) && !index.is_staged() && is_in_reach(index))
+                .peekable();
             if matched.peek().is_none() && !options.allow_no_indices {
                 return Err(Error::IndexNotFound { index: part.clone() });
             }
@@ -123,7 +126,7 @@ fn resolve_with(state: &ClusterState, names: &[String], options: NameOptions, st
 }
 
 fn named(state: &ClusterState, name: &str, options: NameOptions, found: &mut BTreeMap<String, Arc<IndexMetadata>>) -> Result<()> {
-    if let Some(index) = state.indices.get(name).filter(|index| !state.is_retired(index)) {
+    if let Some(index) = state.indices.get(name).filter(|index| !state.is_retired(index) && !index.is_staged()) {
         found.insert(index.name.clone(), Arc::clone(index));
         return Ok(());
     }
@@ -195,7 +198,7 @@ pub(crate) fn name_clash(name: &str) -> Error {
 /// # Errors
 /// `index_not_found_exception`; an alias of several indices without a write index.
 pub fn write_index<'a>(state: &'a ClusterState, name: &str) -> Result<&'a Arc<IndexMetadata>> {
-    if let Some(index) = state.indices.get(name) {
+    if let Some(index) = state.indices.get(name).filter(|index| !index.is_staged()) {
         return Ok(index);
     }
     if let Some(index) = state.data_streams.get(name).and_then(|stream| stream.write_index()) {

@@ -9,6 +9,7 @@
 #![warn(missing_docs)]
 
 pub mod allocation;
+pub mod alter;
 pub mod archive;
 pub mod archive_place;
 pub mod archive_restores;
@@ -178,6 +179,9 @@ pub struct ClusterState {
     /// The migrations, by the connection to the old cluster.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub migrations: BTreeMap<String, Arc<migration::Migration>>,
+    /// The running or last online reindex of each index, by its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub alters: BTreeMap<String, Arc<alter::Alter>>,
     /// Index, component and legacy templates.
     #[serde(default)]
     pub templates: Arc<Templates>,

@@ -340,6 +340,7 @@ impl FollowRule {
         if self.takes_saved_objects(leader_index) {
             return Some(leader_index.to_owned());
         }
+        let (leader_index, staged_suffix) = crate::alter::split_staged(leader_index);
         let backing = split_backing_name(leader_index);
         let name = backing.map_or(leader_index, |(stream, _)| stream);
         let matches = tandem_common::pattern::matches;
@@ -347,7 +348,7 @@ impl FollowRule {
             return None;
         }
         let renamed = self.renamed(name);
-        Some(backing.map_or_else(|| renamed.clone(), |(_, generation)| backing_index_name(&renamed, generation)))
+        Some(backing.map_or_else(|| renamed.clone(), |(_, generation)| backing_index_name(&renamed, generation)) + staged_suffix)
     }
 
     /// Whether the rule matches an index because it holds saved objects. Such an index may be hidden, and begins with a dot.

@@ -86,11 +86,22 @@ pub(crate) async fn drain_here(services: &Services, context: &Context, key: &Sha
 /// Admits a write request on its primary, which holds the permit until it has the outcome.
 ///
 /// # Errors
-/// A write block was added to the index after the request was routed, or the index is being handed over.
-pub(crate) async fn admit_write(cluster: &ClusterService, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
-    let permit = shard.write_permit().await;
-    let state = cluster.state();
-    let Some(index) = state.index_by_uuid(&shard.shard_id().index_uuid) else { return Ok(permit) };
+/// A write block was added to the index after the request was routed, or the index is being handed over or was altered.
+pub(crate) async fn admit_write(cluster: &ClusterService, context: &Context, shard: &IndexShard) -> Result<OwnedRwLockReadGuard<()>> {
+    let uuid = &shard.shard_id().index_uuid;
+    let (permit, state) = loop {
+        let permit = shard.write_permit().await;
+        let state = cluster.state();
+        if !state.is_switching(uuid) {
+            break (permit, state);
+        }
+        // The switch of an online reindex waits for the permits.
+        drop(permit);
+        let released = cluster.wait_for(context, |state| (!state.is_switching(uuid)).then_some(())).await;
+        released.ok_or_else(|| Error::NothingWritten { reason: format!("{} is being switched to its new index", shard.shard_id()) })?;
+    };
+    state.refuse_altered(uuid)?;
+    let Some(index) = state.index_by_uuid(uuid) else { return Ok(permit) };
     // An index that has just become a follower is no longer fenced, and this copy may not have changed its role yet.
     if BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings) || !state.is_leader_index(index) {
         resolve::refuse_blocked(&index.name, state.write_blocks(index))?;

@@ -269,6 +269,17 @@ impl NewIndex<'_> {
     }
 }
 
+/// Builds the command that creates an index from a body on top of `settings`, without any template.
+///
+/// # Errors
+/// A bad setting or mapping.
+pub fn on_settings(state: &ClusterState, name: &str, settings: Settings, body: &Value) -> Result<CreateIndex> {
+    let command = NewIndex { name, provided_name: name, body }.on_layers(Layers { settings, ..Layers::default() })?;
+    check_index_sort(&command.settings, &command.mapping)?;
+    super::awareness_balance::check(&state.effective_settings(), &command.settings)?;
+    Ok(command)
+}
+
 /// Refuses a name that a data stream will need for a later backing index.
 pub(crate) fn refuse_backing_name(state: &ClusterState, name: &str) -> Result<()> {
     match split_backing_name(name) {

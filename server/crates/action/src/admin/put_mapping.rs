@@ -14,6 +14,7 @@ use tandem_index::schema::ShardSchema;
 use tandem_mapping::field_types::COLLATION_TYPE;
 use tandem_mapping::{ANALYZERS_ADDED, Mapping, MappingRules, is_loosely_written, level_12_feature};
 use tandem_shard::IndexShard;
+use tandem_state::alter::final_name;
 use tandem_state::command::{Command, PutMapping, ReplaceMapping};
 use tandem_state::resolve::{self, IndexNames, Purpose};
 use tandem_state::{ClusterState, IndexMetadata, index_names};
@@ -62,12 +63,12 @@ pub(crate) fn apply_to_shard(state: &ClusterState, shard: &IndexShard) {
 /// Returns the mapping of a shard's index, unless that is a follower: it may have to be reopened first, for the analyzers that came with
 /// the mapping.
 fn applicable_mapping<'a>(state: &'a ClusterState, shard: &ShardId) -> Option<&'a Arc<Mapping>> {
-    let index = state.indices.get(&shard.index)?;
-    (index.uuid == shard.index_uuid && state.is_leader_index(index)).then_some(&index.mapping)
+    let index = state.index_by_uuid(&shard.index_uuid)?;
+    (final_name(&index.name) == shard.index && state.is_leader_index(index)).then_some(&index.mapping)
 }
 
 /// Adds the dynamically mapped fields of a document.
-pub(crate) async fn add_fields(services: &Services, context: &Context, index: &IndexMetadata, body: &Value) -> Result<()> {
+pub async fn add_fields(services: &Services, context: &Context, index: &IndexMetadata, body: &Value) -> Result<()> {
     require_room_for_metadata(&json::to_bytes(body)?)?;
     if is_beyond_commands(body) {
         check_analysis(services, context, index, body).await?;

@@ -33,7 +33,9 @@ pub async fn choose(services: &Services, context: &Context, index: &mut CreateIn
     }
 }
 
-async fn find_blocker(services: &Services, context: &Context) -> Option<String> {
+/// Returns why a follower cluster may still run release 0.11, if one may.
+#[tandem_common::boxed]
+pub async fn find_blocker(services: &Services, context: &Context) -> Option<String> {
     let waiting = context.within(RECOVERY_TIMEOUT.min(context.remaining() / 4));
     services.cluster.wait_for(&waiting, |state| unopened_primaries(state).is_empty().then_some(())).await;
     let state = services.cluster.state();

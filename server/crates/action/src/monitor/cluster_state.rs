@@ -27,7 +27,7 @@ pub struct ClusterStateView {
 
 /// Returns a view of `state` with every index that the caller may see.
 pub fn whole(services: &Services, context: &Context, state: Arc<ClusterState>) -> ClusterStateView {
-    let indices = state.indices.values().filter(|index| !state.is_retired(index)).cloned().collect();
+    let indices = state.indices.values().filter(|index| !state.is_retired(index) && !index.is_staged()).cloned().collect();
     view(services, context, state, indices)
 }
 

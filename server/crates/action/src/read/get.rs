@@ -25,6 +25,8 @@ pub(super) const GET: &str = "indices:data/read/get";
 
 /// How long a realtime get without a known primary waits for a pending operation to be acknowledged.
 const UNHEARD_WAIT: Duration = Duration::from_millis(100);
+/// How long a get waits for the outcome of the switch of an online reindex.
+const SWITCH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A get request.
 #[derive(Clone, Debug)]
@@ -113,7 +115,13 @@ pub(super) async fn read(services: &Services, context: &Context, action: &str, r
     }
     let number = resolve::shard_of(&index, &request.id, request.routing.as_deref());
     let unconfirmed = Unconfirmed::among(&state, context, std::iter::once((&index, number)));
-    let result = find(services, context, (&index, number), &request, restriction.as_ref()).await?;
+    let result = match find(services, context, (&index, number), &request, restriction.as_ref()).await {
+        Err(error) if error.is(tandem_common::ErrorKind::IndexAltered) => {
+            services.cluster.wait_for(context, |state| state.live_index(&index.uuid).is_none().then_some(())).await.ok_or(error)?;
+            return read(services, context, action, request).await;
+        }
+        found => found?,
+    };
     unconfirmed.wait(services, context, result.as_ref().map(|found| found.seq_no)).await?;
     let Some(result) = result else {
         return Ok(GetResponse { index: index.name.clone(), id: request.id, found: None, fields: Map::new(), ignored: Vec::new() });
@@ -232,6 +240,13 @@ async fn get_whole(services: &Services, context: &Context, key: &ShardKey, reque
         if primary_term != Some(own) {
             return Err(Error::ShardNotReady { reason: format!("[{}][{}] primary shard has moved", key.0, key.1) });
         }
+    }
+    if request.realtime {
+        // Other nodes may have seen the switch already, and have acknowledged writes to the new index.
+        if services.cluster.state().is_switching(&key.0) {
+            services.cluster.wait_for(&context.within(SWITCH_TIMEOUT), |state| (!state.is_switching(&key.0)).then_some(())).await;
+        }
+        services.cluster.state().refuse_altered(&key.0)?;
     }
     if request.refresh {
         shard.refresh().await?;

@@ -36,7 +36,7 @@ pub(crate) fn lacking_beside(services: &Services, context: &Context, other: &str
         !matches!(rules, Some(None)) && rules != theirs.restrictions(state, index).ok()
     };
     let lacks = |action: &str| {
-        let mut searchable = state.indices.values().filter(|index| !index.is_branch() && !state.is_retired(index));
+        let mut searchable = state.indices.values().filter(|index| !index.is_branch() && !index.is_staged() && !state.is_retired(index));
         searchable
             .any(|index| theirs.allows(state, action, &index.name) && (!own.grants.allows(state, action, &index.name) || hides_more(index)))
     };

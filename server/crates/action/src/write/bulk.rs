@@ -17,13 +17,15 @@ use std::time::Duration;
 use tandem_common::context::ACKNOWLEDGE_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{APPEND_ONLY, AUTO_CREATE_INDEX};
-use tandem_common::{Action, Context, Error, Result, budget, ids, pattern};
+use tandem_common::{Action, Context, Error, ErrorKind, Result, budget, ids, pattern};
 use tandem_security::access;
 use tandem_shard::Condition;
 use tandem_state::{ClusterState, IndexMetadata, IndexState, index_names, resolve};
 
 /// Each item that is written through an alias gets a copy of its routing. A longer one counts as indexing pressure.
 const UNCOUNTED_ROUTING_BYTES_MAX: usize = 512;
+/// How long a write waits for this node to learn of a switch that its primary has seen.
+const SWITCH_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A bulk request. Items for the same document apply in order.
 #[derive(Clone, Debug, Default)]
@@ -87,8 +89,45 @@ pub(super) struct Batch {
     pub(super) settled: BTreeMap<usize, Result<WriteResponse>>,
 }
 
+/// Writes the items. Those that meet the switch of an online reindex start over, since the new index has its own shards and pipelines.
 #[tandem_common::boxed]
 pub(super) async fn run(services: &Services, context: &Context, request: BulkRequest, origin: Origin) -> Result<BulkResponse> {
+    let began = clock::now();
+    let mut before = services.cluster.state();
+    let original = before.has_staged_indices().then(|| request.clone());
+    let mut response = run_once(services, context, request, origin, original.as_ref().map(|_| &*before)).await?;
+    while let Some(original) = &original {
+        let is_altered =
+            |position: &usize| response.items[*position].outcome.as_ref().is_err_and(|error| error.is(ErrorKind::IndexAltered));
+        let positions: Vec<usize> = (0..response.items.len()).filter(is_altered).collect();
+        let Some(old) = positions.first().and_then(|first| before.indices.get(&response.items[*first].index)) else { break };
+        let has_switched = |state: &ClusterState| state.live_index(&old.uuid).is_none().then_some(());
+        if services.cluster.wait_for(&context.within(SWITCH_TIMEOUT), has_switched).await.is_none() {
+            break;
+        }
+        before = services.cluster.state();
+        let items = positions.iter().map(|position| original.items[*position].clone()).collect();
+        let again = BulkRequest { items, refresh: original.refresh, wait_for_active_shards: original.wait_for_active_shards.clone() };
+        let Ok(repeated) = run_once(services, context, again, origin, Some(&before)).await else { break };
+        for (position, item) in positions.into_iter().zip(repeated.items) {
+            response.items[position] = item;
+        }
+        response.took = clock::now().saturating_duration_since(began).saturating_sub(response.ingest_took.unwrap_or_default());
+    }
+    services.requests.count_writes(&response.items);
+    services.metric_history.count_write(response.took);
+    Ok(response)
+}
+
+/// `before` is the state from before the pipelines, if an index is being altered.
+#[tandem_common::boxed]
+async fn run_once(
+    services: &Services,
+    context: &Context,
+    request: BulkRequest,
+    origin: Origin,
+    before: Option<&ClusterState>,
+) -> Result<BulkResponse> {
     let began = clock::now();
     let conditions = validate(&request.items)?;
     resolve::refuse_read_only(&services.cluster.state())?;
@@ -128,6 +167,9 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
         let routing_bytes = write.routing.as_ref().map_or(0, String::len);
         let routed = unknown.check(&state, position).and_then(|()| route_item(&state, &missing, write, condition));
         let routed = routed.and_then(|routed| {
+            if let Some(old) = before.and_then(|before| before.indices.get(&routed.0.name)) {
+                state.refuse_altered(&old.uuid).inspect_err(|_| asked.0.clone_from(&old.name))?;
+            }
             let added = routed.2.routing.as_ref().map_or(0, String::len).saturating_sub(routing_bytes);
             if added > UNCOUNTED_ROUTING_BYTES_MAX {
                 routing_memory.get_or_insert_with(|| services.enter(Action::BULK)).grow(added as u64)?;
@@ -169,9 +211,7 @@ pub(super) async fn run(services: &Services, context: &Context, request: BulkReq
             }
         }
     }
-    services.requests.count_writes(&items);
     let took = clock::now().saturating_duration_since(began).saturating_sub(ingest_took.unwrap_or_default());
-    services.metric_history.count_write(took);
     Ok(BulkResponse { took, ingest_took, items })
 }
 

@@ -194,7 +194,7 @@ impl Chain {
     fn expect_write(&mut self, position: usize, kind: &WriteKind, condition: Condition, routing: Option<String>) {
         let before = self.predecessor.map(|predecessor| predecessor.version).or(self.found().map(|found| found.version));
         let version = match condition {
-            Condition::External(version) | Condition::ExternalOrEqual(version) => version,
+            Condition::External(version) | Condition::ExternalOrEqual(version) | Condition::Copied(version) => version,
             Condition::None | Condition::IfSeqNo { .. } => before.unwrap_or(0).saturating_add(1),
         };
         self.predecessor = Some(Predecessor { position, version });

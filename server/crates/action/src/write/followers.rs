@@ -25,6 +25,10 @@ const RESPONSE_TIME: Duration = Duration::from_millis(100);
 pub(super) fn after_retry(error: Error) -> Error {
     match error {
         Error::NothingWritten { reason } => Error::UnavailableShards { reason },
+        // The new index does not know the operation id.
+        error if error.is(tandem_common::ErrorKind::IndexAltered) => Error::UnavailableShards {
+            reason: "the index was altered, and an earlier attempt of the write may have been applied".to_owned(),
+        },
         other => other,
     }
 }

@@ -15,6 +15,7 @@ pub mod route;
 mod runs;
 mod shard_bulk;
 pub mod single;
+pub mod staged;
 mod update;
 mod update_body;
 mod update_script;

@@ -78,9 +78,17 @@ impl ShardBulk {
 }
 
 /// Writes the items on the local primary. Returns one outcome per item, in any order.
-pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
+pub(super) async fn execute(services: &Services, context: &Context, mut bulk: ShardBulk, wait_for: Option<&str>) -> Vec<Outcome> {
     let positions: Vec<usize> = bulk.items.iter().map(|(position, _)| *position).collect();
     let refuse = |error: Error| positions.iter().map(|position| (*position, Err(error.clone()))).collect();
+    if bulk.index.is_staged() && !bulk.items.iter().all(|(_, item)| matches!(item.condition, Condition::Copied(_))) {
+        // The sender has seen the switch first. A synchronous follower must not confirm this write without it.
+        let switched = |state: &ClusterState| state.index_by_uuid(&bulk.index.uuid).filter(|index| !index.is_staged()).cloned();
+        let Some(index) = services.cluster.wait_for(context, switched).await else {
+            return refuse(Error::ShardNotReady { reason: "this node has not seen the switch of the index yet".to_owned() });
+        };
+        bulk.index = index;
+    }
     if let Err(error) = services.cluster.wait_for_lease(context).await {
         return refuse(error);
     }
@@ -100,7 +108,7 @@ pub(super) async fn execute(services: &Services, context: &Context, bulk: ShardB
     {
         return refuse(error);
     }
-    let _permit = match block::admit_write(&services.cluster, &shard).await {
+    let _permit = match block::admit_write(&services.cluster, context, &shard).await {
         Ok(permit) => permit,
         Err(error) => return refuse(error),
     };

@@ -59,7 +59,7 @@ impl Deletes {
         let mut events: Vec<_> = recorded(before, state).into_iter().map(|kind| (kind, None)).collect();
         for (uuid, counts) in count(packs) {
             // The first operations of an index that is new in the archive may be much older than the previous mark.
-            let Some(index) = before.indices.get(uuid) else { continue };
+            let Some(index) = before.indices.get(uuid).filter(|index| !index.is_staged()) else { continue };
             if counts.is_mass_deletion() && !explained.contains(uuid) {
                 let (began, earlier) = lead(self.steps.get(uuid).map(Vec::as_slice).unwrap_or_default(), previous.at_millis);
                 events.push((documents_deleted(index, counts.deletes + earlier, None), began));
@@ -159,7 +159,11 @@ fn count(packs: &[Pack]) -> BTreeMap<&IndexUuid, Counts> {
 /// Returns the indices and data streams that are gone, and which of those indices may have had more than `before` has.
 pub(super) fn of_indices(before: &Catalogue, now: &Catalogue, secured: &Secured) -> Vec<EventKind> {
     let mut events = Vec::new();
-    for index in before.indices.values().filter(|index| !now.indices.contains_key(&index.uuid)) {
+    // The switch of an online reindex is no deletion, nor is the end of its staged index.
+    let staged = before.indices.values().filter(|index| index.is_staged());
+    let switched: BTreeSet<&String> = staged.filter_map(|index| Some(&now.indices.get(&index.uuid)?.name)).collect();
+    let gone = before.indices.values().filter(|index| !now.indices.contains_key(&index.uuid));
+    for index in gone.filter(|index| !index.is_staged() && !switched.contains(&index.name)) {
         events.push(index_deleted(index));
         if before.positions.get(&index.uuid).is_none_or(|position| secured.get(&index.uuid) != Some(&position.shards)) {
             events.push(EventKind::MayLackWrites { uuid: index.uuid.clone() });

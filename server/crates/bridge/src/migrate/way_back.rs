@@ -52,7 +52,7 @@ pub(super) fn selected(state: &ClusterState, migration: &Migration) -> Vec<Arc<I
 
 /// Whether an index is neither a follower, nor a branch, nor retired. Pure.
 pub(super) fn is_led_here(state: &ClusterState, index: &IndexMetadata) -> bool {
-    !index.is_branch() && !state.replications.contains_key(&index.name) && !state.is_retired(index)
+    !index.is_branch() && !index.is_staged() && !state.replications.contains_key(&index.name) && !state.is_retired(index)
 }
 
 /// Returns the indices that the patterns select, but for the copies from the connection `alias`. Pure.

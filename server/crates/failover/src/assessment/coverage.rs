@@ -25,7 +25,10 @@ pub(crate) fn in_leader(state: &ClusterState, group: &Group, listed: &[WatchedIn
 /// Returns the indices of this standby that follow nothing, and that the leader does not follow either.
 pub(crate) fn in_standby(state: &ClusterState, group: &Group, listed: &[WatchedIndex], is_shown: &dyn Fn(&str) -> bool) -> Vec<String> {
     let is_copied = |name: &str| listed.iter().any(|index| index.name == name && index.leader_cluster == state.cluster_uuid);
-    let own = state.indices.values().filter(|index| state.is_leader_index(index) && !index.is_branch() && !state.is_retired(index));
+    let own = state
+        .indices
+        .values()
+        .filter(|index| state.is_leader_index(index) && !index.is_branch() && !index.is_staged() && !state.is_retired(index));
     own.map(|index| &index.name).filter(|name| is_matched(group, name) && !is_copied(name) && is_shown(name)).cloned().collect()
 }
 

@@ -63,7 +63,11 @@ impl<'a> LeftOut<'a> {
                 (!index.name.starts_with('.') && !index.is_hidden_from_replication()) || split_backing_name(&index.name).is_some();
             state.replications.contains_key(&index.name) || (is_ordinary && !state.is_retired(index) && !in_place.contains(&*index.name))
         };
-        let here = state.indices.values().filter(|index| counts(index) && !index.is_branch()).map(|index| index.name.as_str());
+        let here = state
+            .indices
+            .values()
+            .filter(|index| counts(index) && !index.is_branch() && !index.is_staged())
+            .map(|index| index.name.as_str());
         let here: Vec<&str> = here.filter(|name| is_meant(name) && !self.paired_here.contains(name)).collect();
         // A closed index counts too.
         let there = others.into_iter().filter(|index| names::is_visible(&WatchedIndex { is_open: true, ..WatchedIndex::clone(index) }));

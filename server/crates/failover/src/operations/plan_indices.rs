@@ -58,8 +58,11 @@ pub(super) async fn find(services: &CcrServices, context: &Context, state: &Clus
         warnings.extend(left_out.unpaired(&|index| is_meant(index) && is_shown(index)));
     }
     let has_follower = listed.iter().any(|index| index.leader_cluster == state.cluster_uuid);
-    let led =
-        state.indices.values().filter(|index| has_follower && state.is_leader_index(index) && !index.is_branch()).map(|index| &index.name);
+    let led = state
+        .indices
+        .values()
+        .filter(|index| has_follower && state.is_leader_index(index) && !index.is_branch() && !index.is_staged())
+        .map(|index| &index.name);
     let known: Vec<&String> = pairs.iter().map(|pair| &pair.here).chain(led).filter(|index| is_meant(index)).collect();
     if let Some(pattern) = patterns.iter().find(|pattern| !known.iter().any(|index| names::matches(pattern, index))) {
         let what = if request.kind == Kind::Switchover { "follower of" } else { "index that is led by" };

@@ -7,6 +7,7 @@ use tandem_common::settings::catalogue::{
 };
 use tandem_common::{Error, IndexUuid, NodeId, PrimaryTerm, Result, SeqNo, SettingScope, Settings};
 use tandem_indices::ShardKey;
+use tandem_state::alter::is_staged;
 use tandem_state::command::CreateIndex;
 use tandem_state::command::rehearsals::Branch;
 use tandem_state::groups::{Group, IndexPosition, Moment};
@@ -32,7 +33,7 @@ fn obstacle(group: &Group, index: &IndexMetadata, entry: &ReplicationEntry) -> O
 
 /// Returns the members that can be in a branch. Saved objects are no application's data.
 pub(super) fn sources<'a>(state: &'a ClusterState, group: &Group) -> Vec<(&'a IndexMetadata, &'a ReplicationEntry)> {
-    let members = state.followers_of(group).into_iter().filter(|(name, _)| !holds_saved_objects(name));
+    let members = state.followers_of(group).into_iter().filter(|(name, _)| !holds_saved_objects(name) && !is_staged(name));
     let members = members.filter_map(|(_, entry)| Some((&**state.index_by_uuid(&entry.follower_uuid)?, &**entry)));
     members.filter(|(index, entry)| obstacle(group, index, entry).is_none()).collect()
 }
@@ -66,7 +67,9 @@ pub(super) fn plan(state: &ClusterState, rehearsal: &Rehearsal, pinned: &Pinned,
         indices.push(describe(rehearsal, index, position, shards)?);
         taken.insert(&entry.leader_uuid);
     }
-    for (leader, position) in moment.indices.iter().filter(|(leader, at)| !taken.contains(leader) && !holds_saved_objects(&at.name)) {
+    for (leader, position) in
+        moment.indices.iter().filter(|(leader, at)| !taken.contains(leader) && !holds_saved_objects(&at.name) && !is_staged(&at.name))
+    {
         let name = group.rule.follower_of(&position.name).unwrap_or_else(|| position.name.clone());
         let why = why_missing(state, group, &name, leader);
         if is_patient && why.is_none() {

@@ -41,7 +41,7 @@ pub struct Page {
     /// The position after them.
     pub next: FeedPosition,
     /// At most this many are left.
-    pub(crate) pending: u64,
+    pub pending: u64,
 }
 
 pub(super) fn gone(reason: String) -> Error {

@@ -8,6 +8,7 @@ use tandem_common::{Context, Error, IndexUuid, Result, Subject, pattern};
 use tandem_proto::history as wire;
 use tandem_security::access::{AccessControl, Caller, REPLICATION_USER};
 use tandem_state::ClusterState;
+use tandem_state::alter::final_name;
 use tandem_state::groups::Peer;
 use tandem_state::standby::holds_saved_objects;
 
@@ -64,7 +65,7 @@ impl<'a> Follower<'a> {
         if self.may_be_standby && holds_saved_objects(index) {
             return Ok(());
         }
-        self.callers.iter().try_for_each(|caller| caller.require_whole(&[action], index))
+        self.callers.iter().try_for_each(|caller| caller.require_whole(&[action], authorized_name(&caller.state, index)))
     }
 
     /// Requires the permission to read definitions.
@@ -82,9 +83,15 @@ impl<'a> Follower<'a> {
 
     /// Whether an index of `state` may be listed.
     pub fn lists(&self, state: &ClusterState, index: &str) -> bool {
+        let index = authorized_name(state, index);
         (self.may_be_standby && holds_saved_objects(index))
             || self.callers.iter().all(|caller| caller.grants.allows(state, VALIDATE, index) && !caller.grants.restricts(state, index))
     }
+}
+
+/// A staged index is under the roles of the one that it replaces. An alias that only looks like one is not.
+fn authorized_name<'a>(state: &ClusterState, name: &'a str) -> &'a str {
+    if name == final_name(name) || !state.alias(name).is_empty() { name } else { final_name(name) }
 }
 
 /// The permission that a call about a shard needs.
@@ -136,8 +143,13 @@ pub(crate) fn is_lease_of(lease_id: &str, cluster_uuid: &str) -> bool {
 
 /// Returns the UUID of the follower cluster that holds a lease.
 pub(super) fn lease_holder(lease_id: &str) -> Option<&str> {
+    lease_cluster(lease_id).map(|(_, uuid)| uuid)
+}
+
+/// Returns the name and the UUID of the follower cluster that holds a lease.
+pub fn lease_cluster(lease_id: &str) -> Option<(&str, &str)> {
     let (holder, _) = lease_id.strip_prefix("replication:")?.split_once(":[")?;
-    holder.rsplit_once(':').map(|(_, uuid)| uuid)
+    holder.rsplit_once(':')
 }
 
 #[cfg(test)]

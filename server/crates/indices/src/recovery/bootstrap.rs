@@ -11,6 +11,7 @@ use tandem_common::env::clock;
 use tandem_common::{Action, Backoff, Context, Error, IndexUuid, Result, log};
 use tandem_proto::history as wire;
 use tandem_shard::{IndexShard, OpenShard};
+use tandem_state::alter::final_name;
 use tandem_state::command::{Command, PauseReplication};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationState};
 
@@ -53,7 +54,7 @@ impl Source<'_> {
 /// Returns the id of a follower shard's retention lease on its leader. The id includes the follower's cluster and index UUIDs, so that
 /// followers with the same names do not share a lease.
 pub fn lease_id(state: &ClusterState, follower: &IndexMetadata, shard: u32) -> String {
-    format!("replication:{}:{}:[{}/{}][{shard}]", state.cluster_name, state.cluster_uuid, follower.wanted_name(), follower.uuid)
+    format!("replication:{}:{}:[{}/{}][{shard}]", state.cluster_name, state.cluster_uuid, final_name(follower.wanted_name()), follower.uuid)
 }
 
 /// Returns the `source` of a follower's retention leases.

@@ -83,7 +83,9 @@ fn attachments(services: &CcrServices, state: &ClusterState) -> Vec<LifecycleCom
     let unmanaged =
         state.indices.values().filter(|index| !lifecycle.managed.contains_key(&index.uuid) && !lifecycle.removed.contains(&index.uuid));
     // A restored index has its old creation date, so the policy that has deleted it would do so again at once.
-    for index in unmanaged.filter(|index| !state.is_standby_member(&index.name) && !index.is_restored() && !index.is_branch()) {
+    for index in
+        unmanaged.filter(|index| !state.is_standby_member(&index.name) && !index.is_restored() && !index.is_branch() && !index.is_staged())
+    {
         if let Some(before) = predecessor(state, &index.name).filter(|before| before.is_inherited) {
             let (policy, user) = before.change.as_ref().map_or((&before.policy, &before.user), |change| (&change.policy, &change.user));
             if lifecycle.policies.contains_key(&policy.id) {

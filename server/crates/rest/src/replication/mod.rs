@@ -20,7 +20,7 @@ mod protect;
 mod push;
 mod readiness;
 mod rehearsals;
-mod request;
+pub(crate) mod request;
 mod retired;
 mod retired_metrics;
 mod sections;

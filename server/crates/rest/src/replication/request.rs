@@ -47,7 +47,7 @@ pub(super) fn use_roles(field: &Field<'_>) -> Result<(Option<UseRoles>, bool)> {
 }
 
 /// Parses the body of one of our own routes. A missing body is an empty object.
-pub(super) fn typed_body<T: serde::de::DeserializeOwned>(call: &Call) -> Result<T> {
+pub(crate) fn typed_body<T: serde::de::DeserializeOwned>(call: &Call) -> Result<T> {
     let body = call.json()?.unwrap_or_else(|| serde_json::Map::new().into());
     if !body.is_object() {
         return Err(Error::illegal_argument("the body is not valid: it must be an object"));

@@ -181,7 +181,7 @@ fn decide(kind: &WriteKind, condition: Condition, present: Present) -> Result<Ve
         (Condition::ExternalOrEqual(given), Some(current)) if current > given => {
             return Err(format!("current version [{current}] is higher than the one provided [{given}]"));
         }
-        (Condition::External(given) | Condition::ExternalOrEqual(given), _) => given,
+        (Condition::External(given) | Condition::ExternalOrEqual(given) | Condition::Copied(given), _) => given,
         (Condition::None, current) => current.map_or(1, |current| current.saturating_add(1)),
     };
     let outcome = match (kind, live) {

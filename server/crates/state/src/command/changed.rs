@@ -30,6 +30,7 @@ pub fn changed_by(state: &ClusterState, command: &Command) -> (Vec<String>, bool
             SnapshotCommand::StartRestore(restore) => (restore.indices.iter().map(|index| index.name.clone()).collect(), false),
             _ => (Vec::new(), false),
         },
+        Command::Alter(command) => (command.changed_indices(state), false),
         Command::RestoreRetired(command) => (vec![command.name.clone()], true),
         _ => (Vec::new(), false),
     }

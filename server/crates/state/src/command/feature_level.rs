@@ -46,6 +46,9 @@ impl Command {
         if matches!(self, Command::Archive(_)) || matches!(self, Command::Snapshot(command) if is_of_archive(command)) {
             state.require_feature_level(feature_level::ARCHIVE, "the archive")?;
         }
+        if matches!(self, Command::Alter(_)) {
+            state.require_feature_level(feature_level::ALTER, "online reindex")?;
+        }
         if matches!(self, Command::RecordByQuery(_)) {
             state.require_feature_level(feature_level::BY_QUERY_RECORDS, "the records of deletes and updates by query")?;
         }

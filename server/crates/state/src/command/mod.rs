@@ -8,6 +8,7 @@
 //! - *How it is tested*: by comparing the state before and after.
 
 mod aliases;
+pub mod alter;
 pub mod archive;
 pub mod ca_rotation;
 mod changed;
@@ -229,6 +230,8 @@ pub enum Command {
     Archive(Box<archive::ArchiveCommand>),
     /// Records a delete or update by query for the archive.
     RecordByQuery(Box<crate::by_query::RecordByQuery>),
+    /// Changes an online reindex.
+    Alter(Box<alter::AlterCommand>),
     /// A part of another command, which is too large for one log entry.
     Chunk(Chunk),
 }
@@ -268,6 +271,7 @@ impl Command {
             Command::RotateCa(_) => ("NORMAL", "rotate-ca".into()),
             Command::Channel(_) => ("NORMAL", "notification-channels".into()),
             Command::Archive(_) | Command::RecordByQuery(_) => ("NORMAL", "archive".into()),
+            Command::Alter(_) => ("URGENT", "alter-index".into()),
             Command::Chunk(_) => ("NORMAL", "chunk of a large change".into()),
             Command::UpdateFaultyDisks(_) => ("IMMEDIATE", "fs-health-monitor".into()),
             Command::UpdateDisks(_) => ("HIGH", "disk-threshold-monitor".into()),
@@ -323,6 +327,7 @@ impl Command {
         if had_copies_as_standby && state.followed_standby_group().is_none() {
             std::sync::Arc::make_mut(&mut state.analysis_files).standby_until_millis = facts.at_millis;
         }
+        alter::retreat_if_disturbed(state);
         unsafe_bootstrap::release_followed_groups(state);
         crate::allocation::release_old_indices(state);
         Ok(())
@@ -398,6 +403,7 @@ impl Command {
             Command::PurgeDefinitions(ids) => standby::purge(state, ids),
             Command::Archive(command) => command.apply(state, facts),
             Command::RecordByQuery(command) => command.apply(state, facts),
+            Command::Alter(command) => command.apply(state, facts),
             Command::Chunk(_) => Err(Error::internal("a chunk cannot be applied by itself")),
         }
     }

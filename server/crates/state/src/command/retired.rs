@@ -125,7 +125,9 @@ pub(super) fn retire(
     let leader = entry.map(|entry| (entry.leader_alias.clone(), entry.leader_index.clone()));
     let aliases = if state.feature_level >= feature_level::RETIRED_ALIASES { index.aliases.clone() } else { Default::default() };
     let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
-    let retired = Retired { index, group, reason, at_millis, leader, expires: false, aliases, awaits: Vec::new() };
+    // A staged index is only a copy of another.
+    let expires = crate::alter::is_staged(&index);
+    let retired = Retired { index, group, reason, at_millis, leader, expires, aliases, awaits: Vec::new(), is_altered: false };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())
 }

@@ -15,6 +15,7 @@ pub use metadata::{MetadataPart, TakenMetadata};
 pub use moments::{IndexPosition, IndexPositions, MOMENTS_MAX, Moment, Moments, SEQ_NOS_MAX};
 pub use replacements::{Replacement, Replacements, Source};
 
+use super::alter::final_name;
 use super::streams::split_backing_name;
 use super::{ClusterState, FollowRule, IndexMetadata, ReplicationEntry};
 use serde::{Deserialize, Serialize};
@@ -223,7 +224,10 @@ impl Group {
         self.is_followed()
             && entry.leader_alias == self.rule.leader_alias
             && (!is_system(&entry.leader_index) || self.rule.takes_saved_objects(&entry.leader_index))
-            && self.rule.follower_of(entry.leader_name()).is_some_and(|wanted| wanted == name || name.starts_with(HELD_PREFIX))
+            && self
+                .rule
+                .follower_of(entry.leader_name())
+                .is_some_and(|wanted| wanted == name || wanted == final_name(name) || name.starts_with(HELD_PREFIX))
     }
 
     /// Whether the patterns match an index of the leader cluster. Branches are excluded, and hidden indices except backing indices,
@@ -267,7 +271,7 @@ fn is_zero(count: &u64) -> bool {
 
 /// Whether the name of an index, or of its data stream, begins with a dot.
 fn is_system(index: &str) -> bool {
-    split_backing_name(index).map_or(index, |(stream, _)| stream).starts_with('.')
+    split_backing_name(final_name(index)).map_or(index, |(stream, _)| stream).starts_with('.')
 }
 
 impl ClusterState {

@@ -18,7 +18,6 @@ use tandem_common::{Error, IndexUuid, Result};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{Restriction, SearchSource};
 use tandem_shard::{ContextCounter, IndexShard};
-use tandem_state::IndexState;
 
 /// How long the context of a single search outlives a coordinating node that does not free it.
 const SEARCH_KEEP_ALIVE: Duration = Duration::from_secs(60);
@@ -247,7 +246,7 @@ impl ReaderContexts {
                     entry.used = now;
                 }
                 now.saturating_duration_since(entry.used) <= entry.keep_alive.max(KEEP_ALIVE_MIN)
-                    && state.index_by_uuid(&entry.context.index).is_some_and(|index| index.state == IndexState::Open)
+                    && state.index_of_reader(&entry.context.index).is_some()
             });
         }
     }

@@ -16,7 +16,7 @@ use tandem_common::{Error, Result, Settings};
 use tandem_index::searcher::ShardSearcher;
 use tandem_query::{AggregationPartial, Restriction, SearchSource, TopDoc, dfs_phase};
 use tandem_security::access;
-use tandem_state::{IndexState, resolve};
+use tandem_state::resolve;
 
 /// What to do with a context.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ pub(super) async fn run(
     keep_alive.map_or(Ok(()), |keep_alive| kind.check_keep_alive(services, keep_alive))?;
     let reader = services.contexts.get(kind, id)?;
     let state = services.cluster.state();
-    let index = state.index_by_uuid(&reader.index).filter(|index| index.state == IndexState::Open).ok_or_else(|| kind.missing(id))?;
+    let index = state.index_of_reader(&reader.index).ok_or_else(|| kind.missing(id))?;
     let restriction = match (judge, &step) {
         (None, _) => None,
         (Some(judge), Step::Segments) => {

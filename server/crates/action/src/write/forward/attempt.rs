@@ -45,8 +45,10 @@ pub(super) async fn make(
         Destination::Refused(error) => return Attempt::failed(&bulk, error, false),
         Destination::Leader(target) => target,
     };
+    // After the switch of an online reindex, only the leader's answer tells whether the write came before it.
+    let is_switched = |state: &ClusterState| state.is_altered(&bulk.index.uuid) && state.replications.contains_key(&bulk.index.name);
     // A call to a lost leader may hang, so it is aborted as soon as the index is promoted.
-    let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination;
+    let is_same = |state: &ClusterState| Destination::of(state, &bulk.index, bulk.shard) == *destination || is_switched(state);
     let changed = || Error::UnavailableShards { reason: format!("the leader of [{}] is changing", bulk.index.name) };
     let ready = match request_of(services, context, at_arrival, target, &bulk, wait_for, path) {
         Ok(request) => {
@@ -158,6 +160,8 @@ async fn refresh_local_copies(services: &Services, context: &Context, target: &T
     let written = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok());
     let Some(highest) = written.map(|response| response.seq_no).max().filter(|_| bulk.refresh != RefreshPolicy::None) else { return };
     let refreshing = refresh::on_follower(services, context, &bulk.index, bulk.shard, highest, bulk.refresh);
+    let altered = || Error::ShardNotReady { reason: format!("[{}] was altered", bulk.index.name) };
+    let refreshing = services.cluster.while_holds(refreshing, |state| !state.is_altered(&bulk.index.uuid), altered);
     let is_shown = target.is_running && matches!(guarded(services, context, &bulk.index.name, refreshing).await, Ok(Ok(_)));
     if !is_shown {
         context.warnings.extend([format!("[{}] was written on its leader, and is not searchable in this cluster yet", bulk.index.name)]);

@@ -42,6 +42,9 @@ impl Destination {
         let Some(index) = state.index_by_uuid(&index.uuid) else {
             return Self::Refused(Error::IndexNotFound { index: index.name.clone() });
         };
+        if let Err(error) = state.refuse_altered(&index.uuid) {
+            return Self::Refused(error);
+        }
         if index.state == IndexState::Close {
             return Self::Refused(Error::IndexClosed { index: index.name.clone(), uuid: index.uuid.clone() });
         }

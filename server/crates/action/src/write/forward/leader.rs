@@ -42,6 +42,11 @@ pub async fn answer(services: &Services, context: &Context, request: message::Fo
     };
     let Some(index) = state.indices.get(&request.index).filter(|index| index.uuid.to_string() == write.index_uuid) else {
         access::require_index(&services.access, context, &[access::ANY_ACTION], &request.index)?;
+        let uuid = tandem_common::IndexUuid(write.index_uuid);
+        state.refuse_altered(&uuid)?;
+        if state.index_by_uuid(&uuid).is_some_and(|index| index.is_staged()) {
+            return Err(Error::ShardNotReady { reason: "this node has not seen the switch of the index yet".to_owned() });
+        }
         return Err(Error::IndexNotFound { index: request.index });
     };
     let promotions = state.group_of(index).map_or(0, |group| group.promotions);

@@ -33,7 +33,7 @@ use std::time::Duration;
 use tandem_common::context::DEFAULT_TIMEOUT;
 use tandem_common::env::clock;
 use tandem_common::ids::operation_id;
-use tandem_common::{Backoff, Context, Error, planted};
+use tandem_common::{Backoff, Context, Error, ErrorKind, planted};
 use tandem_security::forwarded::OUTDATED_USER;
 use tandem_state::lead::is_lead_block;
 use tandem_state::{ClusterState, IndexMetadata, REPLICATION_BLOCK};
@@ -152,6 +152,7 @@ pub(super) async fn execute(
         for (position, outcome) in outcomes {
             let Some((item, mut doubt)) = waiting.remove(&position) else { continue };
             match outcome {
+                Err(error) if error.is(ErrorKind::IndexAltered) => done.push((position, Err(doubt.settle(error, false)))),
                 // Retries would go to the same index. The client's go to the one that has its name now.
                 Err(Error::IndexClosed { uuid, .. }) if services.cluster.state().retired.contains_key(&uuid) => {
                     let reason = format!("[{}] was retired while the write was under way", bulk.index.name);

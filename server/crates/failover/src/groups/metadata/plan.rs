@@ -17,6 +17,7 @@ use tandem_following::resync::{self, Leader};
 use tandem_following::retired::highest_op_terms;
 use tandem_following::{CcrServices, analysis, mapping_trial, overrides, roles};
 use tandem_proto::history as wire;
+use tandem_state::alter::final_name;
 use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeStep, TakenIndex};
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
@@ -224,10 +225,10 @@ impl Planner<'_> {
         if BLOCK_START.get(self.state) {
             return Err(Error::Forbidden { reason: "[FORBIDDEN] Replication START block is set".into() });
         }
-        tandem_state::index_names::validate(&wanted.name)?;
+        tandem_state::index_names::validate(final_name(&wanted.name))?;
         // The administrator who put the group has allowed the saved objects, whatever the role covers.
         if !rule.takes_saved_objects(&wanted.name) {
-            roles::require_start(self.services, self.context, rule.roles.as_ref(), &wanted.name)?;
+            roles::require_start(self.services, self.context, rule.roles.as_ref(), final_name(&wanted.name))?;
         }
         create_index::check_version(&leader.name, &leader.settings)?;
         overrides::refuse_other_shards(&rule.settings, leader)?;
@@ -267,7 +268,8 @@ impl Planner<'_> {
         }
         let is_comparable =
             here.shards.len() == leader.index.shards.len() && here.all_shards_have_started() && leader.index.all_shards_have_started();
-        if !is_comparable || !resync::shares_history(self.services, self.context, self.state, here, leader).await? {
+        // What a staged index has beyond the leader's is no lost write.
+        if !is_comparable || here.is_staged() || !resync::shares_history(self.services, self.context, self.state, here, leader).await? {
             return Ok(Some(RetiredReason::OtherHistory));
         }
         Ok(resync::check_mappings(here, leader.index).err().map(|error| RetiredReason::Conflict(error.to_string())))

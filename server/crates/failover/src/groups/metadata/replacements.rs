@@ -193,7 +193,10 @@ impl<'a> View<'a> {
             sources.extend(self.earlier.get(&uuid).into_iter().flat_map(|replacement| replacement.sources.clone()));
             sources.extend(self.whole.get(&uuid).map(|index| source(index)));
         }
-        sources.extend(self.leaving.get(replacement.index.as_str()).filter(|_| replacement.is_filled).map(|index| source(index)));
+        let is_switched_early = !is_whole && self.members.get(&listed.uuid).is_some_and(|(index, _)| index.is_staged());
+        if replacement.is_filled || is_switched_early {
+            sources.extend(self.leaving.get(replacement.index.as_str()).map(|index| source(index)));
+        }
         if sources.is_empty() && replacement.sources.is_empty() && replacement.is_filled && !is_whole {
             sources.extend(self.deleted_before(&replacement));
         }

@@ -160,7 +160,7 @@ fn signs_in_by_certificate(state: &ClusterState) -> bool {
 }
 
 fn real_indices(state: &ClusterState) -> impl Iterator<Item = &IndexMetadata> {
-    state.indices.values().map(|index| &**index).filter(|index| !index.is_branch())
+    state.indices.values().map(|index| &**index).filter(|index| !index.is_branch() && !index.is_staged())
 }
 
 fn real_streams(state: &ClusterState) -> impl Iterator<Item = (&String, &Arc<DataStream>)> {

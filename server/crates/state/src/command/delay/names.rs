@@ -3,6 +3,7 @@
 
 use super::journal::members;
 use super::metadata;
+use crate::alter::{final_name, is_staged};
 use crate::streams::split_backing_name;
 use crate::{ClusterState, index_names};
 use std::sync::Arc;
@@ -23,10 +24,10 @@ pub(super) fn give_free_names(state: &mut ClusterState, group: &str) {
     let mut waiting: Vec<(usize, String, String)> = Vec::new();
     for name in members(state, group) {
         let (Some(index), Some(entry)) = (state.indices.get(&name), state.replications.get(&name)) else { continue };
-        if index.is_held()
+        if (index.is_held() || (index.is_staged() && !is_staged(&entry.leader_index)))
             && let Some(first) = moments.kept.iter().position(|moment| moment.indices.contains_key(&entry.leader_uuid))
         {
-            waiting.push((first, index.wanted_name().to_owned(), name));
+            waiting.push((first, final_name(index.wanted_name()).to_owned(), name));
         }
     }
     waiting.sort();
@@ -39,6 +40,9 @@ pub(super) fn give_free_names(state: &mut ClusterState, group: &str) {
 pub(super) fn rename(state: &mut ClusterState, from: &str, to: &str) {
     if index_names::refuse_taken(state, to).is_err() || state.replications.contains_key(to) {
         return;
+    }
+    if is_staged(from) {
+        return crate::command::alter::take_final_name(state, from);
     }
     let Some(real_name) = state.indices.get(from).map(|index| index.wanted_name().to_owned()) else { return };
     let Some(index) = super::super::retired::rename(state, from, to) else { return };

@@ -3,6 +3,7 @@
 use super::super::{Facts, StopReplication};
 use super::{journal, metadata, names, release};
 use crate::ClusterState;
+use crate::alter::{final_name, is_staged};
 use crate::delay::{Cut, held_name};
 use crate::groups::{Group, Moment};
 use serde::{Deserialize, Serialize};
@@ -88,7 +89,7 @@ pub(in crate::command) fn begin_promotion(
 
 /// Prepares the `.held-` indices for the end of all replications, as a promotion of their groups to the newest state does.
 pub(in crate::command) fn promote_held(state: &mut ClusterState, facts: &mut Facts) -> Promotion {
-    let held = state.indices.values().filter(|index| index.is_held() && index.all_shards_have_started());
+    let held = state.indices.values().filter(|index| (index.is_held() || index.is_staged()) && index.all_shards_have_started());
     let held: Vec<String> = held.map(|index| index.name.clone()).collect();
     let mut promotion = Promotion { renames: Vec::new() };
     for name in held {
@@ -165,10 +166,15 @@ fn renames_of(state: &ClusterState, name: &str, moment: Option<&Moment>, is_newe
     let (Some(index), Some(entry)) = (state.indices.get(name), state.replications.get(name)) else { return Vec::new() };
     // The group takes the metadata ahead of its moments.
     let exists_now = entry.taken.as_ref().filter(|_| is_newest).map(|taken| !taken.is_deleted);
-    if !index.is_held() || !exists_now.unwrap_or_else(|| moment.is_some_and(|moment| moment.indices.contains_key(&entry.leader_uuid))) {
+    let name_then =
+        if is_newest { Some(&entry.leader_index) } else { moment.and_then(|moment| Some(&moment.indices.get(&entry.leader_uuid)?.name)) };
+    let has_switched = index.is_staged() && name_then.is_some_and(|name| !is_staged(name));
+    if !(index.is_held() || has_switched)
+        || !exists_now.unwrap_or_else(|| moment.is_some_and(|moment| moment.indices.contains_key(&entry.leader_uuid)))
+    {
         return Vec::new();
     }
-    let wanted = index.wanted_name().to_owned();
+    let wanted = final_name(index.wanted_name()).to_owned();
     let own = (name.to_owned(), wanted.clone());
     match state.replications.get(&wanted) {
         Some(before) if before.leader_index == entry.leader_index => vec![(wanted, held_name(&before.leader_uuid)), own],

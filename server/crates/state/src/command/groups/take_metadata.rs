@@ -1,7 +1,7 @@
 //! Brings all indices of a followed group to the metadata that their leader had at one version of its cluster state, in one step.
 
 use super::super::retired::{delete_with_leader, retire};
-use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, delay, leader_metadata, standby};
+use super::super::{DeleteIndex, Facts, FollowAgain, StartReplication, alter, delay, leader_metadata, standby};
 use super::pause::pause_entry;
 use super::{replacements, stale};
 use crate::definitions::Change;
@@ -118,6 +118,11 @@ impl TakeMetadata {
             state.advance_position(before.rule.position_key(), position);
         }
         self.removed.iter().try_for_each(|removal| removal.apply(state, facts, &self.group))?;
+        for taken in &self.taken {
+            if let TakeStep::Update(follower) = &taken.step {
+                alter::follow_switch(state, facts, follower, &taken.leader);
+            }
+        }
         if has_replacements {
             replacements::lift(state, &before, &self.deleted);
         }

@@ -1,0 +1,136 @@
+//! The requests of clients.
+
+use crate::{plan, submit};
+use std::sync::Arc;
+use tandem_api::alter::{AlterList, AlterPlan, AlterRequest, AlterStatus, RefusedDocument, ThrottleRequest};
+use tandem_common::units::iso_time;
+use tandem_common::{Context, Error, Result};
+use tandem_following::CcrServices;
+use tandem_security::access::{self, Caller};
+use tandem_state::alter::{Alter, AlterStep, Refusal};
+use tandem_state::command::alter::{AlterChange, AlterCommand};
+
+/// The permission to plan, start, throttle and cancel.
+pub const ALTER: &str = "indices:admin/alter";
+/// The permission to see the status.
+pub const MONITOR: &str = "indices:monitor/alter";
+pub(crate) const SEARCH: &str = "indices:data/read/search";
+const REFUSALS_SHOWN_MAX: usize = 100;
+
+/// Returns what a start would do, and what stands in its way.
+///
+/// # Errors
+/// No such index; a bad mapping or setting; a missing permission.
+#[tandem_common::boxed]
+pub async fn dry_run(services: &CcrServices, context: &Context, index: &str, request: &AlterRequest) -> Result<AlterPlan> {
+    Ok(plan::make(services, context, index, request).await?.0)
+}
+
+/// Starts an online reindex.
+///
+/// # Errors
+/// As [`dry_run`]; the plan has a blocker.
+#[tandem_common::boxed]
+pub async fn start(services: &CcrServices, context: &Context, index: &str, request: &AlterRequest) -> Result<AlterStatus> {
+    let (plan, command) = plan::make(services, context, index, request).await?;
+    if !plan.blockers.is_empty() {
+        return Err(Error::illegal_argument(format!("[{index}] cannot be altered: {}", plan.blockers.join("; "))));
+    }
+    submit(services, context, command).await?;
+    context.warnings.extend(plan.warnings);
+    status(services, context, index)
+}
+
+/// Limits the rate of the copy, or removes the limit.
+///
+/// # Errors
+/// The index is not being altered; the rate is zero.
+#[tandem_common::boxed]
+pub async fn throttle(services: &CcrServices, context: &Context, index: &str, request: ThrottleRequest) -> Result<AlterStatus> {
+    check_rate(request.documents_per_second)?;
+    change(services, context, index, AlterChange::Throttle(request.documents_per_second)).await
+}
+
+/// Gives a run up.
+///
+/// # Errors
+/// The index is not being altered.
+#[tandem_common::boxed]
+pub async fn cancel(services: &CcrServices, context: &Context, index: &str) -> Result<AlterStatus> {
+    change(services, context, index, AlterChange::Cancel).await
+}
+
+async fn change(services: &CcrServices, context: &Context, index: &str, change: AlterChange) -> Result<AlterStatus> {
+    let target = find(services, index)?.target.clone();
+    submit(services, context, AlterCommand::Change { target, revision: None, change }).await?;
+    status(services, context, index)
+}
+
+pub(crate) fn check_rate(rate: Option<u32>) -> Result<()> {
+    if rate == Some(0) { Err(Error::illegal_argument("[documents_per_second] must be at least [1], or null for no limit")) } else { Ok(()) }
+}
+
+fn find(services: &CcrServices, index: &str) -> Result<Arc<Alter>> {
+    let missing = || Error::ResourceNotFound { reason: format!("[{index}] has not been altered in this cluster") };
+    services.cluster.state().alters.get(index).cloned().ok_or_else(missing)
+}
+
+/// Returns the runs on the indices that the caller may monitor.
+pub fn list(services: &CcrServices, context: &Context) -> AlterList {
+    let state = services.cluster.state();
+    let visible = state.alters.keys().filter(|index| access::allows_index(&services.access, context, &[MONITOR], index));
+    AlterList { alters: visible.filter_map(|index| status(services, context, index).ok()).collect() }
+}
+
+/// Returns the running or last run on an index.
+///
+/// # Errors
+/// There is none.
+pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<AlterStatus> {
+    let alter = find(services, index)?;
+    let cluster = services.cluster.state();
+    let state = match (alter.step, &alter.failure) {
+        _ if alter.is_running() => "running",
+        (AlterStep::Retreat, Some(_)) => "failed",
+        (AlterStep::Retreat, None) => "cancelled",
+        _ => "done",
+    };
+    let step = match alter.step {
+        AlterStep::Prepare => "prepare",
+        AlterStep::Copy => "copy",
+        AlterStep::Verify => "verify",
+        AlterStep::Switch => "switch",
+        AlterStep::Retreat => "retreat",
+    };
+    let old = cluster.retired.get(&alter.source).filter(|old| old.is_altered);
+    Ok(AlterStatus {
+        id: alter.target.to_string(),
+        index: index.to_owned(),
+        state: state.to_owned(),
+        step: alter.is_running().then(|| step.to_owned()),
+        waiting_for: (!alter.detail.is_empty()).then(|| alter.detail.clone()),
+        reason: alter.failure.clone(),
+        started_at: iso_time(alter.started_millis),
+        ended_at: alter.ended_millis.map(iso_time),
+        documents: alter.progress.documents,
+        copied: alter.progress.copied,
+        changes_applied: alter.progress.changes,
+        documents_per_second: alter.options.documents_per_second,
+        refused_count: alter.progress.refused.len() as u64,
+        refused: if reads_all(services, context, index) { shown(&alter.progress.refused) } else { Vec::new() },
+        switch_attempts: alter.switch_attempts,
+        old_index_id: old.map(|_| alter.source.to_string()),
+        old_index_expires_at: old.and_then(|old| cluster.expiry_of(old.at_millis)).map(iso_time),
+    })
+}
+
+/// Whether the caller may see every document and field. A refusal quotes ids and values.
+pub(crate) fn reads_all(services: &CcrServices, context: &Context, index: &str) -> bool {
+    Caller::of(&services.access, context)
+        .is_none_or(|caller| caller.grants.allows(&caller.state, SEARCH, index) && !caller.grants.restricts(&caller.state, index))
+}
+
+pub(crate) fn shown(refusals: &[Refusal]) -> Vec<RefusedDocument> {
+    let first = refusals.iter().take(REFUSALS_SHOWN_MAX).cloned();
+    first.map(|Refusal { id, routing, reason, .. }| RefusedDocument { id, routing, reason }).collect()
+}

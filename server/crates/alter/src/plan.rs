@@ -1,0 +1,237 @@
+//! Plans an online reindex: what it changes, and what stands in its way.
+
+use crate::control::{SEARCH, check_rate, reads_all, shown};
+use crate::primaries::{GetDiskSpace, GetSample, GetTotals, followers};
+use crate::{shape, sink};
+use serde_json::Value;
+use tandem_action::admin::{dictionaries, vector_format};
+use tandem_action::ask::{STATS_TIMEOUT, ask};
+use tandem_action::security::caller::require_full_admin;
+use tandem_action::write::staged;
+use tandem_api::alter::{AlterPlan, AlterRequest};
+use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, DISK_THRESHOLD, FINAL_PIPELINE, NUMBER_OF_REPLICAS};
+use tandem_common::units::format_bytes;
+use tandem_common::{Context, Error, Result, blocking, feature_level};
+use tandem_following::CcrServices;
+use tandem_following::changes::ask_primaries;
+use tandem_mapping::{DocumentLimits, Mapping, ParseMode};
+use tandem_security::{access, audit};
+use tandem_state::allocation::watermarks;
+use tandem_state::alter::{AlterOptions, AlterProgress};
+use tandem_state::command::alter::{AlterCommand, StartAlter};
+use tandem_state::command::{Command, CreateIndex};
+use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexState, index_names, resolve};
+
+const SAMPLE_DOCUMENTS: usize = 1_000;
+pub(crate) const WEAKENS_RULES: &str = "a role or token has a document rule, a field rule or a mask on the index, which the new mapping, analysis or \
+    pipeline could weaken. An administrator can check them, and start with [accept_access_changes]";
+
+/// Returns the plan, and the command that starts it.
+#[tandem_common::boxed]
+pub(crate) async fn make(
+    services: &CcrServices,
+    context: &Context,
+    name: &str,
+    request: &AlterRequest,
+) -> Result<(AlterPlan, AlterCommand)> {
+    let state = services.cluster.state();
+    if !state.indices.contains_key(name) && (index_names::exists(&state, name) || name.contains(['*', ','])) {
+        return Err(Error::illegal_argument(format!("[{name}] is an alias, a data stream or a pattern; name one index")));
+    }
+    let old = state.indices.get(name).filter(|index| !index.is_staged()).ok_or_else(|| Error::IndexNotFound { index: name.to_owned() })?;
+    require_permissions(services, context, name, request)?;
+    check_rate(request.documents_per_second)?;
+    let mut new = shape::new_index(&state, old, request)?;
+    dictionaries::check(services, context, &new.settings, &new.mapping.to_json(), new.mapping.token_rule()).await?;
+    vector_format::choose(services, context, &mut new).await;
+    let changes_matching = request.pipeline.is_some() || shape::changes_matching(old, &new);
+    let options = AlterOptions {
+        mappings: Value::Object(request.mappings.clone().unwrap_or_default()).to_string(),
+        pipeline: request.pipeline.clone(),
+        documents_per_second: request.documents_per_second,
+        leaves_followers: request.leave_followers,
+        may_weaken_rules: changes_matching && !request.accept_access_changes,
+    };
+    let mut plan = AlterPlan {
+        index: name.to_owned(),
+        shards_before: old.number_of_shards(),
+        shards_after: u32::try_from(new.histories.len()).unwrap_or(u32::MAX),
+        changes: shape::changes(old, &new),
+        blockers: blockers(&state, old, &new),
+        ..AlterPlan::default()
+    };
+    check_pipeline(&state, old, &new, request, &mut plan);
+    if plan.blockers.is_empty() {
+        check_followers(services, context, old, &mut plan).await?;
+        check_disks(services, context, old, &new, &mut plan).await?;
+        try_sample(services, context, old, &new, request, &mut plan).await?;
+    }
+    if options.may_weaken_rules && shape::has_access_rules(&state, old) {
+        plan.blockers.push(WEAKENS_RULES.to_owned());
+    }
+    if changes_matching {
+        let filtered = old.aliases.iter().filter(|(_, alias)| alias.filter.is_some());
+        plan.warnings.extend(filtered.map(|(alias, _)| format!("the filter of alias [{alias}] may match other documents afterwards")));
+    }
+    let progress = AlterProgress { mapping_version: old.mapping.version, documents: plan.documents, ..AlterProgress::default() };
+    let start = StartAlter { source: old.uuid.clone(), settings_version: old.settings_version, target: new, options, progress };
+    let command = AlterCommand::Start(Box::new(start));
+    if state.is_leader_index(old) {
+        // The shard limit, and whatever else the command checks.
+        plan.blockers.extend(Command::Alter(Box::new(command.clone())).preview(&state).err().map(|error| error.to_string()));
+    }
+    Ok((plan, command))
+}
+
+fn require_permissions(services: &CcrServices, context: &Context, name: &str, request: &AlterRequest) -> Result<()> {
+    let mut actions = vec!["indices:admin/mapping/put", "indices:admin/settings/update", SEARCH];
+    if request.pipeline.is_some() {
+        actions.push("indices:data/write/index");
+    }
+    access::require_index(&services.access, context, &actions, name)?;
+    if !reads_all(services, context, name) {
+        return Err(access::refusal(&services.access, context, &[context.action.0], &[name.to_owned()]));
+    }
+    if request.accept_access_changes && services.cluster.state().security.is_some() {
+        require_full_admin(services, context, "[accept_access_changes]")?;
+    }
+    Ok(())
+}
+
+fn keeps_source(mapping: &Mapping) -> bool {
+    matches!(mapping.source_patterns(), ([], [])) && mapping.source_enabled()
+}
+
+/// Returns what the cluster state alone has against it. Pure.
+fn blockers(state: &ClusterState, old: &IndexMetadata, new: &CreateIndex) -> Vec<String> {
+    if !state.is_leader_index(old) {
+        return vec!["the index is a follower; alter it in the cluster that leads".to_owned()];
+    }
+    let peer = state.group_of_leader(old).filter(|group| group.options.synchronous).map(|group| &group.peer.uuid);
+    let rules = [
+        (old.state == IndexState::Close, "the index is closed"),
+        (old.backed_stream().unwrap_or(&old.name).starts_with('.'), "it is a system index"),
+        (old.is_branch(), "the index belongs to a rehearsal"),
+        (!(0..old.number_of_shards()).all(|shard| state.is_primary_started(&old.uuid, shard)), "a primary shard is not active"),
+        (!keeps_source(&old.mapping), "the index does not keep the whole [_source]"),
+        (keeps_source(&old.mapping) && !keeps_source(&new.mapping), "the new mapping would not keep the whole [_source]"),
+        (old.mapping.timestamp_field() != new.mapping.timestamp_field(), "the timestamp field of a data stream cannot change"),
+        (state.pushes.contains_key(&old.uuid), "the index is pushed to another cluster; end the push or its migration first"),
+        (
+            state.synchronous_followers(old).keys().any(|cluster| Some(cluster) != peer),
+            "the index has a synchronous follower outside a replication group, which cannot follow the switch",
+        ),
+    ];
+    let mut blockers: Vec<String> = rules.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason.to_owned()).collect();
+    let checks = [
+        state.require_feature_level(feature_level::ALTER, "online reindex"),
+        resolve::refuse_blocked(&old.name, [state.metadata_blocks(old), state.read_blocks(old)].concat()),
+    ];
+    blockers.extend(checks.into_iter().filter_map(Result::err).map(|error| error.to_string()));
+    blockers
+}
+
+fn check_pipeline(state: &ClusterState, old: &IndexMetadata, new: &CreateIndex, request: &AlterRequest, plan: &mut AlterPlan) {
+    let Some(pipeline) = request.pipeline.as_deref() else { return };
+    plan.changes.push(format!("each document goes through pipeline [{pipeline}]"));
+    if !state.ingest_pipelines.contains_key(pipeline) {
+        plan.blockers.push(format!("pipeline [{pipeline}] does not exist"));
+    } else if [DEFAULT_PIPELINE.text(&old.settings), FINAL_PIPELINE.text(&old.settings)].contains(&pipeline) {
+        plan.blockers.push(format!("the index runs pipeline [{pipeline}] already, so it would run twice on a document"));
+    } else if ![DEFAULT_PIPELINE.text(&new.settings), FINAL_PIPELINE.text(&new.settings)].contains(&pipeline) {
+        plan.warnings
+            .push(format!("writes after the switch skip pipeline [{pipeline}], unless the new settings name it as [{DEFAULT_PIPELINE}]"));
+    }
+}
+
+#[tandem_common::boxed]
+async fn check_followers(services: &CcrServices, context: &Context, old: &IndexMetadata, plan: &mut AlterPlan) -> Result<()> {
+    let state = services.cluster.state();
+    let peer = state.group_of_leader(old).map(|group| &group.peer.uuid);
+    let followers = followers(services, context, old).await?;
+    if peer.is_some() || !followers.is_empty() {
+        plan.blockers.extend(vector_format::find_blocker(services, context).await);
+    }
+    for (_, name) in followers.iter().filter(|(uuid, _)| Some(*uuid) != peer) {
+        plan.warnings.push(format!(
+            "cluster [{name}] follows the index. A replication group takes the new index by itself. Any other follower has to be stopped, \
+             or left behind with [leave_followers], and started anew after the switch"
+        ));
+    }
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn check_disks(
+    services: &CcrServices,
+    context: &Context,
+    old: &IndexMetadata,
+    new: &CreateIndex,
+    plan: &mut AlterPlan,
+) -> Result<()> {
+    for totals in ask_primaries(services, context, old, GetTotals).await? {
+        plan.documents += totals.documents;
+        plan.size_in_bytes += totals.bytes;
+    }
+    let state = services.cluster.state();
+    let copies = u64::from(state.data_nodes().min(NUMBER_OF_REPLICAS.get(&new.settings).saturating_add(1)));
+    let shards = u64::from(plan.shards_after);
+    let shard_bytes = plan.size_in_bytes.div_ceil(shards);
+    let mut fitting = 0;
+    for node in state.nodes.values() {
+        if !node.is_data() {
+            continue;
+        }
+        let (total, available) = ask(services, context, &node.id, GetDiskSpace, STATS_TIMEOUT).await?;
+        let is_high = |left| {
+            DISK_THRESHOLD.get(&*state) && watermarks::pressure(&*state, total, left).is_some_and(|disk| disk.level >= DiskLevel::High)
+        };
+        fitting +=
+            (1..=shards).take_while(|count| available.checked_sub(count * shard_bytes).is_some_and(|left| !is_high(left))).count() as u64;
+    }
+    if fitting < shards * copies {
+        let needed = format_bytes(plan.size_in_bytes * copies);
+        plan.blockers.push(format!("the disks have no room for about {needed} more below the high watermark"));
+    }
+    Ok(())
+}
+
+#[tandem_common::boxed]
+async fn try_sample(
+    services: &CcrServices,
+    context: &Context,
+    old: &IndexMetadata,
+    new: &CreateIndex,
+    request: &AlterRequest,
+    plan: &mut AlterPlan,
+) -> Result<()> {
+    audit::index_read(&services.cluster.state(), context, context.action.0, &old.name);
+    let count = SAMPLE_DOCUMENTS.div_ceil(old.shards.len());
+    let sample = ask_primaries(services, context, old, |uuid, shard| GetSample(uuid, shard, count)).await?.concat();
+    plan.sampled = sample.len() as u64;
+    let sample = staged::run_pipeline(services, old.name.clone(), request.pipeline.clone(), sample).await?;
+    let mapping = new.mapping.clone();
+    let limits = DocumentLimits::from_settings(&new.settings);
+    let parse_all = move || {
+        let mut refused = Vec::new();
+        for (document, error) in sample {
+            let parse = || {
+                sink::check_routing(&mapping, &document)?;
+                let source = document.source.as_deref().unwrap_or_default().as_bytes();
+                mapping.parse_document_within(&document.id, source, ParseMode::Strict, limits)?.check_routing(document.routing.as_deref())
+            };
+            refused.extend(error.or_else(|| parse().err()).map(|error| sink::refusal(&document, &error)));
+        }
+        Ok(refused)
+    };
+    let refused = blocking::run(parse_all).await?;
+    plan.refused = shown(&refused);
+    let Some(first) = refused.first() else { return Ok(()) };
+    if refused.len() as u64 == plan.sampled {
+        plan.blockers.push(format!("the new index refuses every document of the sample, such as [{}]: {}", first.id, first.reason));
+    } else {
+        let share = format!("{} of {}", refused.len(), plan.sampled);
+        plan.warnings.push(format!("the new index refuses {share} sampled documents; the switch waits until they are updated or deleted"));
+    }
+    Ok(())
+}

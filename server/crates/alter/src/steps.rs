@@ -1,0 +1,286 @@
+//! The steps of an online reindex. An attempt works for about a second, and then its progress is committed.
+
+use crate::copier::{Copier, ROUND_CHANGES, lease};
+use crate::plan::WEAKENS_RULES;
+use crate::primaries::{DrainPrimary, GetFollowers, GetTotals, ShardTotals, followers};
+use crate::{ACTION, live_index, shape, submit};
+use futures::future::BoxFuture;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tandem_action::Services;
+use tandem_action::ask::Request as _;
+use tandem_archive::write::flush::FlushIndices;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, ErrorKind, Result, Subject, log};
+use tandem_failover::workflow::{ATTEMPT_LIMIT, Attempt, Position, Progress, Workflow};
+use tandem_following::CcrServices;
+use tandem_following::changes::{EndFeed, ask_primaries};
+use tandem_state::alter::{Alter, AlterStep};
+use tandem_state::command::alter::{AlterChange, AlterCommand};
+use tandem_state::{ClusterState, DiskLevel, IndexMetadata, resolve};
+
+const ATTEMPT_TIME: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// How long asynchronous followers get to confirm what the new index has. They renew their leases once a second.
+const FOLLOWERS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a retreat tries to remove its retention leases, which otherwise expire.
+const RETREAT_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Clone)]
+pub(crate) struct AlterWorkflow(pub(crate) CcrServices);
+
+impl Workflow for AlterWorkflow {
+    type Record = Alter;
+    type Step = AlterStep;
+    type Output = AlterStep;
+
+    const NAME: &'static str = "alter";
+    const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(5));
+    const INTERRUPTS: bool = true;
+
+    fn node(&self) -> &Services {
+        &self.0
+    }
+
+    fn running(state: &ClusterState) -> Vec<(&String, &Arc<Alter>)> {
+        state.alters.iter().filter(|(_, alter)| alter.is_running()).collect()
+    }
+
+    fn position(alter: &Alter) -> Position<AlterStep> {
+        Position { step: alter.step, detail: alter.detail.clone(), since_millis: None, timeout: None }
+    }
+
+    fn attempt<'a>(&'a self, _index: &'a str, alter: &'a mut Alter, waited: Duration) -> BoxFuture<'a, Result<Attempt<AlterStep>>> {
+        Box::pin(async move {
+            // The driver itself hardly pauses, because most attempts only end to commit their progress.
+            if !alter.detail.is_empty() {
+                clock::sleep(waited.clamp(POLL_INTERVAL, ATTEMPT_TIME)).await;
+            }
+            attempt(&self.0, &Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT), alter).await
+        })
+    }
+
+    fn gives_up(alter: &Alter, error: &Error) -> bool {
+        alter.step != AlterStep::Retreat && (error.status() == 400 || error.is(ErrorKind::ChangesGone))
+    }
+
+    fn commit<'a>(&'a self, index: &'a str, alter: Alter, progress: Progress<AlterStep>) -> BoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let change = match progress {
+                Progress::Advance(step) => AlterChange::Record(alter.progress, step, String::new()),
+                Progress::Wait(detail) => AlterChange::Record(alter.progress, alter.step, detail),
+                Progress::Retreat(error) => {
+                    log::warn!(index, %error, "an alter is given up");
+                    AlterChange::Fail(alter.progress, error.to_string())
+                }
+            };
+            let command = AlterCommand::Change { target: alter.target, revision: Some(alter.revision), change };
+            submit(&self.0, &Context::background(ACTION), command).await.map(drop)
+        })
+    }
+}
+
+#[tandem_common::boxed]
+async fn attempt(services: &CcrServices, context: &Context, alter: &mut Alter) -> Result<Attempt<AlterStep>> {
+    if alter.step == AlterStep::Retreat {
+        if let Ok(old) = live_index(services, &alter.source) {
+            let lease = lease(alter);
+            ask_primaries(services, &context.within(RETREAT_TIMEOUT), &old, |uuid, shard| EndFeed(uuid, shard, lease.clone())).await.ok();
+        }
+        let end = AlterCommand::Change { target: alter.target.clone(), revision: Some(alter.revision), change: AlterChange::End };
+        return submit(services, context, end).await.map(|_| Attempt::Settled);
+    }
+    let old = live_index(services, &alter.source)?;
+    let new = live_index(services, &alter.target)?;
+    let mut copier = Copier { services, context, alter, old, new, refreshes: false };
+    let state = copier.submit(AlterChange::Claim).await?;
+    copier.alter.revision += 1;
+    if copier.alter.step == AlterStep::Prepare {
+        return prepare(&mut copier).await;
+    }
+    copier.renew_leases().await?;
+    if lacks_room(&state, &copier.new) {
+        return waiting("a disk with a shard of the new index is above the high watermark");
+    }
+    copier.retry_refused().await?;
+    match copier.alter.step {
+        AlterStep::Copy => copy(&mut copier).await,
+        _ if !catch_up(&mut copier).await? => waiting(""),
+        _ if !copier.alter.progress.refused.is_empty() => waiting("the new index refuses documents; update or delete them"),
+        AlterStep::Verify => verify(&mut copier).await,
+        _ => switch(&mut copier).await,
+    }
+}
+
+fn waiting(detail: &str) -> Result<Attempt<AlterStep>> {
+    Ok(Attempt::Waiting(detail.to_owned()))
+}
+
+fn lacks_room(state: &ClusterState, index: &IndexMetadata) -> bool {
+    let mut disks = state.shards(&index.uuid).iter().flatten().filter_map(|copy| state.disks.get(copy.node.as_ref()?));
+    disks.any(|disk| disk.level >= DiskLevel::High)
+}
+
+/// Returns the fewest started copies that a shard of an index has.
+fn started_copies(state: &ClusterState, index: &IndexMetadata) -> usize {
+    state.shards(&index.uuid).iter().map(|copies| copies.iter().filter(|copy| copy.is_started()).count()).min().unwrap_or(0)
+}
+
+#[tandem_common::boxed]
+async fn prepare(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
+    let has_started = |state: &ClusterState| (started_copies(state, &copier.new) > 0).then_some(());
+    if copier.services.cluster.wait_for(&copier.context.within(ATTEMPT_TIME), has_started).await.is_none() {
+        return waiting("a primary shard of the new index has not started");
+    }
+    if let Some(cluster) = lagging_follower(copier).await? {
+        return waiting(&format!(
+            "cluster [{cluster}] follows the old index, and not the new one yet. Only a replication group does so; stop any other follower, \
+             or start again with [leave_followers]"
+        ));
+    }
+    copier.begin().await?;
+    Ok(Attempt::Done(AlterStep::Copy))
+}
+
+#[tandem_common::boxed]
+async fn copy(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
+    let began = clock::now();
+    let rate = copier.alter.options.documents_per_second;
+    let before = copier.alter.progress.copied;
+    while copier.alter.progress.positions.iter().any(|position| position.snapshot.is_some()) {
+        if began.elapsed() >= ATTEMPT_TIME {
+            return waiting("");
+        }
+        copier.round(rate.map_or(ROUND_CHANGES, |rate| ROUND_CHANGES.min(rate.div_ceil(4) as usize)), None).await?;
+        if let Some(rate) = rate {
+            clock::sleep((Duration::from_secs(copier.alter.progress.copied - before) / rate).saturating_sub(began.elapsed())).await;
+        }
+    }
+    Ok(Attempt::Done(AlterStep::Verify))
+}
+
+/// Applies changes until the rounds no longer get shorter. Returns whether they have reached the end of the feed.
+#[tandem_common::boxed]
+async fn catch_up(copier: &mut Copier<'_>) -> Result<bool> {
+    let began = clock::now();
+    let mut before = usize::MAX;
+    loop {
+        let round = copier.round(ROUND_CHANGES, None).await?;
+        // A few operations arrive while a page is read.
+        let is_near = round.pending <= round.changes as u64;
+        if began.elapsed() >= ATTEMPT_TIME
+            || (is_near && (round.changes == 0 || (round.changes >= before && round.changes < ROUND_CHANGES)))
+        {
+            return Ok(is_near);
+        }
+        before = round.changes;
+    }
+}
+
+/// Brings the new index to the operations at which the old one was summed up, and compares them. No write waits for that.
+#[tandem_common::boxed]
+async fn verify(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
+    let old = ask_primaries(copier.services, copier.context, &copier.old, GetTotals).await?;
+    let ends: Vec<i64> = old.iter().map(|totals| totals.checkpoint).collect();
+    copier.copy_up_to(&ends).await?;
+    if !copier.alter.progress.refused.is_empty() {
+        return waiting("");
+    }
+    let new = sum(&ask_primaries(copier.services, copier.context, &copier.new, GetTotals).await?);
+    let old = sum(&old);
+    let difference = if new.documents != old.documents {
+        format!("has [{}] documents instead of [{}]", new.documents, old.documents)
+    } else if new.versions != old.versions {
+        "has other versions of documents".to_owned()
+    } else if new.set_aside > old.set_aside {
+        format!("has set [{}] documents aside, because it cannot index them", new.set_aside)
+    } else {
+        return Ok(Attempt::Done(AlterStep::Switch));
+    };
+    Err(Error::illegal_argument(format!("the verification has failed: the new index {difference}")))
+}
+
+fn sum(shards: &[ShardTotals]) -> ShardTotals {
+    shards.iter().fold(ShardTotals::default(), |sum, shard| ShardTotals {
+        documents: sum.documents + shard.documents,
+        versions: sum.versions.wrapping_add(shard.versions),
+        set_aside: sum.set_aside + shard.set_aside,
+        ..sum
+    })
+}
+
+/// Returns an asynchronous follower cluster of the old index that does not confirm in time what the new one has now.
+#[tandem_common::boxed]
+async fn lagging_follower(copier: &Copier<'_>) -> Result<Option<String>> {
+    if copier.alter.options.leaves_followers {
+        return Ok(None);
+    }
+    let mut awaited = followers(copier.services, copier.context, &copier.old).await?;
+    let began = clock::now();
+    loop {
+        let shards = ask_primaries(copier.services, copier.context, &copier.new, GetFollowers).await?;
+        let state = copier.services.cluster.state();
+        awaited.retain(|cluster, _| {
+            let has_all = shards.iter().all(|shard| shard.clusters.get(cluster).is_some_and(|(_, next)| *next > shard.checkpoint));
+            !has_all && !state.is_follower_complete(&copier.new, cluster)
+        });
+        if awaited.is_empty() || began.elapsed() >= FOLLOWERS_TIMEOUT {
+            return Ok(awaited.into_values().next());
+        }
+        clock::sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Returns what the cluster state has against a switch. Pure.
+fn switch_blocker(state: &ClusterState, alter: &Alter) -> Option<String> {
+    let old = state.live_index(&alter.source)?;
+    let new = state.live_index(&alter.target)?;
+    if started_copies(state, new) < started_copies(state, old).min(new.number_of_replicas() as usize + 1) {
+        Some("the replicas of the new index have not started".to_owned())
+    } else if let Some(cluster) = state.follower_awaited_by(alter) {
+        Some(format!("cluster [{cluster}] is not in sync with the new index"))
+    } else if state.snapshots.is_snapshotting(&old.uuid) {
+        Some("a snapshot of the index is running".to_owned())
+    } else if alter.options.may_weaken_rules && shape::has_access_rules(state, old) {
+        Some(WEAKENS_RULES.to_owned())
+    } else {
+        let checked = resolve::refuse_blocked(&old.name, state.metadata_blocks(old)).and_then(|()| state.refuse_fenced(&old.name));
+        checked.err().map(|error| error.to_string())
+    }
+}
+
+#[tandem_common::boxed]
+async fn switch(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
+    let services = copier.services;
+    if let Some(blocker) = switch_blocker(&services.cluster.state(), copier.alter) {
+        return waiting(&blocker);
+    }
+    if let Some(cluster) = lagging_follower(copier).await? {
+        return waiting(&format!("cluster [{cluster}] has not caught up with the new index"));
+    }
+    if services.cluster.state().written_archive().is_some()
+        && let Err(error) = FlushIndices(BTreeSet::from([copier.new.uuid.clone()])).handle(services, copier.context).await
+    {
+        return waiting(&format!("the archive does not have the new index yet: {error}"));
+    }
+    // What a search has found in the old index, it must find in the new one.
+    copier.refreshes = true;
+    let began = clock::now();
+    while !catch_up(copier).await? {
+        if began.elapsed() >= FOLLOWERS_TIMEOUT {
+            return waiting("");
+        }
+    }
+    let began = clock::now();
+    let held = copier.submit(AlterChange::Hold).await?;
+    let drain = |uuid, shard| DrainPrimary(uuid, shard, held.version);
+    let ends = ask_primaries(services, &copier.context.within(crate::cleanup::HOLD_TIMEOUT), &copier.old, drain).await?;
+    copier.copy_up_to(&ends).await?;
+    if let Some(blocker) = switch_blocker(&services.cluster.state(), copier.alter) {
+        return waiting(&blocker);
+    }
+    log::info!(index = copier.old.name, held = ?began.elapsed(), "an alter switches to its new index");
+    copier.submit(AlterChange::Switch(copier.alter.progress.clone())).await?;
+    Ok(Attempt::Settled)
+}
