@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use tandem_common::env::fs;
 
 /// The crates. Each may depend only on those before it.
-const CRATES: [&str; 28] = [
+const CRATES: [&str; 29] = [
     "macros",
     "common",
     "api",

@@ -104,7 +104,8 @@ async fn attempt(services: &CcrServices, context: &Context, alter: &mut Alter) -
         return waiting("a disk with a shard of the new index is above the high watermark");
     }
     copier.retry_refused().await?;
-    match copier.alter.step {
+    let step = copier.alter.step;
+    match step {
         AlterStep::Copy => copy(&mut copier).await,
         _ if !catch_up(&mut copier).await? => waiting(""),
         _ if !copier.alter.progress.refused.is_empty() => waiting("the new index refuses documents; update or delete them"),
