@@ -80,9 +80,15 @@ test("a mistake is reported at its place", () => {
   for (const text of marked) assert.throws(() => read(text.replace("^", "")), { start: text.indexOf("^") }, text);
 });
 
-test("only a field that does not exist gets a warning", () => {
+test("a field gets a warning only if it does not exist", () => {
   assert.deepEqual(read("_id:1 or labels.a:b or os:*").warnings, []);
   assert.equal(read("disk status:1").warnings[0].message, 'There is no field "disk status".');
+});
+
+test("a comparison with an equals sign gets a warning", () => {
+  assert.match(read("status != 503").warnings[0].message, /write not status:VALUE/);
+  assert.match(read("service=cart").warnings[0].message, /write service:VALUE/);
+  assert.deepEqual(read('"status=503" or other=1 or message:status=503').warnings, []);
 });
 
 test("any four tokens are a query or a mistake", () => {

@@ -2,16 +2,26 @@
 // The requests and explanations of the Security page.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { mock, test } from "node:test";
 import { errorOf } from "../src/lib/api.js";
 import { newName } from "../src/lib/names.js";
 import { explainRefusal } from "../src/lib/permissions.js";
-import { linesOf, patchOf, permissionsOf, tokenBodyOf } from "../src/security/model.js";
+import { linesOf, patchOf, permissionsOf, saveEdit, tokenBodyOf } from "../src/security/model.js";
 
 test("an edit sends only what has changed, and no empty password", () => {
   const before = { backend_roles: ["cn=a,dc=b"], attributes: { team: "cart" }, description: "old" };
   const after = { backend_roles: linesOf(" cn=a,dc=b\r\n\n"), password: "", description: "" };
   assert.deepEqual(patchOf(before, after), [{ op: "add", path: "/description", value: "" }]);
+});
+
+test("an edit does not overwrite what has changed since the page was loaded", async () => {
+  const call = mock.fn(async () => /** @type {any} */ ({}));
+  const cluster = { get: async () => /** @type {any} */ ({ readers: { users: ["a", "b"], hosts: [] } }), call };
+  const before = { users: ["a"], hosts: [] };
+  for (const known of [before, undefined])
+    await assert.rejects(saveEdit(cluster, "rolesmapping", "readers", known, { users: ["a", "c"] }), /meanwhile/);
+  await saveEdit(cluster, "rolesmapping", "readers", before, { users: ["a"], hosts: ["h"] });
+  assert.equal(call.mock.callCount(), 1);
 });
 
 test("roles keep their rules, and tokens have their own keys", () => {

@@ -21,6 +21,7 @@ const KINDS = {
   group_promoted: ["Failover or switchover to this cluster", "bad"],
   group_demoted: ["This cluster became the standby", "bad"],
   index_promoted: ["Follower promoted or stopped", "bad"],
+  index_altered: ["Index altered", "info"],
   index_deleted: ["Index deleted", "warn"],
 };
 

@@ -18,7 +18,7 @@ const isAnything = (literal) => hasWildcard(literal) && literal.parts.every((par
 const anyOf = (should) => (should.length > 1 ? { bool: { should, minimum_should_match: 1 } } : (should[0] ?? { match_none: {} }));
 
 /**
- * Returns the query, and a warning for each field that does not exist.
+ * Returns the query, and warnings of probable mistakes.
  *
  * @param {string} source
  * @param {Field[]} fields
@@ -54,6 +54,7 @@ function translate(clause, scope) {
       return onFields(clause.field, scope, (field) => range(field, [clause.bound], clause.value, scope));
     case "match": {
       const { field, value } = clause;
+      if (!field) warnOfEqualsSign(value, scope);
       if (!field || isAnything(field))
         return isAnything(value) ? { match_all: {} } : lenientMatch(value, scope.prefix && `${scope.prefix}*`);
       if (isAnything(value))
@@ -63,6 +64,18 @@ function translate(clause, scope) {
       return onFields(field, scope, (found) => (hasWildcard(field) ? lenientMatch(value, found.name) : match(found, value, scope)));
     }
   }
+}
+
+/**
+ * DQL reads `status != 503` as words, and so finds the opposite of what was meant.
+ *
+ * @param {Literal} value
+ * @param {Scope} scope
+ */
+function warnOfEqualsSign(value, { fields, prefix, warnings }) {
+  const [, name, negation] = /^([^\s!=]+)\s*(!?)=/.exec(value.text) ?? [];
+  if (!name || value.isQuoted || !fields.some((field) => field.name === prefix + name)) return;
+  warnings.push(new QueryError(`This searches all fields for these words. To compare, write ${negation && "not "}${name}:VALUE.`, value));
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import { path } from "../lib/api.js";
 
-/** @import { Mapping, Role, User, Values } from "./types.js" */
+/** @import { Mapping, Role, SecuredMember, User, Values } from "./types.js" */
 
 export const API = "/_plugins/_security/api";
 
@@ -29,6 +29,24 @@ export const linesOf = (text = "") =>
 export function patchOf(before, after) {
   const changed = Object.entries(after).filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(before[key] ?? ""));
   return changed.map(([key, value]) => ({ op: "add", path: `/${key}`, value }));
+}
+
+/**
+ * Saves an edit. A list is replaced as a whole, so it refuses to write a field that has changed since the page read it.
+ *
+ * @param {Pick<SecuredMember, "get" | "call">} cluster
+ * @param {string} kind
+ * @param {string} name
+ * @param {Record<string, unknown> | undefined} before absent if the entry did not exist
+ * @param {Record<string, unknown>} after
+ */
+export async function saveEdit(cluster, kind, name, before, after) {
+  const current = new Map(Object.entries(await cluster.get(`${API}/${kind}`))).get(name);
+  const patch = patchOf(before ?? {}, after);
+  const keys = patch.map((operation) => operation.path.slice(1));
+  if (keys.some((key) => JSON.stringify(current?.[key]) !== JSON.stringify(before?.[key])))
+    throw new Error(`Somebody has changed ${name} meanwhile. Cancel, and edit it again.`);
+  await cluster.call(before ? "PATCH" : "PUT", entryPath(kind, name), before ? patch : after);
 }
 
 /**

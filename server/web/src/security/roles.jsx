@@ -6,7 +6,7 @@ import { newName } from "../lib/names.js";
 import { Entries, useDialog } from "../ui/entries.jsx";
 import { Badge, Button, Field, FormDialog, toast } from "../ui/index.js";
 import { Lines, PermissionFields } from "./fields.jsx";
-import { API, describePermissions, entryPath, labelled, linesOf, patchOf, permissionsOf } from "./model.js";
+import { API, describePermissions, entryPath, labelled, linesOf, permissionsOf, saveEdit } from "./model.js";
 
 /** @import { Mapping, Role, SecuredMember, Values } from "./types.js" */
 
@@ -76,7 +76,7 @@ function RoleDialog({ cluster, name = "", role, onClose }) {
   /** @param {Values} values */
   const save = async (values) => {
     const body = { ...permissionsOf(values), description: values.description };
-    if (role) await cluster.call("PATCH", entryPath("roles", name), patchOf(role, body));
+    if (role) await saveEdit(cluster, "roles", name, role, body);
     else await cluster.put(entryPath("roles", newName(values.name, await cluster.get(`${API}/roles`))), body);
     toast("Saved the role");
   };
@@ -100,8 +100,7 @@ function MappingDialog({ cluster, name, mapping, onClose }) {
   /** @param {Values} values */
   const save = async (values) => {
     const body = Object.fromEntries(MAPPING_LISTS.map(([key]) => [key, linesOf(values[key])]));
-    if (mapping) await cluster.call("PATCH", entryPath("rolesmapping", name), patchOf(mapping, body));
-    else await cluster.put(entryPath("rolesmapping", name), body);
+    await saveEdit(cluster, "rolesmapping", name, mapping, body);
     toast("Saved the mapping");
   };
   return (

@@ -7,7 +7,7 @@ import { newName } from "../lib/names.js";
 import { Entries, useDialog } from "../ui/entries.jsx";
 import { Badge, Button, ErrorNote, Field, FormDialog, toast } from "../ui/index.js";
 import { Lines } from "./fields.jsx";
-import { API, entryPath, labelled, linesOf, mappedRoles, patchOf } from "./model.js";
+import { API, entryPath, labelled, linesOf, mappedRoles, saveEdit } from "./model.js";
 
 /** @import { SecuredMember, User, Values } from "./types.js" */
 
@@ -63,7 +63,7 @@ function UserDialog({ cluster, name = "", user, onClose }) {
     const { password, description } = values;
     if (password !== values.repeated) throw new Error("The two passwords differ.");
     const body = { password, description, opendistro_security_roles: chosen, backend_roles: linesOf(values.backend_roles) };
-    if (user) await cluster.call("PATCH", entryPath("internalusers", name), patchOf(user, body));
+    if (user) await saveEdit(cluster, "internalusers", name, user, body);
     else await cluster.put(entryPath("internalusers", newName(values.name, await cluster.get(`${API}/internalusers`))), body);
     // Polling with the old password would count as failed sign-ins.
     const isOwnPassword = password && name === cluster.user;

@@ -50,9 +50,18 @@ fn add(services: &Services, kind: &str, all: &[&str]) {
 }
 
 /// Returns each kind of event with the names that it has happened to. Pure.
-fn between<'a>(before: &'a ClusterState, after: &ClusterState) -> [(&'static str, Vec<&'a str>); 5] {
+fn between<'a>(before: &'a ClusterState, after: &ClusterState) -> [(&'static str, Vec<&'a str>); 6] {
     let left = before.nodes.values().filter(|node| !after.nodes.contains_key(&node.id));
-    let deleted = before.indices.values().filter(|index| !after.indices.contains_key(index.name.as_str()));
+    let mut deleted = Vec::new();
+    let mut altered = Vec::new();
+    // To users, staged and retired indices do not exist. A new index may already have taken the name of a deleted one.
+    for index in before.indices.values().filter(|index| !index.is_staged() && !before.is_retired(index)) {
+        if after.is_altered(&index.uuid) {
+            altered.push(index.name.as_str());
+        } else if after.indices.get(index.name.as_str()).is_none_or(|new| new.uuid != index.uuid) {
+            deleted.push(index.name.as_str());
+        }
+    }
     let mut promoted = Vec::new();
     let mut demoted = Vec::new();
     for group in before.groups.values() {
@@ -71,7 +80,8 @@ fn between<'a>(before: &'a ClusterState, after: &ClusterState) -> [(&'static str
     }
     [
         ("node_left", left.map(|node| node.name.as_str()).collect()),
-        ("index_deleted", deleted.map(|index| index.name.as_str()).collect()),
+        ("index_deleted", deleted),
+        ("index_altered", altered),
         ("index_promoted", writable),
         ("group_promoted", promoted),
         ("group_demoted", demoted),
