@@ -29,7 +29,7 @@ export function Chart({ figure: { key, title, format }, nodes, times, marks }) {
       y: { range: (_, __, most) => [0, Math.max(1, (most ?? 0) * 1.15)] },
     },
     axes: [
-      { size: 24, space: 100, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
+      { size: 30, gap: 10, space: 100, grid: { show: false }, values: (_, ticks) => ticks.map(clock) },
       { size: 68, space: 28, values: (_, ticks) => ticks.map(format) },
     ],
     series: [

@@ -52,6 +52,7 @@ function Page({ cluster, params }) {
 /** @param {{history: History, queriesLink: string}} props */
 function Figures({ history, queriesLink }) {
   const times = useMemo(() => timesOf(history), [history]);
+  const nodes = useMemo(() => history.nodes.toSorted((a, b) => a.name.localeCompare(b.name, "en", { numeric: true })), [history]);
   const marks = useMemo(() => marksOf(history.nodes), [history]);
   return (
     <>
@@ -66,7 +67,7 @@ function Figures({ history, queriesLink }) {
       ) : (
         <div class="history-charts">
           {FIGURES.map((figure) => (
-            <Chart key={figure.key} figure={figure} nodes={history.nodes} times={times} marks={marks} />
+            <Chart key={figure.key} figure={figure} nodes={nodes} times={times} marks={marks} />
           ))}
         </div>
       )}

@@ -153,7 +153,7 @@ function AlterDialog({ cluster, row, route, onClose }) {
           </Field>
         </div>
         <label class="check">
-          <input type="checkbox" name="leave_followers" /> Leave followers: do not wait for asynchronous ones
+          <input type="checkbox" name="leave_followers" /> Leave followers: do not wait for those outside a group
         </label>
         <label class="check">
           <input type="checkbox" name="accept_access_changes" /> Accept access changes: the rules and masks of roles suit the new index
