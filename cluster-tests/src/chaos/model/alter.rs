@@ -89,7 +89,8 @@ impl AlterRound<'_, '_> {
             AlterStep::Prepare => return Ok(()),
             AlterStep::Copy | AlterStep::Retreat => |status| status["step"] == "copy" && status["copied"] != 0,
             AlterStep::Verify => |status| status["step"] == "verify" && status["refused_count"] == 1,
-            AlterStep::Switch => |status| status["step"] == "switch" || status["state"] == "done",
+            // The later steps take only as long as a few requests, so the switch would be over by the time that it is seen.
+            AlterStep::Switch => |status| status["step"] != "prepare",
             AlterStep::Done => |status| status["state"] == "done",
         };
         if step == AlterStep::Verify {
@@ -99,7 +100,7 @@ impl AlterRound<'_, '_> {
         self.director.send_alone(&start)?;
         self.write_until(is_reached)?;
         if step == AlterStep::Switch {
-            let pause = Duration::from_millis(self.director.random.below(300) as u64);
+            let pause = Duration::from_millis(*self.director.random.pick(&[0, 0, 0, 5, 10, 20, 40, 80]));
             self.director.pass(pause);
         }
         Ok(())
@@ -165,8 +166,11 @@ impl AlterRound<'_, '_> {
             if status["state"] != "running" || clock.elapsed() > STEP_TIMEOUT {
                 return Err(Violation::new(Kind::Stuck, format!("the alter does not reach its next step: {status}")));
             }
-            self.write_any()?;
-            self.director.pass(clock.elapsed() / 20);
+            // A write can outlast a whole step, which would then be missed.
+            if self.director.random.percent(if self.is_calm { 25 } else { 100 }) {
+                self.write_any()?;
+            }
+            self.director.pass(clock.elapsed() / 50);
         }
     }
 
