@@ -2,7 +2,7 @@
 
 import contextlib
 import dataclasses
-import itertools
+import math
 import random
 import threading
 import time
@@ -38,21 +38,25 @@ class Clients:
         self.last_old_search = 0.0
         self.first_new_search: float | None = None
 
-    def ticks(self, delay: float) -> Iterator[int]:
-        """A client that was held up catches up, so that the average rate holds."""
-        start = time.monotonic() + delay
-        return itertools.takewhile(
-            lambda tick: not self.stopped.wait(start + tick * INTERVAL_SECONDS - time.monotonic()), itertools.count(1)
-        )
+    def ticks(self, delay: float) -> Iterator[float]:
+        """Yields the seconds since the start at each interval, or at once after a slower request."""
+        start = last = time.monotonic() + delay
+        while not self.stopped.wait(last + INTERVAL_SECONDS - time.monotonic()):
+            last = time.monotonic()
+            yield last - start
 
     def write(self, writer: int) -> None:
         """Each writer has documents of its own, so their order is known. Document 0 is the reader's."""
         draws = random.Random(writer)
-        size = max(1, round(self.rate * INTERVAL_SECONDS / WRITERS))
+        written = 0
         own = range(1 + writer, len(self.record.revisions), WRITERS)
         with contextlib.closing(Connection(self.url, TIMEOUT_SECONDS)) as server:
-            for tick in self.ticks(INTERVAL_SECONDS * writer / WRITERS):
-                lines = [self.change(draws.choice(own), tick * size + place, draws.random()) for place in range(size)]
+            for seconds in self.ticks(INTERVAL_SECONDS * writer / WRITERS):
+                # A writer that was held up sends more, so that the rate holds.
+                if not (size := math.ceil(seconds * self.rate / WRITERS) - written):
+                    continue
+                lines = [self.change(draws.choice(own), 1 + written + place, draws.random()) for place in range(size)]
+                written += size
                 sent = time.monotonic()
                 send_bulk(server, lines)
                 self.bulks.append(Bulk(sent, time.monotonic(), size))
