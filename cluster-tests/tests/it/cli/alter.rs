@@ -20,6 +20,8 @@ fn an_alter_is_planned_throttled_cancelled_and_finished() {
     // The refused document keeps it running.
     alter("--yes --no-wait --rate 5").ends_with(0).says(&["Throttled to 5 documents", "alter orders --wait"]);
     alter("--yes").ends_with(1).says(&["nothing was changed"]);
+    at(&node, "alter orders --max-hold 5s").ends_with(0).says(&["Throttled to 5 documents"]);
+    at(&node, "alter orders --max-hold 1m").ends_with(1).says(&["[max_hold]"]);
     assert!(at(&node, "alter orders --throttle none --json").ends_with(0).json()["documents_per_second"].is_null());
     at(&node, "alter orders --cancel").ends_with(0).says(&["orders was not altered: cancelled"]);
     at(&node, "alter orders --wait").ends_with(1);

@@ -11,9 +11,10 @@ use crate::plan::Consent;
 use crate::progress::{self, POLL_INTERVAL, Progress, Unit};
 use crate::replication::call_new;
 use crate::target::Target;
-use crate::words::{parse_name, quoted};
+use crate::words::{parse_name, parse_time, quoted};
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 use tandem_api::alter::{AlterList, AlterPlan, AlterRequest, AlterStatus, ThrottleRequest};
 use tandem_common::env::clock;
 use tandem_common::{Error, Result};
@@ -53,7 +54,7 @@ struct StartOptions {
     /// Copy at most this many documents a second
     #[arg(long, value_name = "N", value_parser = parse_rate)]
     rate: Option<ThrottleRequest>,
-    /// Do not wait for asynchronous followers; one outside a group loses its leader index
+    /// Do not wait for followers outside a group, which lose their leader index
     #[arg(long)]
     leave_followers: bool,
     /// Confirm that the document rules, field rules and masks of roles suit the new index
@@ -76,6 +77,9 @@ struct ControlOptions {
     /// Change its rate to N documents a second, or to `none`
     #[arg(long, value_name = "N", value_parser = parse_rate, help_heading = CONTROL_HEADING)]
     throttle: Option<ThrottleRequest>,
+    /// Let each attempt to switch hold writes this long, instead of 300ms; at most 30s
+    #[arg(long, value_name = "TIME", value_parser = parse_time, help_heading = CONTROL_HEADING)]
+    max_hold: Option<Duration>,
     /// Drop the copy, and leave the index as it is
     #[arg(long, help_heading = CONTROL_HEADING)]
     cancel: bool,
@@ -93,6 +97,12 @@ pub(crate) async fn run(arguments: &Arguments, output: Output) -> Result<ExitCod
     if let Some(throttle) = &control.throttle {
         let path = format!("{}/_throttle", command.path);
         command.print(&call_new(&command.api, "POST", &path, Some(&to_json(throttle))).await?);
+    } else if let Some(hold) = control.max_hold {
+        // The same request sets the rate, which is to stay.
+        let status: AlterStatus = call_new(&command.api, "GET", &command.path, None).await?;
+        let body = to_json(&ThrottleRequest { documents_per_second: status.documents_per_second });
+        let path = format!("{}/_throttle?max_hold={}ms", command.path, hold.as_millis());
+        command.print(&call_new(&command.api, "POST", &path, Some(&body)).await?);
     } else if control.cancel {
         let status = call_new(&command.api, "POST", &format!("{}/_cancel", command.path), None).await?;
         return Box::pin(command.wait(status, "cancelled")).await;
