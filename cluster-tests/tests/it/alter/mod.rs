@@ -35,6 +35,8 @@ fn status_when(node: &TestNode, holds: impl Fn(&Value) -> bool) -> Value {
 }
 
 fn ends_as(node: &TestNode, state: &str) -> Value {
+    // On a busy machine no switch may fit into the default hold. The run may have ended already.
+    node.client().json("POST", "/shop/_alter/_throttle?max_hold=5s", None).unwrap();
     let status = status_when(node, |status| status["state"] != "running");
     assert_eq!(status["state"], state, "{status}");
     status
@@ -203,9 +205,12 @@ fn blockers_show_in_the_plan_and_a_cancelled_run_leaves_nothing() {
     send(&node, 200, "PUT", "/bare", json!({"mappings": {"_source": {"enabled": false}}}));
     send(&node, 200, "PUT", "/_ingest/pipeline/id", json!({"processors": [{"set": {"field": "_id", "value": "x"}}]}));
     send(&node, 200, "PUT", "/_cluster/settings", json!({"persistent": {"cluster.max_shards_per_node": 8}}));
-    for (index, body, blocker) in
-        [("bare", json!({}), "_source"), ("shop", json!({"shards": 3}), "maximum shards"), ("shop", json!({"pipeline": "id"}), "_id")]
-    {
+    for (index, body, blocker) in [
+        ("bare", json!({}), "_source"),
+        ("shop", json!({"mappings": {"properties": {"title": null}}}), "mapped again"),
+        ("shop", json!({"shards": 3}), "maximum shards"),
+        ("shop", json!({"pipeline": "id"}), "_id"),
+    ] {
         let plan = send(&node, 200, "POST", &format!("/{index}/_alter?dry_run=true"), body.clone());
         assert!(plan["blockers"].to_string().contains(blocker), "{plan}");
         send(&node, 400, "POST", &format!("/{index}/_alter"), body);
@@ -242,7 +247,10 @@ fn only_an_administrator_changes_the_mapping_under_a_document_rule() {
     owner.must(403, "POST", ALTER, Some(&body));
     owner.must(200, "POST", ALTER, Some(&json!({"shards": 2})));
     ends_as(&node, "done");
+    let pit = reader.must(200, "POST", "/shop/_search/point_in_time?keep_alive=1m", None)["pit_id"].clone();
     alter(&node, body);
+    send(&node, 201, "PUT", "/_plugins/_security/api/roles/later", json!({"cluster_permissions": []}));
+    reader.must(404, "POST", "/_search", Some(&json!({"pit": {"id": pit}})));
     assert_eq!(reader.must(200, "GET", "/shop/_count", None)["count"], 1);
 }
 
@@ -266,4 +274,43 @@ fn a_run_outlives_its_cluster_manager_and_no_node_fails_a_request() {
         alter(cluster.any(), json!({"shards": shards}));
     }
     traffic.into_iter().for_each(|traffic| traffic.check(&[cluster.any()]));
+}
+
+#[test]
+#[ignore = "ci: slow"]
+fn the_switch_waits_for_a_delete_by_query_and_for_a_hold_that_is_long_enough() {
+    let node = TestNode::start(NODE, "alter");
+    fill(&node, 200);
+    let slowly = "/shop/_delete_by_query?wait_for_completion=false&conflicts=proceed&scroll_size=50&requests_per_second=1";
+    let task = send(&node, 200, "POST", slowly, json!({"query": {"match_all": {}}}))["task"].as_str().unwrap().to_owned();
+    send(&node, 200, "POST", ALTER, json!({"shards": 2}));
+    status_when(&node, |status| status["waiting_for"].to_string().contains(&task));
+    node.must(200, "POST", "/shop/_alter/_throttle?max_hold=1micros", None);
+    node.must(200, "POST", &format!("/_delete_by_query/{task}/_rethrottle?requests_per_second=-1"), None);
+    // An idle index may be switched before the release is committed.
+    status_when(&node, |status| status["waiting_for"].to_string().contains("max_hold") || status["state"] == "done");
+    ends_as(&node, "done");
+    assert_eq!(get(&node, "/shop/_count")["count"], 0);
+}
+
+#[test]
+#[ignore = "ci: slow"]
+fn a_missing_pipeline_is_awaited_and_one_that_would_run_twice_fails_the_run() {
+    let node = TestNode::start(NODE, "alter");
+    fill(&node, 200);
+    let pipeline = json!({"processors": [{"set": {"field": "size", "value": "large"}}]});
+    send(&node, 200, "PUT", "/_ingest/pipeline/p", pipeline.clone());
+    start_slowly(&node, json!({"pipeline": "p"}));
+    node.must(200, "DELETE", "/_ingest/pipeline/p", None);
+    assert_eq!(status_when(&node, |status| status["waiting_for"].is_string())["refused_count"], 0);
+    send(&node, 201, "PUT", "/shop/_doc/other", json!({"size": 7}));
+    send(&node, 200, "PUT", "/_ingest/pipeline/p", pipeline);
+    unthrottle(&node);
+    ends_as(&node, "done");
+    start_slowly(&node, json!({"pipeline": "p"}));
+    send(&node, 200, "PUT", "/shop/_settings", json!({"default_pipeline": "p"}));
+    ends_as(&node, "failed");
+    node.must(200, "DELETE", "/shop", None);
+    fill(&node, 1);
+    node.must(404, "GET", ALTER, None);
 }

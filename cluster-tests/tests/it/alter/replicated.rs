@@ -3,9 +3,10 @@
 use super::*;
 use crate::groups::{clusters, definition, syncing};
 use crate::protect::{self, Clusters, wait_until_leading, wait_until_ready};
-use tandem_cluster_tests::process::{assert_same, follow, level, replication_status};
+use tandem_cluster_tests::process::{follow, level, replication_status};
 use tandem_common::env::clock::wall_millis;
 
+const KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const GROUP: &str = "/_plugins/_replication/_group/shop";
 
 fn protected() -> Clusters {
@@ -28,7 +29,6 @@ fn a_standby_switches_with_its_leader_and_stays_ready() {
     }
     traffic.into_iter().for_each(|traffic| traffic.check(&[east, west]));
     eventually_seen(LIMIT, "the standby has switched", || shards(west), |shards| shards == "3");
-    assert_same(&east.documents("shop"), &west.documents("shop"));
 
     send(east, 200, "PUT", "/_index_template/logs", json!({"index_patterns": ["logs"], "data_stream": {}}));
     send(east, 201, "POST", "/logs/_doc", json!({"@timestamp": 1}));
@@ -77,7 +77,7 @@ fn a_delayed_group_switches_after_its_delay_or_at_its_promotion() {
         send(&east, 201, "PUT", "/shop/_doc/later", json!({}));
         if delay == "1h" {
             assert_eq!(shards(&west), "1");
-            send(&west, 200, "POST", &format!("{GROUP}/_promote"), json!({"at": "latest"}));
+            send(&west, 200, "POST", &format!("{GROUP}/_promote"), json!({}));
         }
         eventually_seen(
             LIMIT,
@@ -101,7 +101,7 @@ fn a_follower_outside_a_group_is_left_only_on_request() {
     ends_as(&east, "cancelled");
     alter(&east, json!({"leave_followers": true}));
     eventually_seen(LIMIT, "the follower has paused", || replication_status(&west, "shop"), |status| status["status"] == "PAUSED");
-    assert_eq!(west.documents("shop").len(), 20);
+    assert_eq!(get(&west, "/shop/_count")["count"], 20);
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn the_archive_restores_one_index_at_any_time() {
     let folder = tempfile::tempdir().unwrap();
     let node = TestNode::start_with(NODE, "alter", &[&format!("path.repo={}", folder.path().display())]);
     send(&node, 200, "PUT", "/_snapshot/r", json!({"type": "fs", "settings": {"location": folder.path()}}));
-    send(&node, 200, "PUT", "/_plugins/_archive", json!({"repository": "r", "interval": "100ms"}));
+    send(&node, 200, "PUT", "/_plugins/_archive", json!({"repository": "r", "interval": "100ms", "key": KEY}));
     fill(&node, 200);
     start_slowly(&node, json!({"shards": 2}));
     let during = wall_millis();

@@ -105,6 +105,8 @@ pub struct ServiceParts {
     pub connections: Arc<ConnectionCounts>,
     /// The requests that a shutdown waits for.
     pub drain: Arc<drain::Drain>,
+    /// The updates and deletes by query that this node coordinates.
+    pub rewrites: Arc<reindex::RunningRewrites>,
     /// Checks credentials.
     pub authenticator: Arc<tandem_security::authentication::Authenticator>,
     /// Checks permissions.

@@ -1,5 +1,6 @@
 //! The timers that do not depend on the driver of a run.
 
+use crate::primaries::index_use;
 use crate::{ACTION, submit};
 use std::time::Duration;
 use tandem_common::env::clock;
@@ -8,18 +9,16 @@ use tandem_following::CcrServices;
 use tandem_state::ClusterState;
 use tandem_state::command::alter::{AlterChange, AlterCommand};
 
-/// How long writes are held for one attempt to switch.
-pub(crate) const HOLD_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long an abandoned copy stays, so that the promotion that has opened it can end.
 const ABANDONED_TIME: Duration = Duration::from_secs(5);
-/// How long the scrolls and points in time of an old index go on.
-const READERS_TIME: Duration = Duration::from_secs(60 * 60);
+/// How often the nodes are asked whether an old index still has scrolls or points in time.
+const READERS_TIME: Duration = Duration::from_secs(5 * 60);
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
-    /// With the new index and the revision. Every node runs it, in case the driver hangs or is gone.
-    Hold(IndexUuid, u64),
+    /// With the new index, the revision and the timeout. Every node runs it, in case the driver hangs or is gone.
+    Hold(IndexUuid, u64, Duration),
     Abandoned(IndexUuid),
     Readers(IndexUuid),
 }
@@ -30,7 +29,8 @@ pub(crate) fn start(services: &CcrServices) {
     services.tasks.spawn("alter-timers", async move {
         let reconcile = |state: &ClusterState| {
             let holding = state.alters.values().filter(|alter| alter.holds_writes);
-            let mut wanted: Vec<Timer> = holding.map(|alter| Timer::Hold(alter.target.clone(), alter.revision)).collect();
+            let mut wanted: Vec<Timer> =
+                holding.map(|alter| Timer::Hold(alter.target.clone(), alter.revision, alter.options.max_hold)).collect();
             if owned.cluster.is_manager() {
                 wanted.extend(state.kept_open.iter().filter(|uuid| state.is_altered(uuid)).cloned().map(Timer::Readers));
                 if state.operations.running().next().is_none() {
@@ -47,15 +47,21 @@ pub(crate) fn start(services: &CcrServices) {
 /// Runs until the cluster state no longer asks for the timer.
 async fn run(services: CcrServices, timer: Timer) {
     let (time, command) = match timer {
-        Timer::Hold(target, revision) => {
-            (HOLD_TIMEOUT, AlterCommand::Change { target, revision: Some(revision), change: AlterChange::Release })
+        Timer::Hold(target, revision, timeout) => {
+            (timeout, AlterCommand::Change { target, revision: Some(revision), change: AlterChange::Release })
         }
         Timer::Abandoned(uuid) => (ABANDONED_TIME, AlterCommand::DropAbandoned(uuid)),
         Timer::Readers(uuid) => (READERS_TIME, AlterCommand::CloseOld(uuid)),
     };
     loop {
         clock::sleep(time).await;
-        if let Err(error) = submit(&services, &Context::background(ACTION), command.clone()).await {
+        let context = Context::background(ACTION);
+        if let AlterCommand::CloseOld(uuid) = &command
+            && index_use(&services, &context, uuid).await.has_readers
+        {
+            continue;
+        }
+        if let Err(error) = submit(&services, &context, command.clone()).await {
             log::debug!(%error, "a timer of an alter runs again");
         }
     }

@@ -2,6 +2,7 @@
 
 use crate::{plan, submit};
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_api::alter::{AlterList, AlterPlan, AlterRequest, AlterStatus, RefusedDocument, ThrottleRequest};
 use tandem_common::units::iso_time;
 use tandem_common::{Context, Error, Result};
@@ -15,6 +16,7 @@ pub const ALTER: &str = "indices:admin/alter";
 /// The permission to see the status.
 pub const MONITOR: &str = "indices:monitor/alter";
 pub(crate) const SEARCH: &str = "indices:data/read/search";
+const HOLD_MAX: Duration = Duration::from_secs(30);
 const REFUSALS_SHOWN_MAX: usize = 100;
 
 /// Returns what a start would do, and what stands in its way.
@@ -41,14 +43,23 @@ pub async fn start(services: &CcrServices, context: &Context, index: &str, reque
     status(services, context, index)
 }
 
-/// Limits the rate of the copy, or removes the limit.
+/// Limits the rate of the copy, or removes the limit. `max_hold` sets how long an attempt to switch may hold writes.
 ///
 /// # Errors
 /// The index is not being altered; the rate is zero.
 #[tandem_common::boxed]
-pub async fn throttle(services: &CcrServices, context: &Context, index: &str, request: ThrottleRequest) -> Result<AlterStatus> {
+pub async fn throttle(
+    services: &CcrServices,
+    context: &Context,
+    index: &str,
+    request: ThrottleRequest,
+    max_hold: Option<Duration>,
+) -> Result<AlterStatus> {
     check_rate(request.documents_per_second)?;
-    change(services, context, index, AlterChange::Throttle(request.documents_per_second)).await
+    if max_hold.is_some_and(|hold| hold.is_zero() || hold > HOLD_MAX) {
+        return Err(Error::illegal_argument(format!("[max_hold] must be above [0] and at most [{}s]", HOLD_MAX.as_secs())));
+    }
+    change(services, context, index, AlterChange::Throttle(request.documents_per_second, max_hold)).await
 }
 
 /// Gives a run up.
@@ -72,7 +83,10 @@ pub(crate) fn check_rate(rate: Option<u32>) -> Result<()> {
 
 fn find(services: &CcrServices, index: &str) -> Result<Arc<Alter>> {
     let missing = || Error::ResourceNotFound { reason: format!("[{index}] has not been altered in this cluster") };
-    services.cluster.state().alters.get(index).cloned().ok_or_else(missing)
+    let state = services.cluster.state();
+    let alter = state.alters.get(index).ok_or_else(missing)?;
+    let is_namesake = state.indices.get(index).is_some_and(|now| now.uuid != alter.source && now.uuid != alter.target);
+    if is_namesake && !alter.is_running() { Err(missing()) } else { Ok(Arc::clone(alter)) }
 }
 
 /// Returns the runs on the indices that the caller may monitor.
@@ -102,7 +116,7 @@ pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<
         AlterStep::Switch => "switch",
         AlterStep::Retreat => "retreat",
     };
-    let old = cluster.retired.get(&alter.source).filter(|old| old.is_altered);
+    let old = cluster.retired.get(&alter.source).filter(|old| old.switch.is_some());
     Ok(AlterStatus {
         id: alter.target.to_string(),
         index: index.to_owned(),

@@ -165,8 +165,10 @@ impl Copier<'_> {
             return Ok(());
         }
         let changes: serde_json::Value = json::parse(self.alter.options.mappings.as_bytes())?;
-        let wanted = shape::overlaid(old.mapping.to_json(), &changes.as_object().cloned().unwrap_or_default());
-        put_mapping::add_fields(self.services, self.context, &*live_index(self.services, &self.alter.target)?, &wanted).await?;
+        let mut wanted = shape::overlaid(old.mapping.to_json(), &changes.as_object().cloned().unwrap_or_default());
+        let new = live_index(self.services, &self.alter.target)?;
+        shape::drop_retyped(&mut wanted, &new.mapping.to_json());
+        put_mapping::add_fields(self.services, self.context, &new, &wanted).await?;
         self.alter.progress.mapping_version = old.mapping.version;
         Ok(())
     }

@@ -1,9 +1,11 @@
 //! Plans an online reindex: what it changes, and what stands in its way.
 
 use crate::control::{SEARCH, check_rate, reads_all, shown};
-use crate::primaries::{GetDiskSpace, GetSample, GetTotals, followers};
+use crate::primaries::{GetDiskSpace, GetFollowers, GetSample, GetTotals, followers};
 use crate::{shape, sink};
 use serde_json::Value;
+use std::collections::BTreeSet;
+use std::time::Duration;
 use tandem_action::admin::{dictionaries, vector_format};
 use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::security::caller::require_full_admin;
@@ -22,6 +24,7 @@ use tandem_state::command::alter::{AlterCommand, StartAlter};
 use tandem_state::command::{Command, CreateIndex};
 use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexState, index_names, resolve};
 
+const DEFAULT_MAX_HOLD: Duration = Duration::from_millis(300);
 const SAMPLE_DOCUMENTS: usize = 1_000;
 pub(crate) const WEAKENS_RULES: &str = "a role or token has a document rule, a field rule or a mask on the index, which the new mapping, analysis or \
     pipeline could weaken. An administrator can check them, and start with [accept_access_changes]";
@@ -49,6 +52,7 @@ pub(crate) async fn make(
         mappings: Value::Object(request.mappings.clone().unwrap_or_default()).to_string(),
         pipeline: request.pipeline.clone(),
         documents_per_second: request.documents_per_second,
+        max_hold: DEFAULT_MAX_HOLD,
         leaves_followers: request.leave_followers,
         may_weaken_rules: changes_matching && !request.accept_access_changes,
     };
@@ -68,6 +72,9 @@ pub(crate) async fn make(
     }
     if options.may_weaken_rules && shape::has_access_rules(&state, old) {
         plan.blockers.push(WEAKENS_RULES.to_owned());
+    }
+    if request.mappings.iter().flatten().any(|(key, _)| key.starts_with("dynamic") || key.ends_with("_detection")) {
+        plan.warnings.push("fields that exist or appear before the switch keep the types that the old dynamic rules give them".to_owned());
     }
     if changes_matching {
         let filtered = old.aliases.iter().filter(|(_, alias)| alias.filter.is_some());
@@ -152,10 +159,17 @@ async fn check_followers(services: &CcrServices, context: &Context, old: &IndexM
     if peer.is_some() || !followers.is_empty() {
         plan.blockers.extend(vector_format::find_blocker(services, context).await);
     }
+    let shards = ask_primaries(services, context, old, GetFollowers).await?;
+    for consumer in shards.into_iter().flat_map(|shard| shard.consumers).collect::<BTreeSet<_>>() {
+        plan.warnings.push(format!(
+            "consumer [{consumer}] of [_changes] loses what it has not read at the switch, deletes too; it has to rebuild its copy from a snapshot"
+        ));
+    }
     for (_, name) in followers.iter().filter(|(uuid, _)| Some(*uuid) != peer) {
         plan.warnings.push(format!(
             "cluster [{name}] follows the index. A replication group takes the new index by itself. Any other follower has to be stopped, \
-             or left behind with [leave_followers], and started anew after the switch"
+             or left behind with [leave_followers], and started anew after the switch. A delayed group cannot forward writes to it \
+             until its delay has passed"
         ));
     }
     Ok(())
@@ -177,21 +191,35 @@ async fn check_disks(
     let copies = u64::from(state.data_nodes().min(NUMBER_OF_REPLICAS.get(&new.settings).saturating_add(1)));
     let shards = u64::from(plan.shards_after);
     let shard_bytes = plan.size_in_bytes.div_ceil(shards);
+    // At worst, the other runs have all their copying before them.
+    let mut reserved = 0;
+    for alter in state.alters.values() {
+        if let Some(other) = state.live_index(&alter.source).filter(|other| alter.is_running() && other.uuid != old.uuid) {
+            let totals = ask_primaries(services, &context.within(STATS_TIMEOUT), other, GetTotals).await.unwrap_or_default();
+            let copies = state.data_nodes().min(other.number_of_replicas().saturating_add(1));
+            reserved += totals.iter().map(|shard| shard.bytes).sum::<u64>() * u64::from(copies) / u64::from(state.data_nodes().max(1));
+        }
+    }
     let mut fitting = 0;
+    let mut is_tight = false;
     for node in state.nodes.values() {
         if !node.is_data() {
             continue;
         }
         let (total, available) = ask(services, context, &node.id, GetDiskSpace, STATS_TIMEOUT).await?;
+        let available = available.saturating_sub(reserved);
         let is_high = |left| {
             DISK_THRESHOLD.get(&*state) && watermarks::pressure(&*state, total, left).is_some_and(|disk| disk.level >= DiskLevel::High)
         };
+        is_tight |= is_high(available.saturating_sub(2 * plan.size_in_bytes * copies / u64::from(state.data_nodes())));
         fitting +=
             (1..=shards).take_while(|count| available.checked_sub(count * shard_bytes).is_some_and(|left| !is_high(left))).count() as u64;
     }
     if fitting < shards * copies {
         let needed = format_bytes(plan.size_in_bytes * copies);
         plan.blockers.push(format!("the disks have no room for about {needed} more below the high watermark"));
+    } else if is_tight {
+        plan.warnings.push("a disk will be near the high watermark, at which the old index is purged before its time".to_owned());
     }
     Ok(())
 }
@@ -214,17 +242,26 @@ async fn try_sample(
     let limits = DocumentLimits::from_settings(&new.settings);
     let parse_all = move || {
         let mut refused = Vec::new();
+        let mut dynamic = BTreeSet::new();
         for (document, error) in sample {
-            let parse = || {
+            let mut parse = || {
                 sink::check_routing(&mapping, &document)?;
                 let source = document.source.as_deref().unwrap_or_default().as_bytes();
-                mapping.parse_document_within(&document.id, source, ParseMode::Strict, limits)?.check_routing(document.routing.as_deref())
+                let parsed = mapping.parse_document_within(&document.id, source, ParseMode::Strict, limits)?;
+                dynamic.extend(shape::parts(parsed.dynamic_update.clone().unwrap_or_default()).into_keys());
+                parsed.check_routing(document.routing.as_deref())
             };
             refused.extend(error.or_else(|| parse().err()).map(|error| sink::refusal(&document, &error)));
         }
-        Ok(refused)
+        Ok((refused, dynamic))
     };
-    let refused = blocking::run(parse_all).await?;
+    let (refused, dynamic) = blocking::run(parse_all).await?;
+    let kept = shape::parts(new.mapping.to_json());
+    for field in shape::parts(old.mapping.to_json()).keys().filter(|field| dynamic.contains(*field) && !kept.contains_key(*field)) {
+        plan.blockers.push(format!(
+            "{field} is still in the documents, and would be mapped again; remove it with a pipeline, or set [dynamic] to [false]"
+        ));
+    }
     plan.refused = shown(&refused);
     let Some(first) = refused.first() else { return Ok(()) };
     if refused.len() as u64 == plan.sampled {

@@ -4,11 +4,12 @@ use crate::{live_index, sink};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use tandem_action::ask::{STATS_TIMEOUT, ask};
 use tandem_action::write::staged::{self, CopiedDocument};
 use tandem_common::env::{clock, fs};
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, blocking};
 use tandem_following::CcrServices;
-use tandem_following::changes::ask_primaries;
+use tandem_following::changes::{LEASE_PREFIX, ask_primaries};
 use tandem_shard::IndexShard;
 use tandem_state::IndexMetadata;
 use tandem_state::alter::Refusal;
@@ -40,6 +41,16 @@ pub struct ShardFollowers {
     pub(crate) checkpoint: i64,
     /// By cluster UUID: its name, and the first operation that it may lack.
     pub(crate) clusters: BTreeMap<String, (String, i64)>,
+    /// The consumers of `_changes`.
+    pub(crate) consumers: Vec<String>,
+}
+
+/// Who works on an index.
+#[derive(Default)]
+pub(crate) struct IndexUse {
+    pub(crate) has_readers: bool,
+    /// The task id of an update or delete by query.
+    pub(crate) rewrite: Option<String>,
 }
 
 tandem_action::requests! {
@@ -65,7 +76,12 @@ tandem_action::requests! {
                 *next = lease.retaining_seq_no.0.max(*next);
             }
         }
-        Ok(ShardFollowers { checkpoint: primary.history().global_checkpoint.0, clusters })
+        let consumers = primary.leases().iter().filter_map(|lease| lease.id.strip_prefix(LEASE_PREFIX)).map(str::to_owned).collect();
+        Ok(ShardFollowers { checkpoint: primary.history().global_checkpoint.0, clusters, consumers })
+    }
+    /// Whether the node has a reader of an index, and a task that changes it by query.
+    GetIndexUse(uuid: IndexUuid) -> (bool, Option<u64>), "Alter/Use" => "Alter/Use" {
+        Ok((services.contexts.has_reader(&uuid), services.rewrites.task_on(&uuid)))
     }
     /// About `count` documents, old and new.
     GetSample(uuid: IndexUuid, shard: u32, count: usize) -> Vec<CopiedDocument>, "Alter/Sample" => "Alter/Documents" {
@@ -91,8 +107,8 @@ tandem_action::requests! {
         Ok(documents)
     }
     /// Waits for the writes that were admitted before the cluster state `version`. Returns the last operation.
-    DrainPrimary(uuid: IndexUuid, shard: u32, version: u64) -> i64, "Alter/Drain" => "Alter/Drained" {
-        let context = context.within(crate::cleanup::HOLD_TIMEOUT);
+    DrainPrimary(uuid: IndexUuid, shard: u32, version: u64, timeout: Duration) -> i64, "Alter/Drain" => "Alter/Drained" {
+        let context = context.within(timeout);
         let drained = clock::timeout(context.remaining(), drain(services, &context, &uuid, shard, version)).await;
         drained.unwrap_or_else(|| Err(Error::Timeout { reason: "the writes in flight took too long for the switch".to_owned() }))
     }
@@ -104,7 +120,23 @@ tandem_action::requests! {
 #[tandem_common::boxed]
 pub(crate) async fn followers(services: &CcrServices, context: &Context, index: &IndexMetadata) -> Result<BTreeMap<String, String>> {
     let shards = ask_primaries(services, context, index, GetFollowers).await?;
-    Ok(shards.into_iter().flat_map(|shard| shard.clusters).map(|(uuid, (name, _))| (uuid, name)).collect())
+    // The leases of a standby that was replaced stay until they expire.
+    let state = services.cluster.state();
+    let clusters = shards.into_iter().flat_map(|shard| shard.clusters).filter(|(uuid, _)| !state.revoked_clusters.contains(uuid));
+    Ok(clusters.map(|(uuid, (name, _))| (uuid, name)).collect())
+}
+
+/// Asks all nodes, and leaves out those that do not answer.
+#[tandem_common::boxed]
+pub(crate) async fn index_use(services: &CcrServices, context: &Context, uuid: &IndexUuid) -> IndexUse {
+    let state = services.cluster.state();
+    let mut found = IndexUse::default();
+    for node in state.nodes.keys() {
+        let (has_readers, task) = ask(services, context, node, GetIndexUse(uuid.clone()), STATS_TIMEOUT).await.unwrap_or_default();
+        found.has_readers |= has_readers;
+        found.rewrite = task.map(|task| format!("{node}:{task}")).or(found.rewrite);
+    }
+    found
 }
 
 /// Waits until this node has the cluster state `version`.

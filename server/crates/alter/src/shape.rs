@@ -79,12 +79,23 @@ fn set_field(fields: &mut Map<String, Value>, name: &str, field: &Value) {
     }
 }
 
+/// Leaves out the fields that `present` has with another type, as when the pipeline has made them first.
+pub(crate) fn drop_retyped(wanted: &mut Value, present: &Value) {
+    let Some(Value::Object(fields)) = wanted.get_mut(PROPERTIES) else { return };
+    fields.retain(|name, field| {
+        let Some(known) = present[PROPERTIES].get(name) else { return true };
+        drop_retyped(field, known);
+        let [one, other] = [&*field, known].map(|field| field["type"].as_str().unwrap_or("object"));
+        one == other
+    });
+}
+
 fn changed_keys<'a>(old: &'a Settings, new: &'a Settings) -> BTreeSet<&'a str> {
     old.iter().chain(new.iter()).map(|(key, _)| key).filter(|key| old.get(key) != new.get(key)).collect()
 }
 
 /// Returns the definition of each field and each other part of a mapping, by a label for people.
-fn parts(mapping: Value) -> BTreeMap<String, Value> {
+pub(crate) fn parts(mapping: Value) -> BTreeMap<String, Value> {
     let mut parts = BTreeMap::new();
     let mut pending = vec![(String::new(), mapping)];
     while let Some((path, definition)) = pending.pop() {

@@ -72,6 +72,7 @@ pub(crate) async fn apply(services: &CcrServices, context: &Context, batch: Batc
     let mut documents = Vec::with_capacity(batch.documents.len());
     for (document, error) in staged::run_pipeline(services, old.name.clone(), alter.options.pipeline.clone(), batch.documents).await? {
         match error.or_else(|| check_routing(&new.mapping, &document).err()) {
+            Some(error) if error.is_retryable() => return Err(error),
             Some(error) => refused.push(refusal(&document, &error)),
             None => documents.push(document),
         }

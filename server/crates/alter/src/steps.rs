@@ -2,23 +2,25 @@
 
 use crate::copier::{Copier, ROUND_CHANGES, lease};
 use crate::plan::WEAKENS_RULES;
-use crate::primaries::{DrainPrimary, GetFollowers, GetTotals, ShardTotals, followers};
+use crate::primaries::{DrainPrimary, GetFollowers, GetTotals, ShardTotals, followers, index_use};
 use crate::{ACTION, live_index, shape, submit};
 use futures::future::BoxFuture;
-use std::collections::BTreeSet;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
 use tandem_action::ask::Request as _;
 use tandem_archive::write::flush::FlushIndices;
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, ErrorKind, Result, Subject, log};
+use tandem_common::units::format_time;
+use tandem_common::{Context, Error, ErrorKind, IndexUuid, Result, Subject, log};
 use tandem_failover::workflow::{ATTEMPT_LIMIT, Attempt, Position, Progress, Workflow};
 use tandem_following::CcrServices;
 use tandem_following::changes::{EndFeed, ask_primaries};
 use tandem_state::alter::{Alter, AlterStep};
 use tandem_state::command::alter::{AlterChange, AlterCommand};
-use tandem_state::{ClusterState, DiskLevel, IndexMetadata, resolve};
+use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexOrigin, resolve};
 
 const ATTEMPT_TIME: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -26,6 +28,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const FOLLOWERS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a retreat tries to remove its retention leases, which otherwise expire.
 const RETREAT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long attempts may fail without progress. Meanwhile the old index retains its translog.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// The longest pause between two holds.
+const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(60);
+const CATCHING_UP: &str = "the new index is catching up with the writes";
+
+/// Since when the attempts of this cluster manager have failed without progress, by the UUID of the new index.
+#[derive(Default)]
+struct Stalls(Mutex<BTreeMap<IndexUuid, clock::Instant>>);
 
 #[derive(Clone)]
 pub(crate) struct AlterWorkflow(pub(crate) CcrServices);
@@ -54,10 +65,22 @@ impl Workflow for AlterWorkflow {
     fn attempt<'a>(&'a self, _index: &'a str, alter: &'a mut Alter, waited: Duration) -> BoxFuture<'a, Result<Attempt<AlterStep>>> {
         Box::pin(async move {
             // The driver itself hardly pauses, because most attempts only end to commit their progress.
-            if !alter.detail.is_empty() {
+            if !alter.detail.is_empty() && alter.detail != CATCHING_UP {
                 clock::sleep(waited.clamp(POLL_INTERVAL, ATTEMPT_TIME)).await;
             }
-            attempt(&self.0, &Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT), alter).await
+            let before = alter.progress.positions.clone();
+            let outcome = attempt(&self.0, &Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT), alter).await;
+            let mut stalls = self.0.memory::<Stalls>().0.lock();
+            let since = stalls.remove(&alter.target).unwrap_or_else(clock::now);
+            if let Err(error) = &outcome
+                && alter.progress.positions == before
+            {
+                if since.elapsed() >= STALL_TIMEOUT {
+                    return Err(Error::illegal_argument(format!("it has made no progress for [{}]: {error}", format_time(STALL_TIMEOUT))));
+                }
+                stalls.insert(alter.target.clone(), since);
+            }
+            outcome
         })
     }
 
@@ -99,15 +122,18 @@ async fn attempt(services: &CcrServices, context: &Context, alter: &mut Alter) -
     if copier.alter.step == AlterStep::Prepare {
         return prepare(&mut copier).await;
     }
+    if has_disk_at(&state, &copier.old, DiskLevel::Flood) || has_disk_at(&state, &copier.new, DiskLevel::Flood) {
+        return Err(Error::illegal_argument("a disk has reached the flood stage, and needs the room"));
+    }
     copier.renew_leases().await?;
-    if lacks_room(&state, &copier.new) {
-        return waiting("a disk with a shard of the new index is above the high watermark");
+    if has_disk_at(&state, &copier.new, DiskLevel::High) {
+        return Err(Error::IllegalState { reason: "a disk with a shard of the new index is above the high watermark".to_owned() });
     }
     copier.retry_refused().await?;
     let step = copier.alter.step;
     match step {
         AlterStep::Copy => copy(&mut copier).await,
-        _ if !catch_up(&mut copier).await? => waiting(""),
+        _ if !catch_up(&mut copier).await? => waiting(CATCHING_UP),
         _ if !copier.alter.progress.refused.is_empty() => waiting("the new index refuses documents; update or delete them"),
         AlterStep::Verify => verify(&mut copier).await,
         _ => switch(&mut copier).await,
@@ -118,9 +144,9 @@ fn waiting(detail: &str) -> Result<Attempt<AlterStep>> {
     Ok(Attempt::Waiting(detail.to_owned()))
 }
 
-fn lacks_room(state: &ClusterState, index: &IndexMetadata) -> bool {
+fn has_disk_at(state: &ClusterState, index: &IndexMetadata, level: DiskLevel) -> bool {
     let mut disks = state.shards(&index.uuid).iter().flatten().filter_map(|copy| state.disks.get(copy.node.as_ref()?));
-    disks.any(|disk| disk.level >= DiskLevel::High)
+    disks.any(|disk| disk.level >= level)
 }
 
 /// Returns the fewest started copies that a shard of an index has.
@@ -213,23 +239,35 @@ fn sum(shards: &[ShardTotals]) -> ShardTotals {
 
 /// Returns an asynchronous follower cluster of the old index that does not confirm in time what the new one has now.
 #[tandem_common::boxed]
-async fn lagging_follower(copier: &Copier<'_>) -> Result<Option<String>> {
-    if copier.alter.options.leaves_followers {
-        return Ok(None);
-    }
+async fn lagging_follower(copier: &mut Copier<'_>) -> Result<Option<String>> {
+    let peer = copier.services.cluster.state().group_of_leader(&copier.old).map(|group| group.peer.clone());
     let mut awaited = followers(copier.services, copier.context, &copier.old).await?;
+    let wanted = ask_primaries(copier.services, copier.context, &copier.new, GetFollowers).await?;
+    if copier.alter.options.leaves_followers {
+        // A group would switch to whatever it has of the new index.
+        awaited.retain(|cluster, _| {
+            peer.as_ref().is_some_and(|peer| peer.uuid == *cluster) || wanted.iter().any(|shard| shard.clusters.contains_key(cluster))
+        });
+    } else {
+        awaited.extend(peer.filter(|peer| !peer.uuid.is_empty()).map(|peer| (peer.uuid, peer.name)));
+    }
     let began = clock::now();
     loop {
         let shards = ask_primaries(copier.services, copier.context, &copier.new, GetFollowers).await?;
         let state = copier.services.cluster.state();
         awaited.retain(|cluster, _| {
-            let has_all = shards.iter().all(|shard| shard.clusters.get(cluster).is_some_and(|(_, next)| *next > shard.checkpoint));
+            let has_all =
+                shards.iter().zip(&wanted).all(|(now, then)| now.clusters.get(cluster).is_some_and(|(_, next)| *next > then.checkpoint));
             !has_all && !state.is_follower_complete(&copier.new, cluster)
         });
         if awaited.is_empty() || began.elapsed() >= FOLLOWERS_TIMEOUT {
             return Ok(awaited.into_values().next());
         }
         clock::sleep(POLL_INTERVAL).await;
+        // Otherwise the follower would get the writes of this wait in one burst, just before the switch.
+        if copier.alter.step == AlterStep::Switch {
+            copier.round(ROUND_CHANGES, None).await?;
+        }
     }
 }
 
@@ -243,6 +281,8 @@ fn switch_blocker(state: &ClusterState, alter: &Alter) -> Option<String> {
         Some(format!("cluster [{cluster}] is not in sync with the new index"))
     } else if state.snapshots.is_snapshotting(&old.uuid) {
         Some("a snapshot of the index is running".to_owned())
+    } else if state.indices.values().any(|other| matches!(&other.origin, IndexOrigin::Resize { uuid, .. } if *uuid == old.uuid)) {
+        Some("a shrink, split or clone of the index is running".to_owned())
     } else if alter.options.may_weaken_rules && shape::has_access_rules(state, old) {
         Some(WEAKENS_RULES.to_owned())
     } else {
@@ -257,8 +297,13 @@ async fn switch(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     if let Some(blocker) = switch_blocker(&services.cluster.state(), copier.alter) {
         return waiting(&blocker);
     }
-    if let Some(cluster) = lagging_follower(copier).await? {
-        return waiting(&format!("cluster [{cluster}] has not caught up with the new index"));
+    // Holds that keep failing become rare.
+    let pause = (POLL_INTERVAL * (2u32.saturating_pow(copier.alter.switch_attempts) - 1)).min(SWITCH_PAUSE_MAX);
+    let began = clock::now();
+    while began.elapsed() < pause {
+        if catch_up(copier).await? {
+            clock::sleep(POLL_INTERVAL).await;
+        }
     }
     if services.cluster.state().written_archive().is_some()
         && let Err(error) = FlushIndices(BTreeSet::from([copier.new.uuid.clone()])).handle(services, copier.context).await
@@ -267,21 +312,40 @@ async fn switch(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     }
     // What a search has found in the old index, it must find in the new one.
     copier.refreshes = true;
-    let began = clock::now();
-    while !catch_up(copier).await? {
-        if began.elapsed() >= FOLLOWERS_TIMEOUT {
-            return waiting("");
-        }
+    catch_up(copier).await?;
+    if let Some(cluster) = lagging_follower(copier).await? {
+        return waiting(&format!("cluster [{cluster}] has not caught up with the new index"));
     }
+    if let Some(task) = index_use(services, copier.context, &copier.old.uuid).await.rewrite {
+        return waiting(&format!("task [{task}] updates or deletes by query in the index"));
+    }
+    if !catch_up(copier).await? {
+        return waiting(CATCHING_UP);
+    }
+    let began = clock::now();
+    match hold_and_swap(copier).await {
+        Err(error) if error.status() != 400 && began.elapsed() >= copier.alter.options.max_hold => waiting(&format!(
+            "the last writes did not fit into a hold of [{}]: {error}. If this lasts, send smaller bulks, or allow a longer hold with \
+             POST /{}/_alter/_throttle?max_hold=5s",
+            format_time(copier.alter.options.max_hold),
+            copier.old.name
+        )),
+        outcome => outcome,
+    }
+}
+
+#[tandem_common::boxed]
+async fn hold_and_swap(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     let began = clock::now();
     let held = copier.submit(AlterChange::Hold).await?;
-    let drain = |uuid, shard| DrainPrimary(uuid, shard, held.version);
-    let ends = ask_primaries(services, &copier.context.within(crate::cleanup::HOLD_TIMEOUT), &copier.old, drain).await?;
+    let timeout = held.alters.get(&copier.old.name).map_or(copier.alter.options.max_hold, |alter| alter.options.max_hold);
+    let drain = |uuid, shard| DrainPrimary(uuid, shard, held.version, timeout);
+    let ends = ask_primaries(copier.services, &copier.context.within(timeout), &copier.old, drain).await?;
     copier.copy_up_to(&ends).await?;
-    if let Some(blocker) = switch_blocker(&services.cluster.state(), copier.alter) {
+    if let Some(blocker) = switch_blocker(&copier.services.cluster.state(), copier.alter) {
         return waiting(&blocker);
     }
-    log::info!(index = copier.old.name, held = ?began.elapsed(), "an alter switches to its new index");
+    log::info!(index = copier.old.name, held = ?began.elapsed(), "an alter asks for its switch");
     copier.submit(AlterChange::Switch(copier.alter.progress.clone())).await?;
     Ok(Attempt::Settled)
 }

@@ -153,6 +153,7 @@ impl Node {
             shard_totals: Arc::default(),
             connections: Arc::default(),
             drain: Arc::default(),
+            rewrites: Arc::default(),
             response_times: Arc::default(),
             leader_watch: Default::default(),
             light_searches: Arc::default(),

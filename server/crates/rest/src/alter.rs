@@ -14,7 +14,7 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![
         Route::typed(&[Method::POST], "/{index}/_alter", Action(ALTER), &[&["dry_run", "timeout"]], start),
         Route::typed(&[Method::GET], "/{index}/_alter", Action(MONITOR), &[], status),
-        Route::typed(&[Method::POST], "/{index}/_alter/_throttle", Action(ALTER), &[&["timeout"]], throttle),
+        Route::typed(&[Method::POST], "/{index}/_alter/_throttle", Action(ALTER), &[&["max_hold", "timeout"]], throttle),
         Route::typed(&[Method::POST], "/{index}/_alter/_cancel", Action(ALTER), &[&["timeout"]], cancel),
         Route::typed(&[Method::GET], "/_alter", Action("cluster:monitor/alter"), &[], list),
     ]
@@ -42,7 +42,9 @@ async fn status(app: App, call: Call) -> Result<Json<AlterStatus>> {
 }
 
 async fn throttle(app: App, call: Call) -> Result<Json<AlterStatus>> {
-    Json::ok(&control::throttle(&app.services, &call.context, call.value("index"), typed_body(&call)?).await?)
+    Json::ok(
+        &control::throttle(&app.services, &call.context, call.value("index"), typed_body(&call)?, call.params.time("max_hold")?).await?,
+    )
 }
 
 async fn cancel(app: App, call: Call) -> Result<Json<AlterStatus>> {

@@ -8,6 +8,7 @@ use crate::retired::RETIRED_PREFIX;
 use crate::{ClusterState, IndexMetadata, IndexState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use std::time::Duration;
 use tandem_common::{ErrorKind, HistoryId, IndexUuid, PrimaryTerm, Result, Settings};
 
 /// No other index has capitals in its name, so no client can imitate a staged one.
@@ -59,7 +60,9 @@ pub struct AlterOptions {
     pub pipeline: Option<String>,
     /// The throttle.
     pub documents_per_second: Option<u32>,
-    /// Whether the switch does not wait for asynchronous followers.
+    /// How long one attempt to switch may hold writes.
+    pub max_hold: Duration,
+    /// Whether the switch does not wait for the followers that do not take the new index.
     pub leaves_followers: bool,
     /// Whether it could weaken a document rule, a field rule or a mask, and no administrator has accepted that.
     pub may_weaken_rules: bool,
@@ -108,6 +111,14 @@ pub struct Refusal {
     pub routing: Option<String>,
     /// The error.
     pub reason: String,
+}
+
+/// What an old index keeps of its switch.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SwitchRecord {
+    pub(crate) successor: IndexUuid,
+    /// The version of the users and roles at that time.
+    pub(crate) security_version: u64,
 }
 
 impl Alter {
@@ -162,7 +173,7 @@ impl ClusterState {
 
     /// Whether a switch has replaced this index.
     pub fn is_altered(&self, uuid: &IndexUuid) -> bool {
-        self.retired.get(uuid).is_some_and(|retired| retired.is_altered)
+        self.retired.get(uuid).is_some_and(|retired| retired.switch.is_some())
     }
 
     /// Refuses a request that was routed to an index before its switch.
@@ -179,11 +190,22 @@ impl ClusterState {
     /// Returns the open index whose roles, blocks and settings apply to a scroll or a point in time on the index `uuid`. Around a switch,
     /// that is the one that has the name.
     pub fn index_of_reader(&self, uuid: &IndexUuid) -> Option<&Arc<IndexMetadata>> {
-        let name = match self.retired.get(uuid) {
-            Some(retired) if retired.is_altered && self.kept_open.contains(uuid) => &retired.index,
-            _ => final_name(&self.index_by_uuid(uuid)?.name),
-        };
-        self.indices.get(name).filter(|index| index.state == IndexState::Open)
+        let mut index = self.index_by_uuid(uuid)?;
+        if index.is_staged() {
+            index = self.indices.get(final_name(&index.name))?;
+        }
+        // Each switch leads to a newer index.
+        while let Some(switch) = self.retired.get(&index.uuid).and_then(|retired| retired.switch.as_ref()) {
+            index = self.index_by_uuid(&switch.successor)?;
+        }
+        let is_readable = index.state == IndexState::Open && (!self.is_altered(uuid) || self.kept_open.contains(uuid));
+        is_readable.then_some(index)
+    }
+
+    /// Whether roles may have changed since a switch has replaced this index. Their rules may then be written for other fields.
+    pub fn has_new_roles_since_switch(&self, uuid: &IndexUuid) -> bool {
+        let switch = self.retired.get(uuid).and_then(|retired| retired.switch.as_ref());
+        switch.zip(self.security.as_ref()).is_some_and(|(switch, security)| switch.security_version != security.version)
     }
 
     /// Returns a synchronous follower of the old index that lacks writes of the new one.

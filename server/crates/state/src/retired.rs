@@ -33,9 +33,9 @@ pub struct Retired {
     /// The leader indices that were being copied when an index outside a group was deleted. Any of them may replace it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaits: Vec<IndexUuid>,
-    /// Whether an online reindex has put another index in its place.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_altered: bool,
+    /// Present if an online reindex has put another index in its place.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub switch: Option<crate::alter::SwitchRecord>,
 }
 
 /// Why an index was retired.

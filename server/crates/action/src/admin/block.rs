@@ -101,7 +101,7 @@ pub(crate) async fn admit_write(cluster: &ClusterService, context: &Context, sha
         released.ok_or_else(|| Error::NothingWritten { reason: format!("{} is being switched to its new index", shard.shard_id()) })?;
     };
     state.refuse_altered(uuid)?;
-    let Some(index) = state.index_by_uuid(uuid) else { return Ok(permit) };
+    let index = state.index_by_uuid(uuid).ok_or_else(|| Error::IndexNotFound { index: shard.shard_id().index.clone() })?;
     // An index that has just become a follower is no longer fenced, and this copy may not have changed its role yet.
     if BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings) || !state.is_leader_index(index) {
         resolve::refuse_blocked(&index.name, state.write_blocks(index))?;

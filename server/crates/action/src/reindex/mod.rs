@@ -15,6 +15,7 @@ mod progress;
 pub(crate) mod recorder;
 pub mod remote;
 mod request;
+mod rewrites;
 mod source;
 mod worker;
 
@@ -22,6 +23,7 @@ pub use progress::{Counts, Status};
 pub use recorder::RestorePointRequests;
 pub use remote::Remote;
 pub use request::{ByScrollRequest, Destination, Operation, Routing, Slices};
+pub use rewrites::RunningRewrites;
 
 use super::Services;
 use super::admin::broadcast::{self, BroadcastAction};
@@ -39,7 +41,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::env::clock;
 use tandem_common::error::ShardFailure;
-use tandem_common::{Action, Context, Error, Result};
+use tandem_common::{Action, Context, Error, IndexUuid, Result};
 use tandem_state::resolve::{IndexNames, IndicesOptions};
 use worker::{Ended, Worker};
 
@@ -114,6 +116,8 @@ struct Job {
     failures: FailureLimit,
     guard: TaskGuard,
     recorder: Option<Recorder>,
+    /// The indices that it changes in place.
+    rewritten: Arc<[IndexUuid]>,
 }
 
 impl Job {
@@ -133,6 +137,7 @@ impl Job {
         manager.describe(context.task, || request.to_string());
         let recorder = Recorder::new(services, &context, &request);
         Ok(Self {
+            rewritten: services.rewrites.begin(&services.cluster.state(), context.task, &request),
             services: services.clone(),
             context,
             request: Arc::new(request),

@@ -232,6 +232,11 @@ impl<'a> Worker<'a> {
                 self.ended.written.insert(written.index);
             }
             Err(mut cause) => {
+                // After the switch of an online reindex all its writes conflict, which `conflicts=proceed` must not hide.
+                if matches!(cause, Error::VersionConflict { .. }) {
+                    let state = self.job.services.cluster.state();
+                    cause = self.job.rewritten.iter().find_map(|uuid| state.refuse_altered(uuid).err()).unwrap_or(cause);
+                }
                 let is_conflict = matches!(cause, Error::VersionConflict { .. });
                 self.count(|counts| counts.version_conflicts += u64::from(is_conflict));
                 if !(is_conflict && self.job.request.proceeds_on_conflict) {

@@ -96,7 +96,7 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         if waiting.is_empty() {
             return done;
         }
-        is_retry = true;
+        is_retry |= !matches!(primary_of(&services.cluster, &state, &bulk.index.uuid, bulk.shard), Primary::Nowhere);
         let newer = services.cluster.watch();
         let pause = (PAUSE + Duration::from_millis(rng::below(10))).min(left);
         clock::timeout(pause, newer_than(newer, state.version)).await;

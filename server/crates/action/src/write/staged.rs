@@ -64,7 +64,7 @@ pub async fn refresh_copies(services: &Services, context: &Context, index: &Inde
 /// Runs a pipeline, if there is one, on documents of the index `name`. Returns each with its error, or else with its new source.
 ///
 /// # Errors
-/// The node has no room for the work.
+/// The pipeline is missing, or the node has no room for the work.
 #[tandem_common::boxed]
 pub async fn run_pipeline(
     services: &Services,
@@ -75,6 +75,9 @@ pub async fn run_pipeline(
     let Some(pipeline) = pipeline else { return Ok(documents.into_iter().map(|document| (document, None)).collect()) };
     let service = Arc::clone(&services.ingest);
     let state = services.cluster.state();
+    if !state.ingest_pipelines.contains_key(&pipeline) {
+        return Err(Error::ResourceNotFound { reason: format!("pipeline [{pipeline}] does not exist") });
+    }
     let work = move || {
         let mut execution = Execution::new(&service, &state);
         let mut done = Vec::with_capacity(documents.len());

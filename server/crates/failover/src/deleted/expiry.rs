@@ -14,6 +14,8 @@ const ACTION: Action = Action("internal:replication/deleted/purge");
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The time for the files of a purged index to go, and for a measurement of the disks to be committed.
 const SETTLE_TIME: Duration = Duration::from_secs(3);
+/// The old index of an online reindex does not expire sooner, because it redirects the requests in flight.
+const SWITCHED_MILLIS_MIN: i64 = 60_000;
 
 /// Starts the loop.
 pub fn start(services: &CcrServices) {
@@ -58,7 +60,9 @@ fn has_dropped_branch(state: &ClusterState, within: Duration) -> bool {
 /// Returns the commands that purge what has expired. Pure.
 fn expired(state: &ClusterState, now_millis: i64) -> Vec<Command> {
     let is_due = |at_millis| state.expiry_of(at_millis).is_some_and(|expiry| expiry <= now_millis);
-    let indices = state.purgeable_indices().into_iter().filter(|(at_millis, _)| is_due(*at_millis));
+    let has_just_switched = |at_millis: i64, uuid: &IndexUuid| state.is_altered(uuid) && now_millis - at_millis < SWITCHED_MILLIS_MIN;
+    let indices =
+        state.purgeable_indices().into_iter().filter(|(at_millis, uuid)| is_due(*at_millis) && !has_just_switched(*at_millis, uuid));
     let uuids: Vec<IndexUuid> = indices.map(|(_, uuid)| uuid.clone()).collect();
     let due = state.deleted_definitions.0.iter().filter(|one| is_due(one.at_millis));
     let settled = due.filter(|one| !one.is_lost || LostPart::in_state(&one.definition, state).is_some_and(|part| part.is_back()));
@@ -72,5 +76,8 @@ fn in_the_way(state: &ClusterState, count: usize) -> Vec<IndexUuid> {
     let nodes = state.nodes_in_need_of_room();
     let is_there =
         |uuid: &&IndexUuid| state.shards(uuid).iter().flatten().filter_map(|copy| copy.node.as_ref()).any(|id| nodes.contains(id));
-    state.purgeable_indices().into_iter().map(|(_, uuid)| uuid).filter(is_there).take(count).cloned().collect()
+    // The old index of an online reindex may be the only original of its documents.
+    let mut indices = state.purgeable_indices();
+    indices.sort_by_key(|(_, uuid)| state.is_altered(uuid));
+    indices.into_iter().map(|(_, uuid)| uuid).filter(is_there).take(count).cloned().collect()
 }

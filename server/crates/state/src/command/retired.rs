@@ -127,7 +127,7 @@ pub(super) fn retire(
     let (index, group, at_millis) = (index.wanted_name().to_owned(), group.to_owned(), facts.at_millis);
     // A staged index is only a copy of another.
     let expires = crate::alter::is_staged(&index);
-    let retired = Retired { index, group, reason, at_millis, leader, expires, aliases, awaits: Vec::new(), is_altered: false };
+    let retired = Retired { index, group, reason, at_millis, leader, expires, aliases, awaits: Vec::new(), switch: None };
     state.retired.insert(uuid.clone(), Arc::new(retired));
     Ok(())
 }

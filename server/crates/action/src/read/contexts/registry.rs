@@ -234,6 +234,11 @@ impl ReaderContexts {
         each.map(|pit| (Arc::clone(&pit.id), pit)).collect::<BTreeMap<_, _>>().into_values().collect()
     }
 
+    /// Whether a context on this node reads an index.
+    pub fn has_reader(&self, index: &IndexUuid) -> bool {
+        self.open.iter().any(|open| open.lock().values().any(|entry| entry.context.index == *index))
+    }
+
     fn sweep(&self, cluster: &ClusterService) {
         let now = clock::now();
         for open in &self.open {

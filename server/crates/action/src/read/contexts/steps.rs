@@ -69,7 +69,16 @@ pub(super) async fn run(
         }
         (Some(judge), _) => {
             judge.require_owner(&reader)?;
-            permission::admit(services, &judge.context, permission::SEARCH, index).await?
+            let restriction = permission::admit(services, &judge.context, permission::SEARCH, index).await?;
+            // A scroll keeps the rules with which it began. A point in time would get those for the fields of the new index.
+            if state.has_new_roles_since_switch(&reader.index) && reader.cursor.lock().is_none() {
+                let known = reader.restricted.lock().clone();
+                let has_same_rules = known.zip(restriction.as_ref()).is_some_and(|((before, _), now)| before.rules == now.rules);
+                if !has_same_rules && !access::is_unlimited(&services.access, &judge.context) {
+                    return Err(kind.missing(id));
+                }
+            }
+            restriction
         }
     };
     services.contexts.keep_alive(kind, id, keep_alive);

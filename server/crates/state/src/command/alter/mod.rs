@@ -14,6 +14,8 @@ use crate::retired::RetiredReason;
 use crate::{ClusterState, IndexState};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use std::time::Duration;
+use tandem_common::settings::catalogue::{DEFAULT_PIPELINE, FINAL_PIPELINE};
 use tandem_common::{Error, HistoryId, IndexUuid, PrimaryTerm, Result};
 
 const RUNNING_MAX: usize = 8;
@@ -64,8 +66,8 @@ pub enum AlterChange {
     Claim,
     /// Ends an attempt with its progress, the next step, and what that waits for.
     Record(AlterProgress, AlterStep, String),
-    /// Sets the documents per second.
-    Throttle(Option<u32>),
+    /// Sets the documents per second, and the longest hold if one is given.
+    Throttle(Option<u32>, Option<Duration>),
     /// Makes the writes of the old index wait.
     Hold,
     /// Lets them go on. A switch that comes later is refused.
@@ -178,7 +180,10 @@ impl AlterChange {
                 alter.detail.clone_from(detail);
                 next_revision(alter);
             }
-            Self::Throttle(rate) => alter.options.documents_per_second = *rate,
+            Self::Throttle(rate, max_hold) => {
+                alter.options.documents_per_second = *rate;
+                alter.options.max_hold = max_hold.unwrap_or(alter.options.max_hold);
+            }
             Self::Hold => {
                 alter.holds_writes = true;
                 alter.switch_attempts += 1;
@@ -237,6 +242,12 @@ fn histories<'a>(state: &'a ClusterState, indices: [&'a IndexUuid; 2]) -> impl I
 
 /// Gives up the runs that a command has taken an index from. This follows every command, because a driver could miss a brief change.
 pub(super) fn retreat_if_disturbed(state: &mut ClusterState) {
+    // Refusals quote documents, so they go with their index.
+    for alter in state.alters.values_mut() {
+        if !alter.progress.refused.is_empty() && !state.routing.contains_key(&alter.source) {
+            Arc::make_mut(alter).progress.refused.clear();
+        }
+    }
     let active = state.alters.iter().filter(|(_, alter)| alter.is_running() && alter.step != AlterStep::Retreat);
     let disturbed: Vec<_> = active.filter_map(|(name, alter)| Some((name.clone(), disturbance(state, alter)?))).collect();
     for (name, reason) in disturbed {
@@ -248,10 +259,13 @@ pub(super) fn retreat_if_disturbed(state: &mut ClusterState) {
 
 fn disturbance(state: &ClusterState, alter: &Alter) -> Option<&'static str> {
     let Some(source) = state.live_index(&alter.source) else { return Some("the index was deleted or replaced") };
+    let own_pipelines = [DEFAULT_PIPELINE.text(&source.settings), FINAL_PIPELINE.text(&source.settings)];
     if !state.is_leader_index(source) {
         Some("another cluster leads the index now")
     } else if source.state == IndexState::Close {
         Some("the index was closed")
+    } else if alter.options.pipeline.as_deref().is_some_and(|pipeline| own_pipelines.contains(&pipeline)) {
+        Some("the old index was given the pipeline of the alter, which would run twice on a document")
     } else if state.pushes.contains_key(&alter.source) {
         Some("a push of the index was started")
     } else if !histories(state, [&alter.source, &alter.target]).eq(&alter.histories) {

@@ -1,6 +1,6 @@
 //! Puts a staged index in the place of the old one, in the leader cluster and in those that follow it.
 
-use crate::alter::{Alter, BLOCKS_PREFIX, final_name, is_staged};
+use crate::alter::{Alter, BLOCKS_PREFIX, SwitchRecord, final_name, is_staged};
 use crate::command::retired::{rename, retire};
 use crate::command::streams::refuse_sources_in_use;
 use crate::command::{Facts, UpdateIndexSettings};
@@ -68,7 +68,7 @@ pub(super) fn switch(state: &mut ClusterState, facts: &mut Facts, alter: &mut Al
     let data_streams = state.data_streams.clone();
     retire(state, facts, (&source.uuid, PrimaryTerm(0)), "", RetiredReason::Deleted)?;
     state.data_streams = data_streams;
-    keep_for_readers(state, &source.uuid);
+    keep_for_readers(state, &source.uuid, &staged.uuid);
     let target = rename(state, &staged.name, &source.name).ok_or_else(|| Error::internal("the new index is gone"))?;
     Arc::make_mut(&mut target.settings).apply(&differences(&staged.settings, &source.settings, |key| key.starts_with(BLOCKS_PREFIX)));
     target.aliases.clone_from(&source.aliases);
@@ -78,11 +78,12 @@ pub(super) fn switch(state: &mut ClusterState, facts: &mut Facts, alter: &mut Al
 }
 
 /// Makes a retired index a deleted one whose stores stay open, so that searches and scrolls that have begun can end.
-fn keep_for_readers(state: &mut ClusterState, uuid: &IndexUuid) {
+fn keep_for_readers(state: &mut ClusterState, uuid: &IndexUuid, successor: &IndexUuid) {
     if let Some(retired) = state.retired.get_mut(uuid).map(Arc::make_mut) {
         // On a follower, the rules for any deletion have decided this.
         retired.expires |= retired.leader.is_none();
-        retired.is_altered = true;
+        let security_version = state.security.as_ref().map_or(0, |security| security.version);
+        retired.switch = Some(SwitchRecord { successor: successor.clone(), security_version });
         state.kept_open.insert(uuid.clone());
     }
 }
@@ -96,7 +97,7 @@ pub(in crate::command) fn follow_switch(state: &mut ClusterState, facts: &Facts,
     }
     let old = state.retired.iter().find(|(_, old)| old.index == final_name(&index.name) && old.at_millis == facts.at_millis);
     if let Some(uuid) = old.map(|(uuid, _)| uuid.clone()) {
-        keep_for_readers(state, &uuid);
+        keep_for_readers(state, &uuid, follower);
     }
     take_final_name(state, &index.name);
 }
