@@ -314,3 +314,16 @@ fn a_missing_pipeline_is_awaited_and_one_that_would_run_twice_fails_the_run() {
     fill(&node, 1);
     node.must(404, "GET", ALTER, None);
 }
+
+#[test]
+#[ignore = "ci: slow"]
+fn the_refused_documents_of_a_deleted_index_are_not_shown() {
+    let node = TestNode::start(NODE, "alter");
+    for code in ["1", "secret"] {
+        send(&node, 201, "PUT", &format!("/shop/_doc/{code}?refresh"), json!({"code": code}));
+    }
+    send(&node, 200, "POST", ALTER, json!({"mappings": {"properties": {"code": {"type": "long"}}}}));
+    status_when(&node, |status| status["refused"][0]["id"] == "secret");
+    node.must(200, "DELETE", "/shop", None);
+    assert!(!ends_as(&node, "failed").to_string().contains("secret"));
+}

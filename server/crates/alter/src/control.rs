@@ -117,6 +117,8 @@ pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<
         AlterStep::Retreat => "retreat",
     };
     let old = cluster.retired.get(&alter.source).filter(|old| old.switch.is_some());
+    // The rules that name an alias of the index no longer apply once it is deleted.
+    let shows_refusals = cluster.live_index(&alter.source).is_some() && reads_all(services, context, index);
     Ok(AlterStatus {
         id: alter.target.to_string(),
         index: index.to_owned(),
@@ -131,7 +133,7 @@ pub fn status(services: &CcrServices, context: &Context, index: &str) -> Result<
         changes_applied: alter.progress.changes,
         documents_per_second: alter.options.documents_per_second,
         refused_count: alter.progress.refused.len() as u64,
-        refused: if reads_all(services, context, index) { shown(&alter.progress.refused) } else { Vec::new() },
+        refused: if shows_refusals { shown(&alter.progress.refused) } else { Vec::new() },
         switch_attempts: alter.switch_attempts,
         old_index_id: old.map(|_| alter.source.to_string()),
         old_index_expires_at: old.and_then(|old| cluster.expiry_of(old.at_millis)).map(iso_time),

@@ -20,6 +20,7 @@ use tandem_following::CcrServices;
 use tandem_following::changes::{EndFeed, ask_primaries};
 use tandem_state::alter::{Alter, AlterStep};
 use tandem_state::command::alter::{AlterChange, AlterCommand};
+use tandem_state::push::FeedPosition;
 use tandem_state::{ClusterState, DiskLevel, IndexMetadata, IndexOrigin, resolve};
 
 const ATTEMPT_TIME: Duration = Duration::from_secs(1);
@@ -34,9 +35,9 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(60);
 const CATCHING_UP: &str = "the new index is catching up with the writes";
 
-/// Since when the attempts of this cluster manager have failed without progress, by the UUID of the new index.
+/// Since when, and at which positions, the attempts of this cluster manager have failed, by the UUID of the new index.
 #[derive(Default)]
-struct Stalls(Mutex<BTreeMap<IndexUuid, clock::Instant>>);
+struct Stalls(Mutex<BTreeMap<IndexUuid, (clock::Instant, Vec<FeedPosition>)>>);
 
 #[derive(Clone)]
 pub(crate) struct AlterWorkflow(pub(crate) CcrServices);
@@ -71,14 +72,16 @@ impl Workflow for AlterWorkflow {
             let before = alter.progress.positions.clone();
             let outcome = attempt(&self.0, &Context::with_timeout(Subject::Node, ACTION, ATTEMPT_LIMIT), alter).await;
             let mut stalls = self.0.memory::<Stalls>().0.lock();
-            let since = stalls.remove(&alter.target).unwrap_or_else(clock::now);
+            // Another cluster manager may have made progress since this one last failed.
+            let stall = stalls.remove(&alter.target).filter(|(_, positions)| *positions == before);
+            let since = stall.map_or_else(clock::now, |(since, _)| since);
             if let Err(error) = &outcome
                 && alter.progress.positions == before
             {
                 if since.elapsed() >= STALL_TIMEOUT {
                     return Err(Error::illegal_argument(format!("it has made no progress for [{}]: {error}", format_time(STALL_TIMEOUT))));
                 }
-                stalls.insert(alter.target.clone(), since);
+                stalls.insert(alter.target.clone(), (since, before));
             }
             outcome
         })
@@ -162,8 +165,8 @@ async fn prepare(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
     }
     if let Some(cluster) = lagging_follower(copier).await? {
         return waiting(&format!(
-            "cluster [{cluster}] follows the old index, and not the new one yet. Only a replication group does so; stop any other follower, \
-             or start again with [leave_followers]"
+            "cluster [{cluster}] does not follow the new index yet. If it is a standby or has a replication group, bring it back or \
+             replace it. Stop any other follower, or start again with [leave_followers]"
         ));
     }
     copier.begin().await?;
