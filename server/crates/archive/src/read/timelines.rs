@@ -318,7 +318,10 @@ impl Survey {
         match found[..] {
             _ if own.is_none() && !self.problems.is_empty() => Err(ask("not all timelines can be read")),
             [only] => Ok(only),
-            [] if self.written().next().is_none() => Err(refusal("the repository holds no archive")),
+            [] if self.lines.is_empty() => Err(refusal("the repository holds no archive")),
+            [] if self.written().next().is_none() => {
+                Err(refusal("the repository holds no archive that can be restored: its first restore point is not written yet, or lost"))
+            }
             [] => Err(refusal(format!("no timeline has that time: {}", listed()))),
             _ if found.iter().any(|line| line.record.cluster_name == UNKNOWN_CLUSTER) => Err(ask(
                 "the records that order the timelines are missing or damaged. If the repository was tampered with, [ignore_after] reads it \
