@@ -1,9 +1,10 @@
 //! The tables of the packs of many marks in one object, so that a restore need not read those marks. It only saves time: without it,
 //! the marks say the same.
 
-use super::{MarkId, Pack};
+use super::{MarkId, Pack, record};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use serde_json::value::RawValue;
+use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, SeqNo};
 
 /// Where the operations of consecutive marks are.
@@ -15,6 +16,15 @@ pub struct PackIndex {
     pub blocks: Vec<BlockLocation>,
     /// The spans of each index, oldest first.
     pub spans: BTreeMap<IndexUuid, Vec<SpanLocation>>,
+}
+
+/// A stored [`PackIndex`] whose spans are still text.
+#[derive(Deserialize)]
+struct UnparsedPackIndex<'j> {
+    after: Option<MarkId>,
+    blocks: Vec<BlockLocation>,
+    #[serde(borrow)]
+    spans: BTreeMap<IndexUuid, &'j RawValue>,
 }
 
 /// Where a block is.
@@ -56,6 +66,16 @@ impl PackIndex {
         Self { after, ..Self::default() }
     }
 
+    /// Decodes the object at `key` with only the spans of `indices`; `None` if it is damaged. `buffer` receives its JSON.
+    pub fn decode_only(indices: &BTreeSet<IndexUuid>, buffer: &mut Vec<u8>, key: &str, bytes: &[u8]) -> Option<Self> {
+        let stored: UnparsedPackIndex<'_> = record::decode_in(buffer, key, bytes).ok()?;
+        let mut spans = BTreeMap::new();
+        for (index, text) in stored.spans.into_iter().filter(|(index, _)| indices.contains(index)) {
+            spans.insert(index, serde_json::from_str(text.get()).ok()?);
+        }
+        Some(Self { after: stored.after, blocks: stored.blocks, spans })
+    }
+
     /// Adds the packs of the next mark, which has the number `mark`.
     pub fn add(&mut self, mark: u64, packs: &[Pack]) {
         for pack in packs {
@@ -95,5 +115,22 @@ impl From<SpanFields> for SpanLocation {
 impl From<SpanLocation> for SpanFields {
     fn from(span: SpanLocation) -> Self {
         (span.shard, span.block, span.skip, span.first, span.count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_spans_of_the_wanted_indices_are_decoded() {
+        let text = r#"{"after":null,"blocks":[],"spans":{"busy":[[0,0,0,5,1]],"quiet":[[1,0,1,7,2]]}}"#;
+        let mut index: PackIndex = serde_json::from_str(text).unwrap();
+        let bytes = record::encode("key", &index).unwrap();
+        index.spans.pop_first();
+        let wanted = index.spans.keys().cloned().collect();
+        let mut buffer = b"left from the last one".to_vec();
+        assert_eq!(PackIndex::decode_only(&wanted, &mut buffer, "key", &bytes), Some(index));
+        assert_eq!(PackIndex::decode_only(&wanted, &mut buffer, "another key", &bytes), None);
     }
 }

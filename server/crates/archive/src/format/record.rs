@@ -4,8 +4,8 @@
 
 use super::damaged;
 use bytes::Bytes;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use std::io::Read as _;
 use tandem_common::json::to_bytes;
 use tandem_common::{Error, Result};
@@ -38,12 +38,17 @@ pub fn encode_as<T: Serialize>(format: u8, key: &str, record: &T) -> Result<Byte
 /// # Errors
 /// [`Error::Corrupt`], which names the key.
 pub fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T> {
+    decode_in(&mut Vec::new(), key, bytes)
+}
+
+/// The same with a buffer for the JSON, from which the record may borrow.
+pub(super) fn decode_in<'j, T: Deserialize<'j>>(json: &'j mut Vec<u8>, key: &str, bytes: &[u8]) -> Result<T> {
     let (format, compressed) = split(key, bytes).ok_or_else(|| damaged(key, "is damaged, or belongs elsewhere"))?;
     if *format > FORMAT_2 {
         return Err(damaged(key, format!("has format [{format}] of a later release; this one reads up to [{FORMAT_2}]")));
     }
-    let json = expand(key, compressed)?;
-    let mut reader = serde_json::Deserializer::from_slice(&json);
+    expand_in(json, key, compressed)?;
+    let mut reader = serde_json::Deserializer::from_slice(json);
     // As in the cluster state: dots in field names make a mapping deeper than any request.
     reader.disable_recursion_limit();
     T::deserialize(&mut reader).map_err(|error| damaged(key, format!("cannot be read: {error}")))
@@ -73,8 +78,14 @@ pub(super) fn compress(bytes: &[u8]) -> Result<Vec<u8>> {
 
 pub(super) fn expand(key: &str, compressed: &[u8]) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let decoder = zstd::stream::read::Decoder::with_buffer(compressed);
-    let read = decoder.and_then(|decoder| decoder.take(EXPANDED_BYTES_MAX).read_to_end(&mut bytes));
-    read.map_err(|error| damaged(key, format!("cannot be expanded: {error}")))?;
+    expand_in(&mut bytes, key, compressed)?;
     Ok(bytes)
+}
+
+fn expand_in(bytes: &mut Vec<u8>, key: &str, compressed: &[u8]) -> Result<()> {
+    bytes.clear();
+    let decoder = zstd::stream::read::Decoder::with_buffer(compressed);
+    let read = decoder.and_then(|decoder| decoder.take(EXPANDED_BYTES_MAX).read_to_end(bytes));
+    read.map_err(|error| damaged(key, format!("cannot be expanded: {error}")))?;
+    Ok(())
 }

@@ -4,7 +4,7 @@
 use crate::format::{BlockLocation, Catalogue, MarkId, Pack, PackIndex, Rewind, Shelf, SpanLocation, damaged, keys};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::{IndexUuid, Result, SeqNo};
+use tandem_common::{IndexUuid, Result, SeqNo, blocking};
 use tandem_indices::ShardKey;
 
 /// The search in one timeline.
@@ -17,6 +17,8 @@ pub(super) struct Trace {
     pub(super) ranges: Vec<LogRange>,
     /// The ranges that are not found yet, as positions in `ranges`, by the index and shard that they have in this timeline.
     open: BTreeMap<IndexUuid, BTreeMap<u32, usize>>,
+    /// Reused for every pack index. Otherwise each thread that has decoded one would keep megabytes of freed memory.
+    buffer: Vec<u8>,
 }
 
 /// The operations that a shard takes from one timeline.
@@ -85,7 +87,7 @@ impl Trace {
             open.entry(range.index.clone()).or_default().insert(range.shard.1, position);
         }
         let first = ranges.iter().map(|range| range.since).min().unwrap_or(start.number);
-        Self { marks: Rewind::new(shelf.clone(), first), shelf, start, next: Some(start), ranges, open }
+        Self { marks: Rewind::new(shelf.clone(), first), shelf, start, next: Some(start), ranges, open, buffer: Vec::new() }
     }
 
     /// Goes back by one mark, or by those of a pack index. Returns `None` once every operation is found.
@@ -107,13 +109,24 @@ impl Trace {
     /// Returns the stored index that ends with a mark, or else one of that mark alone.
     async fn pack_index(&mut self, id: MarkId) -> Result<PackIndex> {
         if id.is_full
-            && let Some(index) = self.shelf.read_optional::<PackIndex>(keys::pack_index(&self.shelf.timeline, id)).await?
+            && let Some(index) = self.stored_index(id).await?
         {
             return Ok(index);
         }
         let mark = self.marks.read(id).await?;
         let mut index = PackIndex::new(mark.previous);
         index.add(id.number, &mark.packs);
+        Ok(index)
+    }
+
+    /// Reads what a pack index says of the traced indices; `None` if it is missing or damaged.
+    async fn stored_index(&mut self, id: MarkId) -> Result<Option<PackIndex>> {
+        let key = keys::pack_index(&self.shelf.timeline, id);
+        let Some(bytes) = self.shelf.repository.get(&key).await? else { return Ok(None) };
+        let indices: BTreeSet<IndexUuid> = self.open.keys().cloned().collect();
+        let mut buffer = std::mem::take(&mut self.buffer);
+        let (index, buffer) = blocking::run(move || Ok((PackIndex::decode_only(&indices, &mut buffer, &key, &bytes), buffer))).await?;
+        self.buffer = buffer;
         Ok(index)
     }
 
