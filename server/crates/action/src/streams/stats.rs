@@ -75,7 +75,10 @@ pub(crate) async fn contents(services: &Services, context: &Context, state: &Clu
     for ((node, (uuid, shard)), copy) in copy_stats(services, context, vec![index.uuid.clone()]).await {
         if state.primary(&uuid, shard).is_some_and(|primary| primary.node.as_ref() == Some(&node)) {
             sum.docs += copy.stats.docs;
-            sum.bytes += copy.stats.index_bytes();
+            // The commit file of an empty shard must not meet a size condition.
+            if copy.stats.segments > 0 {
+                sum.bytes += copy.stats.index_bytes();
+            }
         }
     }
     sum
