@@ -62,19 +62,58 @@ fn a_failover_abandons_the_run_and_keeps_the_old_index() {
     assert_eq!(get(&clusters.west, "/shop/_count")["count"], 300);
 }
 
+/// Leaves 21 documents in two shards, one of them written after the switch.
+fn alter_under_delay(east: &TestNode, west: &TestNode, delay: &str) {
+    fill(east, 20);
+    let mut group = definition(east, west);
+    group["pattern"] = json!("shop");
+    group["apply_delay"] = json!(delay);
+    send(west, 200, "PUT", GROUP, group);
+    syncing(west, 1);
+    alter(east, json!({"shards": 2}));
+    send(east, 201, "PUT", "/shop/_doc/later", json!({}));
+}
+
+#[test]
+#[ignore = "ci: slow"]
+fn a_delayed_group_promotes_the_new_index_by_its_name() {
+    for target in ["received", "moment", "before_deletion_of"] {
+        let [east, west] = clusters(["east", "west"]);
+        alter_under_delay(&east, &west, "1h");
+        let moments = || get(&west, &format!("{GROUP}/_moments?verbose=true"))["moments"].as_array().unwrap().clone();
+        let operations = |moment: &Value| -> i64 {
+            let checkpoints = moment["indices"]["shop"].as_array().filter(|shards| shards.len() == 2);
+            checkpoints.into_iter().flatten().map(|checkpoint| checkpoint.as_i64().unwrap() + 1).sum()
+        };
+        let newest = || moments().pop().unwrap();
+        let moment =
+            eventually_seen(LIMIT, "the last write has arrived", newest, |moment| operations(moment) == 21 && moment["common"] == true);
+        assert!(moments().iter().all(|moment| moment["before_deletion_of"].is_null()), "a switch is no deletion");
+
+        let mut request = json!({"indices": ["shop"]});
+        if target == "moment" {
+            send(&east, 200, "POST", "/shop/_delete_by_query", json!({"query": {"match_all": {}}}));
+            request["moment"] = moment["moment"].clone();
+        } else if target == "before_deletion_of" {
+            east.must(200, "DELETE", "/shop", None);
+            eventually_seen(LIMIT, "the deletion has arrived", newest, |moment| moment["indices"]["shop"].is_null());
+            send(&west, 400, "POST", &format!("{GROUP}/_promote"), request.clone());
+            request["before_deletion_of"] = json!("shop");
+        }
+        send(&west, 200, "POST", &format!("{GROUP}/_promote"), request);
+        send(&west, 201, "PUT", "/shop/_doc/promoted?refresh=true", json!({}));
+        west.must(200, "POST", "/shop/_refresh", None);
+        let found = get(&west, "/shop/_count");
+        assert_eq!((&found["count"], &found["_shards"]["total"]), (&json!(22), &json!(2)), "{target}");
+    }
+}
+
 #[test]
 #[ignore = "ci: slow"]
 fn a_delayed_group_switches_after_its_delay_or_at_its_promotion() {
     for delay in ["3s", "1h"] {
         let [east, west] = clusters(["east", "west"]);
-        fill(&east, 20);
-        let mut group = definition(&east, &west);
-        group["pattern"] = json!("shop");
-        group["apply_delay"] = json!(delay);
-        send(&west, 200, "PUT", GROUP, group);
-        syncing(&west, 1);
-        alter(&east, json!({"shards": 2}));
-        send(&east, 201, "PUT", "/shop/_doc/later", json!({}));
+        alter_under_delay(&east, &west, delay);
         if delay == "1h" {
             assert_eq!(shards(&west), "1");
             send(&west, 200, "POST", &format!("{GROUP}/_promote"), json!({}));

@@ -1,9 +1,10 @@
 //! The persistent state of delayed followers: how far each may apply its translog, and the leader's metadata that is not applied yet.
 
-use super::groups::{HELD_PREFIX, IndexPosition};
+use super::alter::is_staged;
+use super::groups::{Group, HELD_PREFIX, IndexPosition};
 use super::{ClusterState, IndexMetadata, LeaderVersions, ReplicationEntry};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::catalogue::PROVIDED_NAME;
 use tandem_common::{HistoryId, IndexUuid, SeqNo};
@@ -160,7 +161,36 @@ pub fn held_name(leader: &IndexUuid) -> String {
     format!("{HELD_PREFIX}{}", leader.as_str().to_lowercase())
 }
 
+/// A leader index that was deleted between two moments of a group.
+#[derive(Clone, Copy, Debug)]
+pub struct LeaderDeletion<'a> {
+    /// The position of the earlier moment among those that are kept.
+    pub position: usize,
+    /// The leader index.
+    pub uuid: &'a IndexUuid,
+    /// Its name in the leader cluster.
+    pub name: &'a str,
+}
+
 impl ClusterState {
+    /// Returns the deletions that the moments of a group show, oldest first. An alter deletes nothing that an operator would want back:
+    /// neither the index that its switch replaces, nor the staged index of a run that was cancelled.
+    pub fn leader_deletions<'a>(&self, group: &'a Group) -> Vec<LeaderDeletion<'a>> {
+        let staged_members = self.followers_of(group).into_iter().filter(|(name, _)| is_staged(name));
+        let successors: BTreeSet<&IndexUuid> = staged_members.map(|(_, entry)| &entry.leader_uuid).collect();
+        let mut deletions = Vec::new();
+        for (position, pair) in group.moments.kept.windows(2).enumerate() {
+            let next = &pair[1].indices;
+            for (uuid, index) in pair[0].indices.iter().filter(|(uuid, _)| !next.contains_key(*uuid)) {
+                let is_replaced = successors.iter().any(|successor| next.get(*successor).is_some_and(|new| new.name == index.name));
+                if !is_replaced && !is_staged(&index.name) {
+                    deletions.push(LeaderDeletion { position, uuid, name: &index.name });
+                }
+            }
+        }
+        deletions
+    }
+
     /// Whether `index` is a follower whose operations and metadata are held back. Cheap if there are no groups.
     pub fn holds_back(&self, index: &IndexMetadata) -> bool {
         let is_delayed = || !self.groups.is_empty() && self.group_of_follower(&index.name).is_some_and(|group| group.is_delayed());

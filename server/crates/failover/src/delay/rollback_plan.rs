@@ -11,7 +11,9 @@ use std::time::Duration;
 use tandem_common::{Context, Error, IndexUuid, Result, SeqNo, poll_until};
 use tandem_following::{CcrServices, names};
 use tandem_shard::ShardStats;
+use tandem_state::alter::{final_name, is_staged};
 use tandem_state::command::delay::PromotionTarget;
+use tandem_state::delay::LeaderDeletion;
 use tandem_state::groups::{Group, Moment};
 use tandem_state::{ClusterState, IndexMetadata, ReplicationEntry};
 
@@ -126,13 +128,10 @@ fn deletion_of<'a>(state: &ClusterState, group: &'a Group, name: &str) -> Option
     let is_meant = |leader: &str| leader == name || group.rule.follower_of(leader).is_some_and(|follower| follower == name);
     let members = state.followers_of(group);
     let mut found = Vec::new();
-    for (position, pair) in group.moments.kept.windows(2).enumerate() {
-        for (uuid, _) in pair[0].indices.iter().filter(|(uuid, position)| !pair[1].indices.contains_key(*uuid) && is_meant(&position.name))
-        {
-            let Some((_, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *uuid) else { continue };
-            let is_superseded = state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.is_superseded);
-            found.push(Deletion { is_superseded, position, deleted: uuid });
-        }
+    for LeaderDeletion { position, uuid, .. } in state.leader_deletions(group).into_iter().filter(|deletion| is_meant(deletion.name)) {
+        let Some((_, entry)) = members.iter().find(|(_, entry)| entry.leader_uuid == *uuid) else { continue };
+        let is_superseded = state.delays.journals.get(&entry.follower_uuid).is_some_and(|journal| journal.is_superseded);
+        found.push(Deletion { is_superseded, position, deleted: uuid });
     }
     found.into_iter().min()
 }
@@ -142,6 +141,31 @@ fn deletion_of<'a>(state: &ClusterState, group: &'a Group, name: &str) -> Option
 struct Member<'a> {
     index: &'a IndexMetadata,
     entry: &'a ReplicationEntry,
+}
+
+impl<'a> Member<'a> {
+    /// Whether it is the new index of an alter that had switched at `moment`, or else has switched by now. It keeps its staged name here
+    /// while the delay holds back the old index.
+    fn has_switched(&self, moment: Option<&Arc<Moment>>) -> bool {
+        let position = moment.and_then(|moment| moment.indices.get(&self.entry.leader_uuid));
+        self.index.is_staged() && !is_staged(position.map_or(&self.entry.leader_index, |position| &position.name))
+    }
+
+    /// Whether an alter has replaced it with `other` by now. A later staged name sorts after an earlier one, and after the final name.
+    fn is_replaced_by(&self, other: &Member<'_>) -> bool {
+        other.has_switched(None) && final_name(&other.index.name) == final_name(&self.index.name) && other.index.name > self.index.name
+    }
+
+    /// Returns the name that a promotion to `moment`, or else to the newest state, gives it.
+    fn name_at(&self, moment: Option<&Arc<Moment>>) -> &'a str {
+        if self.has_switched(moment) {
+            final_name(&self.index.name)
+        } else if moment.is_some() {
+            self.index.wanted_name()
+        } else {
+            &self.index.name
+        }
+    }
 }
 
 /// The last operation that each shard of an index keeps; `None` for all that it has received.
@@ -206,10 +230,15 @@ impl<'a> Planner<'a> {
                 members.push(Member { index, entry });
             }
         }
+        if moment.is_none() {
+            let new_indices: Vec<Member<'a>> = members.iter().copied().filter(|member| member.index.is_staged()).collect();
+            members.retain(|member| !new_indices.iter().any(|new| member.is_replaced_by(new)));
+        }
         // A name refers to the index that had that name at the moment.
         let is_named = |asked: &String, member: &Member<'_>| {
-            *asked == member.index.name
-                || ((moment.is_some() || !member.index.is_held()) && names::matches(asked, member.index.wanted_name()))
+            let name = member.name_at(moment);
+            let is_provisional = is_staged(name) || (moment.is_none() && member.index.is_held());
+            *asked == member.index.name || (!is_provisional && names::matches(asked, name))
         };
         let when = moment.map(|moment| format!(" at consistent point [{}]", moment.id)).unwrap_or_default();
         let group = &self.group.name;
@@ -367,8 +396,17 @@ impl<'a> Planner<'a> {
         let way_back =
             PromotionTarget { moment: moment.map(|moment| moment.id), partial: !self.asked.is_empty(), cut_points: BTreeMap::new() };
         let mut plan = Plan { way_back, at_millis: moment.map(|moment| moment.at_millis), ..Plan::default() };
-        for (Member { index, .. }, cut_points) in cuts {
-            let name = if moment.is_some() { index.wanted_name() } else { index.name.as_str() };
+        for (member, cut_points) in cuts {
+            let index = member.index;
+            let name = member.name_at(moment);
+            // An index that is opened under a staged name is dropped, as the remains of an abandoned alter.
+            let stays_staged = is_staged(name) || (index.is_staged() && moment.is_none() && member.entry.is_marked_deleted());
+            if stays_staged && !self.asked.is_empty() {
+                return Err(Error::illegal_argument(format!(
+                    "[{}] was altered, and its new index does not exist at that point; choose a time with [at], or [before_deletion_of]",
+                    final_name(name)
+                )));
+            }
             let mut shards = Vec::new();
             for (shard, cut_at) in (0u32..).zip(&cut_points) {
                 let received = self.stats(index, shard)?.max_seq_no;

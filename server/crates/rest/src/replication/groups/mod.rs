@@ -158,5 +158,5 @@ async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {
 async fn moments(app: App, call: Call) -> Result<Json<MomentsJson>> {
     let verbose = call.params.bool("verbose", false)?;
     let (group, _) = groups::get(&app.services, &call.context, call.value("name"))?;
-    Json::ok(&MomentsJson::of(&group, verbose))
+    Json::ok(&MomentsJson::of(&app.services.cluster.state(), &group, verbose))
 }

@@ -21,6 +21,7 @@ use tandem_failover::group_api::{GroupStatus, Joined};
 use tandem_failover::groups::PromotedGroup;
 use tandem_following::api::ReplicationStatus;
 use tandem_following::verify::VerifiedShard;
+use tandem_state::ClusterState;
 use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};
 
 pub(super) fn joined_json(Joined { resynced, retired, replaced }: Joined) -> JoinedJson {
@@ -124,19 +125,20 @@ struct MomentJson {
 }
 
 impl MomentsJson {
-    pub(super) fn of(group: &Group, verbose: bool) -> Self {
+    pub(super) fn of(state: &ClusterState, group: &Group, verbose: bool) -> Self {
         let moments = &group.moments;
-        let local = |index: &IndexPosition| group.rule.follower_of(&index.name).unwrap_or_else(|| index.name.clone());
+        let deletions = state.leader_deletions(group);
+        let local = |name: &str| group.rule.follower_of(name).unwrap_or_else(|| name.to_owned());
         let checkpoints = |index: &IndexPosition| -> Vec<i64> { index.checkpoints.iter().map(|checkpoint| checkpoint.0).collect() };
         let one = |(position, moment): (usize, &Arc<Moment>)| {
-            let next = moments.kept.get(position + 1);
+            let deleted = deletions.iter().filter(|deletion| deletion.position == position);
             MomentJson {
                 label: moment_label_json(moment),
                 common: Some(moment.id) <= moments.common,
                 released: Some(moment.id) <= moments.released,
-                before_deletion_of: non_empty(next.into_iter().flat_map(|next| moment.deleted_by(next)).map(|index| local(index))),
+                before_deletion_of: non_empty(deleted.map(|deletion| local(deletion.name))),
                 gap_from: moment.gap_from_millis.map(iso_time),
-                indices: verbose.then(|| moment.indices.values().map(|index| (local(index), checkpoints(index))).collect()),
+                indices: verbose.then(|| moment.indices.values().map(|index| (local(&index.name), checkpoints(index))).collect()),
             }
         };
         Self { name: group.name.clone(), moments: moments.kept.iter().enumerate().map(one).collect() }
