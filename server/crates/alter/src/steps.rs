@@ -6,12 +6,11 @@ use crate::primaries::{DrainPrimary, GetFollowers, GetTotals, ShardTotals, follo
 use crate::{ACTION, live_index, shape, submit};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
-use tandem_action::ask::Request as _;
-use tandem_archive::write::flush::FlushIndices;
+use tandem_archive::write::flush;
 use tandem_common::env::clock;
 use tandem_common::units::format_time;
 use tandem_common::{Context, Error, ErrorKind, IndexUuid, Result, Subject, log};
@@ -309,7 +308,7 @@ async fn switch(copier: &mut Copier<'_>) -> Result<Attempt<AlterStep>> {
         }
     }
     if services.cluster.state().written_archive().is_some()
-        && let Err(error) = FlushIndices(BTreeSet::from([copier.new.uuid.clone()])).handle(services, copier.context).await
+        && let Err(error) = flush::before_switch(services, &copier.new.uuid).await
     {
         return waiting(&format!("the archive does not have the new index yet: {error}"));
     }

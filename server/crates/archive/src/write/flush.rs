@@ -31,6 +31,13 @@ const BASE_PAUSE: Duration = Duration::from_millis(500);
 /// The indices of which the archive had all when their deletion was asked for, each with the positions of its shards then.
 pub(super) type Secured = BTreeMap<IndexUuid, Vec<ShardPosition>>;
 
+/// What becomes of restore points that are still queued after [`QUEUE_TIMEOUT`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum QueuedPoints {
+    Write,
+    Skip,
+}
+
 /// What the writer on this node shares with those who wait for it.
 #[derive(Default)]
 pub(super) struct Rounds(watch::Sender<Shared>);
@@ -81,11 +88,13 @@ tandem_action::requests! {
     HANDLERS by ask_replication, |services: &CcrServices, context|
 
     /// Archives all that was acknowledged so far.
-    Flush -> (), "Archive/Flush" => "Archive/Flushed" { within(FLUSH_LIMIT, services.memory::<Rounds>().catch_up(None)).await }
+    Flush -> (), "Archive/Flush" => "Archive/Flushed" {
+        within(FLUSH_LIMIT, services.memory::<Rounds>().catch_up(None, QueuedPoints::Write)).await
+    }
     /// The same, unless the writer is in trouble.
     FlushBriefly -> (), "Archive/FlushBriefly" => "Archive/Flushed" {
         services.memory::<Rounds>().require_healthy()?;
-        within(BRIEF_LIMIT, services.memory::<Rounds>().catch_up(None)).await
+        within(BRIEF_LIMIT, services.memory::<Rounds>().catch_up(None, QueuedPoints::Write)).await
     }
     /// Takes a restore point, and does not wait until it is written. Returns whether it has. Nodes of 0.11 do not know it.
     TakePoint -> bool, "Archive/TakePoint" => "Archive/TookPoint" {
@@ -93,13 +102,11 @@ tandem_action::requests! {
     }
     /// Archives these indices, which are about to be deleted, unless the writer is in trouble.
     Secure(indices: BTreeSet<IndexUuid>) -> (), "Archive/Secure" => "Archive/Secured" {
-        within(BRIEF_LIMIT, secure(services, &indices)).await
+        within(BRIEF_LIMIT, secure(services, &indices, QueuedPoints::Skip)).await
     }
     /// The same for indices that stay, and may take writes again before they are deleted.
     FlushIndices(indices: BTreeSet<IndexUuid>) -> (), "Archive/FlushIndices" => "Archive/Flushed" {
-        let outcome = within(BRIEF_LIMIT, secure(services, &indices)).await;
-        services.memory::<Rounds>().forget_secured(&indices);
-        outcome
+        flush_indices(services, &indices, QueuedPoints::Skip).await
     }
 }
 
@@ -145,6 +152,22 @@ pub async fn before_close(services: &CcrServices, context: &mut Context, indices
     before_change(services, context, indices, FlushIndices).await;
 }
 
+/// Archives what the new index of an alter has acknowledged. Its switch can wait, so no queued restore point is given up for it. Only the
+/// cluster manager may call this.
+///
+/// # Errors
+/// The archive does not have all of the index yet.
+#[tandem_common::boxed]
+pub async fn before_switch(services: &CcrServices, index: &IndexUuid) -> Result<()> {
+    flush_indices(services, &BTreeSet::from([index.clone()]), QueuedPoints::Write).await
+}
+
+async fn flush_indices(services: &CcrServices, indices: &BTreeSet<IndexUuid>, queued: QueuedPoints) -> Result<()> {
+    let outcome = within(BRIEF_LIMIT, secure(services, indices, queued)).await;
+    services.memory::<Rounds>().forget_secured(indices);
+    outcome
+}
+
 async fn before_change<R: Request<Services = CcrServices>>(
     services: &CcrServices,
     context: &mut Context,
@@ -176,7 +199,7 @@ fn is_among(indices: Option<&BTreeSet<IndexUuid>>, uuid: &IndexUuid) -> bool {
 }
 
 #[tandem_common::boxed]
-async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result<()> {
+async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>, queued: QueuedPoints) -> Result<()> {
     let rounds = services.memory::<Rounds>();
     rounds.forget_secured(indices);
     let last = rounds.last();
@@ -184,7 +207,7 @@ async fn secure(services: &CcrServices, indices: &BTreeSet<IndexUuid>) -> Result
         return Ok(());
     }
     rounds.require_healthy()?;
-    let outcome = rounds.catch_up(Some(indices)).await;
+    let outcome = rounds.catch_up(Some(indices), queued).await;
     // An index that still takes writes is not secured: those since the round go with it.
     let last = rounds.last();
     note_secured(services, &last, indices).await;
@@ -296,7 +319,7 @@ impl Rounds {
     }
 
     /// Waits for a round that begins after this call, and for more while they may bring what it lacks of `indices`, by default of all.
-    async fn catch_up(&self, indices: Option<&BTreeSet<IndexUuid>>) -> Result<()> {
+    async fn catch_up(&self, indices: Option<&BTreeSet<IndexUuid>>, queued: QueuedPoints) -> Result<()> {
         let began = clock::now();
         loop {
             let number = self.0.borrow().begun + 1;
@@ -306,7 +329,7 @@ impl Rounds {
             if let Some(reason) = ended.error.clone() {
                 return Err(Error::IllegalState { reason });
             }
-            if ended.was_queued && indices.is_some() && clock::now() > began + QUEUE_TIMEOUT {
+            if ended.was_queued && queued == QueuedPoints::Skip && clock::now() > began + QUEUE_TIMEOUT {
                 self.0.send_modify(|shared| shared.wants_present = true);
             }
             if ended.was_queued || ended.opening.iter().any(|uuid| is_among(indices, uuid)) {
