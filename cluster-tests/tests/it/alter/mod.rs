@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tandem_cluster_tests::client::Client;
-use tandem_cluster_tests::cluster::TestCluster;
+use tandem_cluster_tests::cluster::{Plan, TestCluster};
 use tandem_cluster_tests::process::{TestNode, eventually_seen};
 
 const LIMIT: Duration = Duration::from_secs(60);
@@ -59,6 +59,33 @@ fn unthrottle(node: &TestNode) {
 
 fn shards(node: &TestNode) -> Value {
     get(node, "/shop/_settings")["shop"]["settings"]["index"]["number_of_shards"].clone()
+}
+
+#[test]
+#[ignore = "ci"]
+fn synonyms_that_are_refreshed_during_the_copy_outlast_the_switch() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = folder.path().join("opensearch.yml");
+    let synonyms = folder.path().join("synonyms.txt");
+    std::fs::write(&config, "").unwrap();
+    std::fs::write(&synonyms, "trainers => shoes").unwrap();
+    let plan = Plan { variables: &[("TANDEM_CONFIG", config.to_str().unwrap())], ..Plan::default() };
+    let cluster = TestCluster::start_as(NODE, "alter-synonyms", 1, &plan);
+    let node = cluster.any();
+    let analysis = json!({
+        "filter": {"synonyms": {"type": "synonym_graph", "synonyms_path": "synonyms.txt", "updateable": true}},
+        "analyzer": {"search": {"tokenizer": "standard", "filter": ["synonyms"]}},
+    });
+    let mappings = json!({"properties": {"title": {"type": "text", "analyzer": "standard", "search_analyzer": "search"}}});
+    send(node, 200, "PUT", "/shop", json!({"settings": {"analysis": analysis}, "mappings": mappings}));
+    fill(node, 200);
+
+    start_slowly(node, json!({"shards": 2}));
+    std::fs::write(&synonyms, "trainers, sneakers => shoes").unwrap();
+    node.must(200, "POST", "/_plugins/_refresh_search_analyzers/shop", None);
+    unthrottle(node);
+    ends_as(node, "done");
+    assert_eq!(get(node, "/shop/_count?q=title:sneakers")["count"], 200);
 }
 
 /// A client that counts up and deletes its own documents, and reads. Every request must succeed.

@@ -4,7 +4,8 @@ use crate::ask::ask;
 use crate::requests::{ReloadAnalyzers, nodes_of};
 use crate::{Services, ShardsHeader};
 use std::collections::BTreeSet;
-use tandem_common::{Context, Result};
+use tandem_common::{Context, IndexUuid, NodeId, Result};
+use tandem_state::alter::final_name;
 use tandem_state::resolve::{self, IndexNames, Purpose};
 
 /// What was refreshed.
@@ -25,14 +26,12 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
     let state = services.cluster.state();
     let mut refreshed = Refreshed::default();
     for index in resolve::indices(&state, &indices, Purpose::Open)? {
-        let nodes = nodes_of(&services.cluster, std::slice::from_ref(&index.uuid));
-        let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.uuid.clone()), context.remaining()));
-        let responses = tandem_common::join_all(asked).await;
+        let responses = reload(services, context, &index.uuid).await;
         let (header, mut names, mut is_whole) = (&mut refreshed.shards, BTreeSet::new(), true);
         for (shard, copies) in (0u32..).zip(state.shards(&index.uuid)) {
             for copy in copies.iter().filter(|copy| !copy.is_target()) {
                 header.total += 1;
-                let Some((node, outcome)) = nodes.iter().zip(&responses).find(|(node, _)| copy.node.as_ref() == Some(*node)) else {
+                let Some((node, outcome)) = responses.iter().find(|(node, _)| copy.node.as_ref() == Some(node)) else {
                     continue;
                 };
                 header.count(&index.name, shard, node, outcome);
@@ -40,7 +39,23 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
                 is_whole &= outcome.is_ok();
             }
         }
+        // The new index of an alter has read the files when it was opened, and would bring back their earlier contents with its switch.
+        for staged in state.indices.values().filter(|other| other.is_staged() && final_name(&other.name) == index.name) {
+            for (node, outcome) in reload(services, context, &staged.uuid).await.iter().filter(|(_, outcome)| outcome.is_err()) {
+                header.total += 1;
+                header.count(&index.name, 0, node, outcome);
+                is_whole = false;
+            }
+        }
         refreshed.indices.extend(is_whole.then(|| (index.name.clone(), names)));
     }
     Ok(refreshed)
+}
+
+/// Returns what each node of an index has answered.
+async fn reload(services: &Services, context: &Context, index: &IndexUuid) -> Vec<(NodeId, Result<BTreeSet<String>>)> {
+    let nodes = nodes_of(&services.cluster, std::slice::from_ref(index));
+    let asked = nodes.iter().map(|node| ask(services, context, node, ReloadAnalyzers(index.clone()), context.remaining()));
+    let responses = tandem_common::join_all(asked).await;
+    nodes.into_iter().zip(responses).collect()
 }
