@@ -30,7 +30,7 @@ pub struct RetiredIndex {
 #[tandem_common::boxed]
 pub async fn list(services: &CcrServices, context: &Context, group: Option<&str>) -> Vec<RetiredIndex> {
     let (state, is_shown) = (services.cluster.state(), roles::shown(services, context));
-    let is_meant = |retired: &Retired| group.is_none_or(|group| retired.group == group) && is_shown(&retired.index);
+    let is_meant = |retired: &Retired| group.is_none_or(|group| retired.group == group) && is_shown(retired.name());
     with_sizes(services, context, &state, state.retired_indices().filter(|(_, retired)| is_meant(retired)).collect()).await
 }
 
@@ -116,7 +116,7 @@ fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, 
     resolve::refuse_read_only(state)?;
     let missing = || Error::ResourceNotFound { reason: format!("no retired index has the id [{id}]") };
     let retired = state.retired.get(id).filter(|retired| !retired.expires).ok_or_else(missing)?;
-    roles::require_each(services, context, context.action.0, std::slice::from_ref(&retired.index))?;
+    roles::require_each(services, context, context.action.0, &[retired.name().to_owned()])?;
     Ok(retired)
 }
 
@@ -128,9 +128,9 @@ fn find<'a>(services: &CcrServices, context: &Context, state: &'a ClusterState, 
 pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, request: RestoreRetiredRequest) -> Result<String> {
     let state = services.cluster.state();
     let retired = find(services, context, &state, id)?;
-    let name = request.index.unwrap_or_else(|| retired.index.clone());
+    let name = request.index.unwrap_or_else(|| retired.name().to_owned());
     // Under another name it usually stands beside its successor, and an alias of both would find documents twice.
-    let mut with_aliases = request.include_aliases.unwrap_or(name == retired.index) && !retired.aliases.is_empty();
+    let mut with_aliases = request.include_aliases.unwrap_or(name == retired.name()) && !retired.aliases.is_empty();
     if with_aliases {
         let aliases: Vec<String> = retired.aliases.keys().cloned().collect();
         match roles::require_each(services, context, "indices:admin/aliases", &aliases) {
@@ -147,10 +147,10 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &IndexUuid, 
 /// Restores a retired or deleted index, and returns its name. The caller has checked the permission on the name that it had.
 pub async fn reinstate(services: &CcrServices, context: &Context, retired: &Retired, command: RestoreRetired) -> Result<String> {
     let (id, name) = (&command.uuid.clone(), command.name.clone());
-    if name != retired.index {
+    if name != retired.name() {
         index_names::validate(&name)?;
         // Under another name, other roles apply to the documents.
-        roles::require_each(services, context, "indices:data/read/search", std::slice::from_ref(&retired.index))?;
+        roles::require_each(services, context, "indices:data/read/search", &[retired.name().to_owned()])?;
         roles::require_each(services, context, "indices:admin/create", std::slice::from_ref(&name))?;
     }
     publish::publish(services, context, Command::RestoreRetired(command)).await?;
@@ -167,7 +167,7 @@ pub async fn reinstate(services: &CcrServices, context: &Context, retired: &Reti
 pub async fn purge(services: &CcrServices, context: &Context, id: &IndexUuid) -> Result<()> {
     let state = services.cluster.read_index(context).await?;
     let retired = find(services, context, &state, id)?;
-    roles::require_each(services, context, "indices:admin/delete", std::slice::from_ref(&retired.index))?;
+    roles::require_each(services, context, "indices:admin/delete", &[retired.name().to_owned()])?;
     publish::publish(services, context, Command::DeleteIndex(DeleteIndex { uuids: vec![id.clone()] })).await?;
     log::info!(index = retired.index, "a retired index is purged");
     Ok(())

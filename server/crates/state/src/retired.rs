@@ -38,6 +38,13 @@ pub struct Retired {
     pub switch: Option<crate::alter::SwitchRecord>,
 }
 
+impl Retired {
+    /// Returns the name whose permissions apply to it, and that a restore gives it. For the copy of an alter, that is the altered index's.
+    pub fn name(&self) -> &str {
+        crate::alter::final_name(&self.index)
+    }
+}
+
 /// Why an index was retired.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RetiredReason {

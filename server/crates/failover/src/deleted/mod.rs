@@ -56,7 +56,7 @@ enum Found<'a> {
 #[tandem_common::boxed]
 pub async fn list(services: &CcrServices, context: &Context) -> Deleted {
     let state = services.cluster.state();
-    let indices = state.deleted_indices().filter(|(_, one)| access::allows_index(&services.access, context, &[CREATE], &one.index));
+    let indices = state.deleted_indices().filter(|(_, one)| access::allows_index(&services.access, context, &[CREATE], one.name()));
     let definitions = state.deleted_definitions.0.iter().filter(|one| definitions::is_shown(services, context, &one.definition));
     let definitions = definitions.filter(|one| !one.is_note()).cloned().collect();
     Deleted { indices: retired::with_sizes(services, context, &state, indices.collect()).await, definitions }
@@ -81,8 +81,8 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
             Err(Error::illegal_argument("an index replaces no other; restore it under another name"))
         }
         Found::Index(uuid, deleted) => {
-            roles::require_each(services, context, CREATE, std::slice::from_ref(&deleted.index))?;
-            let (name, with_aliases) = (request.index.unwrap_or_else(|| deleted.index.clone()), request.include_aliases != Some(false));
+            roles::require_each(services, context, CREATE, &[deleted.name().to_owned()])?;
+            let (name, with_aliases) = (request.index.unwrap_or_else(|| deleted.name().to_owned()), request.include_aliases != Some(false));
             for alias in deleted.aliases.keys().filter(|_| with_aliases) {
                 access::require_alias_name(&services.access, context, alias)?;
             }
@@ -112,7 +112,7 @@ pub async fn purge(services: &CcrServices, context: &Context, id: &str) -> Resul
     let state = services.cluster.read_index(context).await?;
     let (command, name) = match find(&state, id)? {
         Found::Index(uuid, deleted) => {
-            roles::require_each(services, context, "indices:admin/delete", std::slice::from_ref(&deleted.index))?;
+            roles::require_each(services, context, "indices:admin/delete", &[deleted.name().to_owned()])?;
             (Command::DeleteIndex(DeleteIndex { uuids: vec![uuid.clone()] }), &deleted.index)
         }
         Found::Definition(DeletedDefinition { definition, .. }) => {

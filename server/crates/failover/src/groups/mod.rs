@@ -36,6 +36,7 @@ use tandem_action::admin;
 use tandem_common::{Context, Result};
 use tandem_following::{CcrServices, roles};
 use tandem_state::ClusterState;
+use tandem_state::alter::final_name;
 use tandem_state::command::Command;
 use tandem_state::command::groups::GroupCommand;
 use tandem_state::groups::Group;
@@ -85,7 +86,7 @@ pub fn get(services: &CcrServices, context: &Context, name: &str) -> Result<(Arc
 
 /// Requires the user's permission on the group's pattern, which covers all its current and future indices.
 pub(crate) fn require_whole(services: &CcrServices, context: &Context, state: &ClusterState, group: &Group, action: &str) -> Result<()> {
-    let members = state.members_of(group).into_iter().map(|index| index.wanted_name().to_owned());
+    let members = state.members_of(group).into_iter().map(|index| final_name(index.wanted_name()).to_owned());
     let names: Vec<String> = std::iter::once(group.local_pattern()).chain(members).collect();
     roles::require_each(services, context, action, &names)
 }
