@@ -134,6 +134,10 @@ impl RepeatedDocuments {
         Self(repeated)
     }
 
+    pub(super) fn contains(&self, id: &str) -> bool {
+        self.0.contains_key(id)
+    }
+
     /// Returns the operation ids of the document's items after `operation_id`.
     pub(super) fn after(&self, id: &str, operation_id: u64) -> &[u64] {
         let Some(repeats) = self.0.get(id) else { return &[] };

@@ -443,10 +443,19 @@ impl Writer<'_> {
         let parsed = parser.parse_all(operations, predecessors).await;
         let mut sequenced = Vec::with_capacity(parsed.len());
         let mut ids: Vec<Result<String>> = Vec::with_capacity(parsed.len());
+        let mut transient: Option<Error> = None;
         for (parsed, item) in parsed.into_iter().zip(&items) {
             match parsed {
                 _ if !progress.includes(item.position) => break,
                 Ok(parsed) => {
+                    // The item that will be sent again may be an earlier one of this document, which would then undo this one.
+                    if let Some(error) = &transient
+                        && self.repeated.contains(parsed.id())
+                    {
+                        progress.note_unexpected(item.position);
+                        ids.push(Err(error.clone()));
+                        continue;
+                    }
                     let later = self.repeated.after(parsed.id(), self.operation_id(item.position));
                     if let Err(error) = self.shard.refuse_overtaken(&parsed, later).await {
                         self.rests_on = self.rests_on.max(self.shard.max_seq_no());
@@ -458,6 +467,9 @@ impl Writer<'_> {
                     sequenced.push(parsed.expecting(progress.expected.get(&item.position).copied()));
                 }
                 Err(error) => {
+                    if should_retry(&error) {
+                        transient = Some(error.clone());
+                    }
                     progress.note_unexpected(item.position);
                     ids.push(Err(error));
                 }
