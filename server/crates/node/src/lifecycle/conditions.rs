@@ -80,8 +80,10 @@ impl Primaries {
         for ((node, _), copy) in copy_stats(services, context, vec![index.uuid.clone()]).await {
             if state.primary(&index.uuid, copy.shard).is_some_and(|primary| primary.node.as_ref() == Some(&node)) {
                 sum.documents += copy.stats.docs;
-                sum.bytes += copy.stats.index_bytes();
-                sum.largest_bytes = sum.largest_bytes.max(copy.stats.index_bytes());
+                // The commit file of an empty shard must not meet a size condition.
+                let bytes = if copy.stats.segments > 0 { copy.stats.index_bytes() } else { 0 };
+                sum.bytes += bytes;
+                sum.largest_bytes = sum.largest_bytes.max(bytes);
             }
         }
         sum
