@@ -91,6 +91,11 @@ test("a comparison with an equals sign gets a warning", () => {
   assert.deepEqual(read('"status=503" or other=1 or message:status=503').warnings, []);
 });
 
+test("a word that Lucene's syntax would exclude gets a warning", () => {
+  for (const text of ["!error", "error -timeout", "service:cart -debug"]) assert.match(read(text).warnings[0].message, /not WORD/, text);
+  assert.deepEqual(read('"error -timeout" or well-known or status:-1 or service:-cart').warnings, []);
+});
+
 test("any four tokens are a query or a mistake", () => {
   const tokens = ["items", " and ", "not ", ...'(){}:<"\\*', ""];
   let texts = [""];

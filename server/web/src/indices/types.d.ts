@@ -5,7 +5,11 @@ import type { IndexProtection, PairStatus } from "../status/types.js";
 import type { Tone } from "../ui/index.js";
 
 /** A `Member` of shell/fleet.js. */
-export type Member = Client & { title: string; url: string };
+export type Member = Client & {
+  title: string;
+  url: string;
+  request(method: string, target: string, body?: unknown, options?: object): Promise<{ ok: boolean; status: number; text: string }>;
+};
 
 /** A row of `_cat/indices`. Numbers are strings, and `null` where no copy has answered. */
 export type Index = {

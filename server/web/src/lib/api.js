@@ -21,6 +21,17 @@ export function errorOf({ status, json, text }) {
   return new ApiError(status, error?.type ?? "", reason || json?.message || securityReason || text || `HTTP ${status}`, json);
 }
 
+/** Keeps the digits of integers beyond 2^53, in browsers that can. */
+function keepDigits(_key, value, context) {
+  return Number.isInteger(value) && !Number.isSafeInteger(value) && context?.source ? JSON.rawJSON(context.source) : value;
+}
+
+/** Returns the body of a response without rounding its long integers, or throws its error. */
+export function exactJsonOf(response) {
+  if (!response.ok) throw errorOf(response);
+  return JSON.parse(response.text, keepDigits);
+}
+
 /** A template tag that percent-encodes its values: path`/${index}/_search`. */
 export function path(parts, ...values) {
   return parts.reduce((whole, part, i) => whole + encodeURIComponent(values[i - 1]) + part);

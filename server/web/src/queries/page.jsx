@@ -3,6 +3,7 @@
 
 import { useState } from "preact/hooks";
 import { MissingNodes, PeriodTabs, queryOf } from "../history/period.jsx";
+import { exactJsonOf } from "../lib/api.js";
 import { count, dateTime, plural } from "../lib/format.js";
 import { useCurrent } from "../lib/hooks.js";
 import { Button, copy, Dialog, Empty, ErrorNote, Panel, Scroll } from "../ui/index.js";
@@ -32,7 +33,7 @@ function Page({ cluster, params }) {
   const [shown, setShown] = useState(/** @type {TopQuery | null} */ (null));
   const period = queryOf(params);
   /** @type {(signal: AbortSignal) => Promise<{top_queries: TopQuery[], tandem?: {failures: unknown[]}}>} */
-  const load = (signal) => cluster.get(`/_insights/top_queries?${period}`, { signal });
+  const load = async (signal) => exactJsonOf(await cluster.request("GET", `/_insights/top_queries?${period}`, undefined, { signal }));
   const { data, error, loading, reload } = useCurrent(load, [cluster.state, period]);
   const queries = data?.top_queries ?? [];
   const refresh = (

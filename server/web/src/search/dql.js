@@ -55,6 +55,7 @@ function translate(clause, scope) {
     case "match": {
       const { field, value } = clause;
       if (!field) warnOfEqualsSign(value, scope);
+      warnOfExcludedWord(value, field ? /\s[-!]\p{L}/u : /(^|\s)[-!]\p{L}/u, scope);
       if (!field || isAnything(field))
         return isAnything(value) ? { match_all: {} } : lenientMatch(value, scope.prefix && `${scope.prefix}*`);
       if (isAnything(value))
@@ -76,6 +77,18 @@ function warnOfEqualsSign(value, { fields, prefix, warnings }) {
   const [, name, negation] = /^([^\s!=]+)\s*(!?)=/.exec(value.text) ?? [];
   if (!name || value.isQuoted || !fields.some((field) => field.name === prefix + name)) return;
   warnings.push(new QueryError(`This searches all fields for these words. To compare, write ${negation && "not "}${name}:VALUE.`, value));
+}
+
+/**
+ * In Lucene's syntax, `-word` and `!word` exclude a word. DQL searches for it.
+ *
+ * @param {Literal} value
+ * @param {RegExp} exclusion
+ * @param {Scope} scope
+ */
+function warnOfExcludedWord(value, exclusion, { warnings }) {
+  if (value.isQuoted || !exclusion.test(value.text)) return;
+  warnings.push(new QueryError('A "-" or "!" does not exclude a word here. Write "not WORD", or choose Lucene.', value));
 }
 
 /**

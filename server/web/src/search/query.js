@@ -1,6 +1,6 @@
 // Turns a search into requests, and their answers into what the page shows.
 
-import { errorOf, path } from "../lib/api.js";
+import { exactJsonOf, path } from "../lib/api.js";
 import { translateDql } from "./dql.js";
 import { QueryError } from "./dql-syntax.js";
 import { PAGE_SIZE, parseSort } from "./state.js";
@@ -74,15 +74,8 @@ export function bodyOf(search, fields, now) {
   return { ...body, sort: [{ [name]: { order: sort.order, unmapped_type: type === "scaled_float" ? "double" : type } }] };
 }
 
-/** Keeps the digits of integers beyond 2^53, in browsers that can. */
-function keepDigits(_key, value, context) {
-  return Number.isInteger(value) && !Number.isSafeInteger(value) && context?.source ? JSON.rawJSON(context.source) : value;
-}
-
 async function post(cluster, index, body, signal) {
-  const response = await cluster.request("POST", path`/${index}/_search`, body, { signal, timeout: 0 });
-  if (!response.ok) throw errorOf(response);
-  return JSON.parse(response.text, keepDigits);
+  return exactJsonOf(await cluster.request("POST", path`/${index}/_search`, body, { signal, timeout: 0 }));
 }
 
 /** Resolves to `{hits, total, took, shards}`. */
