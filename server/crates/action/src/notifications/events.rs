@@ -110,7 +110,7 @@ fn between(before: &ClusterState, after: &ClusterState) -> Vec<Event> {
     }
     if !opened.is_empty() {
         let text = format!("Replication of {} has ended by a promotion or a stop, and writes are taken here.", listed(&opened));
-        events.push(Event { kind: "takeover", title: "A follower was taken over", text, details: json!({"indices": opened}) });
+        events.push(Event { kind: "takeover", title: "A follower was promoted", text, details: json!({"indices": opened}) });
     }
     events.extend(two_leaders(before, after));
     events.extend(paused_pushes(before, after));

@@ -210,7 +210,7 @@ fn add_losses(page: &mut Page, lost: &WouldHaveLostJson) {
         page.toned(Tone::Warning, &format!("A failover would have lost {operations}, of the last {}.", millis(lost.lag_millis)));
     }
     if let Some(trials) = &lost.trials {
-        page.line(&format!("The readiness rests on {} at {}.", counted(trials.count as u64, "trial"), trials.tried_at));
+        page.line(&format!("The readiness rests on {} at {}.", counted(trials.count as u64, "preflight check"), trials.tried_at));
     }
     lost.problems.iter().for_each(|problem| page.toned(Tone::Warning, &format!("Not ready: {}", problem.reason)));
 }
