@@ -283,14 +283,10 @@ pub fn will_need(bytes: &[u8]) {
 }
 
 /// Returns a number that grows when this thread reads from a disk rather than from the page cache, also through a mapping.
-#[allow(unsafe_code, reason = "rustix does not offer this call")]
 pub fn disk_reads_of_thread() -> u64 {
-    use nix::libc;
-    // SAFETY: the struct consists of integers, for which zero is valid.
-    let mut usage: libc::rusage = unsafe { std::mem::zeroed() };
-    // SAFETY: the call writes only to `usage`. A failure leaves it zero.
-    unsafe { libc::getrusage(libc::RUSAGE_THREAD, &raw mut usage) };
-    u64::try_from(usage.ru_majflt.saturating_add(usage.ru_inblock)).unwrap_or(0)
+    use nix::sys::resource::{UsageWho, getrusage};
+    let Ok(usage) = getrusage(UsageWho::RUSAGE_THREAD) else { return 0 };
+    u64::try_from(usage.major_page_faults().saturating_add(usage.block_reads())).unwrap_or(0)
 }
 
 /// Reads a whole file.
