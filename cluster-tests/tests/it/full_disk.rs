@@ -17,22 +17,50 @@ fn write(node: &TestNode, id: &str) -> u16 {
     node.client().json("PUT", &target, Some(&json!({"id": id}))).map_or(0, |(status, _)| status)
 }
 
+fn load(cluster: &TestCluster, index: &str) {
+    let body = json!({"settings": {"number_of_replicas": 1}, "mappings": {"properties": {"id": {"type": "keyword"}}}});
+    cluster.any().must(200, "PUT", &format!("/{index}"), Some(&body));
+    cluster.wait_for_green();
+    let lines: String = (0..DOCUMENTS).map(|n| format!("{{\"index\":{{\"_id\":\"d{n}\"}}}}\n{{\"id\":\"d{n}\"}}\n")).collect();
+    assert_eq!(cluster.any().bulk(index, &lines).unwrap().len(), DOCUMENTS);
+    cluster.any().must(200, "POST", &format!("/{index}/_refresh"), None);
+}
+
 fn fill(cluster: &TestCluster) {
     cluster.disks().for_each(SmallDisk::fill);
+}
+
+fn assert_searchable(node: &TestNode) {
+    let found = node.must(200, "GET", "/kept/_search?size=0&track_total_hits=true", None);
+    assert!(found["hits"]["total"]["value"].as_u64() >= Some(DOCUMENTS as u64), "{found}");
+}
+
+#[test]
+#[ignore = "ci: needs root, for a small disk"]
+fn a_replica_that_is_promoted_on_a_full_disk_serves_searches_and_heals() {
+    let plan = Plan { small_disks: 3, ..Plan::default() };
+    let mut cluster = TestCluster::start_as(NODE, "promoted", 3, &plan);
+    load(&cluster, "kept");
+    let primary = cluster.primary_of("kept", 0);
+    fill(&cluster);
+    cluster.nodes[primary].kill();
+    cluster.wait_for_nodes(2);
+    // The write waits for the promotion, which finds no space for the new primary term.
+    write(cluster.any(), "during");
+    cluster.running().for_each(assert_searchable);
+
+    cluster.disks().for_each(SmallDisk::free);
+    eventually(Duration::from_secs(40), "writes are taken again", || matches!(write(cluster.any(), "after"), 200 | 201));
 }
 
 #[test]
 #[ignore = "ci: needs root, for a small disk"]
 fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
-    let plan = Plan { small_disks: 3, ..Plan::default() };
+    // The disks fill up at one instant. A node that noticed it seconds after the others would be left with the only copy.
+    let plan = Plan { small_disks: 3, settings: &["monitor.fs.health.refresh_interval=200ms"], ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "full", 3, &plan);
-    for index in ["kept", "gone"] {
-        let body = json!({"settings": {"number_of_replicas": 1}, "mappings": {"properties": {"id": {"type": "keyword"}}}});
-        cluster.any().must(200, "PUT", &format!("/{index}"), Some(&body));
-    }
-    cluster.wait_for_green();
-    let lines: String = (0..DOCUMENTS).map(|n| format!("{{\"index\":{{\"_id\":\"d{n}\"}}}}\n{{\"id\":\"d{n}\"}}\n")).collect();
-    assert_eq!(cluster.any().bulk("kept", &lines).unwrap().len(), DOCUMENTS);
+    load(&cluster, "kept");
+    load(&cluster, "gone");
     let before = cluster.any().documents("kept");
     let mut acknowledged = Vec::new();
     eventually(Duration::from_secs(30), "a write is refused", || {
@@ -58,8 +86,7 @@ fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
     cluster.wait_for_nodes(3);
     for node in &cluster.nodes {
         node.must(200, "GET", &format!("/_component_template/c{}", CHANGES - 1), None);
-        let found = node.must(200, "GET", "/kept/_search?size=0&track_total_hits=true", None);
-        assert!(found["hits"]["total"]["value"].as_u64() >= Some(DOCUMENTS as u64), "{found}");
+        assert_searchable(node);
     }
     cluster.any().must(200, "DELETE", "/gone", None);
 

@@ -32,6 +32,8 @@ const REPLAYED_MAX: u64 = 5_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The same interval if nothing has changed since the last such pass. Only time makes a step due then, as for an abandoned retention lease.
 const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(30);
+/// How long another copy must seem to have room before a primary on a full disk gives way. A node that has just started has not probed yet.
+const ROOM_EVIDENCE_WAIT: Duration = Duration::from_secs(5);
 const ACTION: Action = Action("internal:cluster/shard/started");
 
 /// The copies that a reconcile pass covers.
@@ -361,6 +363,10 @@ impl Job {
                     clock::sleep(LOOK_INTERVAL).await;
                     Ok(())
                 }
+                Err(Error::DiskFull { .. }) if role == Role::Primary && self.keeps_serving_searches().await => {
+                    clock::sleep(LOOK_INTERVAL).await;
+                    Ok(())
+                }
                 outcome => outcome,
             },
             Step::Close => self.close().await,
@@ -379,6 +385,18 @@ impl Job {
     /// not work in the same folder.
     fn own_slot<'a>(&self, slots: &'a mut BTreeMap<ShardKey, Slot>) -> Option<&'a mut Slot> {
         slots.get_mut(&self.key).filter(|slot| slot.session == self.session)
+    }
+
+    /// Whether a copy stays open although its disk is too full to store its term as the primary. It could not be opened again, so it is
+    /// failed only in favour of a copy that has room.
+    async fn keeps_serving_searches(&self) -> bool {
+        if self.indices.active(&self.key).is_none() {
+            return false;
+        }
+        let cluster = &self.indices.cluster;
+        let me = &cluster.local_node().id;
+        let has_no_successor = |state: &ClusterState| (!state.has_other_writable_copy(&self.key.0, self.key.1, me)).then_some(());
+        cluster.wait_for(&Context::background(ACTION).within(ROOM_EVIDENCE_WAIT), has_no_successor).await.is_some()
     }
 
     async fn open(&self) -> Result<()> {

@@ -17,6 +17,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a round that has found faults, because such a round visits every shard.
 const FAULT_PAUSE: Duration = Duration::from_millis(400);
+/// How long a node needs to find out that its disk is full, and to report it.
+const FULL_REPORT_WAIT: Duration = Duration::from_millis(1_500);
 const ACTION: Action = Action("internal:coordination/fault_detection/disk");
 
 type FaultyDisks = BTreeMap<NodeId, FaultyDisk>;
@@ -29,7 +31,12 @@ pub(super) async fn run(service: ClusterService) {
             service.disks.reported.lock().clear();
             continue;
         }
-        let disks = current_faults(&service).await;
+        let mut disks = current_faults(&service).await;
+        // Nodes that take the same writes fill up together, and a shard gains nothing by moving to another full disk.
+        if has_newly_full_disk(&service.state(), &disks) {
+            clock::sleep(FULL_REPORT_WAIT).await;
+            disks = current_faults(&service).await;
+        }
         if let Err(error) = act_on(&service, &disks).await {
             log::debug!(%error, "the faults of disks are recorded later");
         }
@@ -38,6 +45,13 @@ pub(super) async fn run(service: ClusterService) {
             clock::sleep(FAULT_PAUSE + service.slow_disk_allowance()).await;
         }
     }
+}
+
+/// Whether a disk is full that the state does not list, while others seem to take writes.
+fn has_newly_full_disk(state: &ClusterState, disks: &FaultyDisks) -> bool {
+    let is_new = |(node, disk): (&NodeId, &FaultyDisk)| disk.fault == DiskFault::Full && state.blocking_disk_fault(node).is_none();
+    let takes_writes = |node: &NodeId| disks.get(node).is_none_or(|disk| !disk.fault.stops_writes());
+    state.feature_level >= feature_level::DISK_FAULTS && disks.iter().any(is_new) && state.nodes.keys().any(takes_writes)
 }
 
 async fn current_faults(service: &ClusterService) -> FaultyDisks {
