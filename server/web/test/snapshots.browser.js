@@ -26,7 +26,7 @@ browserTest("a snapshot is taken, restored and deleted", async (/** @type {impor
   await submit(page);
   await page.getByText("success", { exact: true }).waitFor();
   await checkLooks(page, "snapshots");
-  await fillDialog(page, "Restore from monday");
+  await fillDialog(page, "Restore from monday", { Indices: "*" });
   await submit(page);
   await until("the index is restored", () => east.get("/restored-orders/_doc/1"));
   await fillDialog(page, "Delete monday");

@@ -103,7 +103,7 @@ function PlanView({ plan }) {
 
 /** @param {{cluster: Member, repository: string, snapshot: string, onClose: () => void}} props */
 export function SnapshotDialog({ cluster, repository, snapshot, onClose }) {
-  const [indices, setIndices] = useState("*");
+  const [indices, setIndices] = useState("");
   const [prefix, setPrefix] = useState("restored-");
   const restore = async () => {
     const body = { indices: listOf(indices), include_aliases: false, include_global_state: false, ...renaming(prefix) };
@@ -115,7 +115,10 @@ export function SnapshotDialog({ cluster, repository, snapshot, onClose }) {
       <Field label="Indices" hint="Names or patterns, with commas. Their aliases are left out.">
         <input type="text" required value={indices} onInput={(event) => setIndices(event.currentTarget.value)} />
       </Field>
-      <Field label="Prefix" hint="For each name. A closed index of the resulting name is replaced, and an open one is in the way.">
+      <Field
+        label="Prefix"
+        hint="For each name. A closed index of the resulting name is replaced. Roles, document rules and masks go by the new name."
+      >
         <input type="text" value={prefix} onInput={(event) => setPrefix(event.currentTarget.value)} />
       </Field>
     </FormDialog>

@@ -37,7 +37,8 @@ export function marksOf(nodes) {
     for (const { time_millis: millis, kind, names, count } of events) {
       const [title, tone] = KINDS[kind] ?? [kind, "info"];
       const more = count > names.length ? ` and ${count - names.length} more` : "";
-      const subject = names.length > 0 ? names.join(", ") + more : plural(count, "index", "indices");
+      const prefix = kind.startsWith("group_") ? "for group " : "";
+      const subject = names.length > 0 ? prefix + names.join(", ") + more : plural(count, "index", "indices");
       const same = marks.find(
         (mark) =>
           Math.abs(mark.millis - millis) < SAME_EVENT_MILLIS && mark.title === title && mark.subject === subject && !mark.seenBy.has(id),

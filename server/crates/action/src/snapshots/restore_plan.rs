@@ -10,6 +10,7 @@ use tandem_common::{Error, Result, SettingScope, Settings, pattern};
 use tandem_script::renaming::Renaming;
 use tandem_state::resolve::IndexNames;
 use tandem_state::settings::check_create;
+use tandem_state::standby::SAVED_OBJECTS_INDEX;
 use tandem_state::streams::{backing_index_name, split_backing_name};
 
 /// An index of a snapshot that a request names.
@@ -19,6 +20,8 @@ pub struct Selected {
     pub name: String,
     /// Whether it was selected through its data stream. If so, renaming applies to the name of the data stream.
     by_stream: bool,
+    /// Whether only patterns have selected it.
+    by_pattern: bool,
 }
 
 /// Returns the indices of a snapshot that match names, patterns and exclusions, sorted by name. A data stream stands for its backing indices.
@@ -42,7 +45,7 @@ pub fn select(names: &[&String], wanted: &IndexNames) -> Result<Vec<Selected>> {
             if excludes {
                 chosen.remove(name);
             } else {
-                chosen.insert(name, Selected { name: name.clone(), by_stream });
+                chosen.insert(name, Selected { name: name.clone(), by_stream, by_pattern: !wanted.names.contains(name) });
             }
         }
         let may_miss = if part.contains('*') { wanted.options.allow_no_indices } else { wanted.options.ignore_unavailable };
@@ -79,6 +82,12 @@ fn is_fixed(key: &str) -> bool {
 }
 
 impl Selected {
+    /// Whether a restore leaves the index out rather than give it `new_name`. Only its name keeps the index of the console private, so a
+    /// request has to spell that name out to make a copy.
+    pub fn would_be_exposed_as(&self, new_name: &str) -> bool {
+        self.by_pattern && self.name == SAVED_OBJECTS_INDEX && new_name != self.name
+    }
+
     /// Returns the name under which the index is restored.
     pub fn renamed(&self, renaming: &Renaming) -> Result<String> {
         match split_backing_name(&self.name).filter(|_| self.by_stream) {
@@ -115,6 +124,17 @@ mod tests {
             assert_eq!(names.join(" "), expected, "{wanted}");
         }
         assert!(matches!(selected("c"), Err(Error::IndexNotFound { .. })));
+    }
+
+    #[test]
+    fn the_index_of_the_console_is_renamed_only_if_it_is_named() {
+        let is_left_out = |wanted: &str, new_name: &str| {
+            let wanted = IndexNames { names: wanted.split(',').map(str::to_owned).collect(), ..IndexNames::default() };
+            select(&[&SAVED_OBJECTS_INDEX.to_owned()], &wanted).unwrap()[0].would_be_exposed_as(new_name)
+        };
+        assert!(is_left_out("*", "copy"));
+        assert!(!is_left_out("*", SAVED_OBJECTS_INDEX));
+        assert!(!is_left_out(".tandem-console,*", "copy"));
     }
 
     #[test]

@@ -67,6 +67,10 @@ impl Selection<'_> {
         let mut names = BTreeSet::new();
         for (selected, uuid, mark) in self.resolve_names().await? {
             let name = selected.renamed(renaming)?;
+            if selected.would_be_exposed_as(&name) {
+                found.left_out.push((selected.name, "under another name, the saved objects of all users would be readable".to_owned()));
+                continue;
+            }
             if !names.insert(name.clone()) {
                 return Err(refusal(format!("more than one index is renamed to [{name}]")));
             }
