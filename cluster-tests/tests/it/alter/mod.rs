@@ -154,6 +154,7 @@ fn an_index_gets_new_shards_and_a_new_analyzer_while_it_takes_writes() {
     send(&node, 409, "PUT", &format!("/shop/_doc/kept?routing=r&if_seq_no={seq_no}&if_primary_term={}", first["_primary_term"]), json!({}));
     assert_eq!(send(&node, 200, "POST", "/_search/scroll", json!({"scroll_id": scroll}))["hits"]["hits"][9]["_index"], "shop");
     let restore = format!("/_plugins/_replication/_deleted/{}/_restore", status["old_index_id"].as_str().unwrap());
+    assert!(send(&node, 400, "POST", &restore, json!({})).to_string().contains("lacks all later writes"));
     send(&node, 200, "POST", &restore, json!({"index": "before"}));
     eventually_seen(
         LIMIT,

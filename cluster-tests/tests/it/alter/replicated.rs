@@ -41,6 +41,10 @@ fn a_standby_switches_with_its_leader_and_stays_ready() {
         || get(west, "/logs/_count"),
         |found| found["count"] == 2 && found["_shards"]["total"] == 2,
     );
+    let old_index = get(east, "/.ds-logs-000001/_alter")["old_index_id"].take();
+    send(east, 200, "POST", &format!("/_plugins/_replication/_deleted/{}/_restore", old_index.as_str().unwrap()), json!({"index": "old"}));
+    let old_at_standby = || west.client().json("GET", "/_cat/indices/ol*?format=json", None).unwrap().1;
+    eventually_seen(LIMIT, "the standby has the old backing index", old_at_standby, |rows| rows[0]["index"] == "old");
     wait_until_ready(&west.client());
 }
 

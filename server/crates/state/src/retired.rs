@@ -43,6 +43,17 @@ impl Retired {
     pub fn name(&self) -> &str {
         crate::alter::final_name(&self.index)
     }
+
+    /// Returns why it is not what somebody expects who undoes the deletion of that index.
+    pub fn warning(&self) -> Option<&'static str> {
+        if self.switch.is_some() {
+            Some("an alter has replaced it, so it lacks all later writes")
+        } else if crate::alter::is_staged(&self.index) {
+            Some("it is the copy that an alter was filling, and may lack documents")
+        } else {
+            None
+        }
+    }
 }
 
 /// Why an index was retired.

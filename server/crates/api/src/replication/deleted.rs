@@ -26,6 +26,8 @@ pub struct DeletedJson {
     pub replaced: Option<bool>,
     /// Present if this is a lost deletion, which a restore repeats.
     pub deletion: Option<bool>,
+    /// Why an index that an alter has left behind lacks documents.
+    pub warning: Option<String>,
 }
 
 #[response]

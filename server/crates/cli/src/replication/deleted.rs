@@ -146,5 +146,10 @@ fn table(all: &[DeletedJson]) -> Page {
     };
     let mut page = Page::default();
     page.table(&["ID", "TYPE", "NAME", ">SIZE", "DELETED", "EXPIRES"], &all.iter().map(row).collect::<Vec<_>>());
+    for one in all {
+        if let Some(warning) = &one.warning {
+            page.toned(Tone::Warning, &format!("! {} ({}): {warning}", one.name, one.id));
+        }
+    }
     page
 }

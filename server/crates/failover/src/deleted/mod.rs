@@ -82,6 +82,15 @@ pub async fn restore(services: &CcrServices, context: &Context, id: &str, reques
         }
         Found::Index(uuid, deleted) => {
             roles::require_each(services, context, CREATE, &[deleted.name().to_owned()])?;
+            if let Some(warning) = deleted.warning()
+                && request.index.is_none()
+            {
+                return Err(Error::illegal_argument(format!(
+                    "this does not undo a deletion of [{}]: {warning}. Look for the deleted index at the standby or in the archive. To \
+                     restore this one all the same, give it a name with [index], or with --as on the command line",
+                    deleted.name()
+                )));
+            }
             let (name, with_aliases) = (request.index.unwrap_or_else(|| deleted.name().to_owned()), request.include_aliases != Some(false));
             for alias in deleted.aliases.keys().filter(|_| with_aliases) {
                 access::require_alias_name(&services.access, context, alias)?;

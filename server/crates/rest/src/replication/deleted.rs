@@ -34,9 +34,11 @@ async fn list(app: App, call: Call) -> Result<Json<DeletedListJson>> {
         index: None,
         replaced: None,
         deletion: None,
+        warning: None,
     };
     let index = |RetiredIndex { id, retired, bytes }: &RetiredIndex| DeletedJson {
         index: Some(DeletedIndexJson { aliases: retired.aliases.keys().cloned().collect(), size_in_bytes: *bytes }),
+        warning: retired.warning().map(str::to_owned),
         ..head(id.as_str(), "index", &retired.index, retired.at_millis)
     };
     let definition = |one: &Arc<DeletedDefinition>| DeletedJson {

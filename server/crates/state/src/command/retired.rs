@@ -2,6 +2,7 @@
 
 use super::{DeleteIndex, Facts, SetIndexState, StopReplication, leader_metadata, synchronous};
 use crate::retired::{RETIRED_PREFIX, Retired, RetiredReason};
+use crate::streams::split_backing_name;
 use crate::{ClusterState, IndexMetadata, IndexState, index_names};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -52,11 +53,17 @@ pub(super) fn reinstate(state: &mut ClusterState, facts: &mut Facts, uuid: &Inde
     let stored = state.index_by_uuid(uuid).filter(|index| state.is_retired(index)).ok_or_else(missing)?.name.clone();
     index_names::refuse_taken(state, name)?;
     let mut changed = state.clone();
-    changed.retired.remove(uuid);
+    let retired = changed.retired.remove(uuid);
+    // The old index of an alter was hidden for its data stream. As a hidden index outside one, it would not be replicated.
+    let was_backing = retired.is_some_and(|retired| retired.switch.is_some() && split_backing_name(&retired.index).is_some());
     // An entry without an index is left by a failed start.
     changed.replications.remove(name);
     if let Some(index) = rename(&mut changed, &stored, name) {
-        Arc::make_mut(&mut index.settings).set(PROVIDED_NAME.key, name);
+        let settings = Arc::make_mut(&mut index.settings);
+        settings.set(PROVIDED_NAME.key, name);
+        if was_backing && split_backing_name(name).is_none() {
+            settings.remove(INDEX_HIDDEN.key);
+        }
     }
     changed.adopt_backing_index(name);
     if !stays_closed {
