@@ -39,7 +39,11 @@ pub(crate) async fn make(
 ) -> Result<(AlterPlan, AlterCommand)> {
     let state = services.cluster.state();
     if !state.indices.contains_key(name) && (index_names::exists(&state, name) || name.contains(['*', ','])) {
-        return Err(Error::illegal_argument(format!("[{name}] is an alias, a data stream or a pattern; name one index")));
+        let example = match state.alias(name).as_slice() {
+            [only] if access::sees(&services.access, context, &only.name) => format!(", such as [{}]", only.name),
+            _ => String::new(),
+        };
+        return Err(Error::illegal_argument(format!("[{name}] is an alias, a data stream or a pattern; name one index{example}")));
     }
     let old = state.indices.get(name).filter(|index| !index.is_staged()).ok_or_else(|| Error::IndexNotFound { index: name.to_owned() })?;
     require_permissions(services, context, name, request)?;
@@ -237,6 +241,11 @@ async fn try_sample(
     let count = SAMPLE_DOCUMENTS.div_ceil(old.shards.len());
     let sample = ask_primaries(services, context, old, |uuid, shard| GetSample(uuid, shard, count)).await?.concat();
     plan.sampled = sample.len() as u64;
+    if plan.shards_before > 1 && plan.shards_after != plan.shards_before && sample.iter().any(|document| document.routing.is_some()) {
+        plan.warnings.push(
+            "documents have custom routing. If two with the same id meet in a new shard, the switch waits until one is deleted".to_owned(),
+        );
+    }
     let sample = staged::run_pipeline(services, old.name.clone(), request.pipeline.clone(), sample).await?;
     let mapping = new.mapping.clone();
     let limits = DocumentLimits::from_settings(&new.settings);

@@ -261,7 +261,7 @@ fn disturbance(state: &ClusterState, alter: &Alter) -> Option<&'static str> {
     let Some(source) = state.live_index(&alter.source) else { return Some("the index was deleted or replaced") };
     let own_pipelines = [DEFAULT_PIPELINE.text(&source.settings), FINAL_PIPELINE.text(&source.settings)];
     if !state.is_leader_index(source) {
-        Some("another cluster leads the index now")
+        Some("another cluster leads the index now; start the alter again there")
     } else if source.state == IndexState::Close {
         Some("the index was closed")
     } else if alter.options.pipeline.as_deref().is_some_and(|pipeline| own_pipelines.contains(&pipeline)) {
