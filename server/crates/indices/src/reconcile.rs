@@ -32,8 +32,9 @@ const REPLAYED_MAX: u64 = 5_000;
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 /// The same interval if nothing has changed since the last such pass. Only time makes a step due then, as for an abandoned retention lease.
 const IDLE_LOOK_INTERVAL: Duration = Duration::from_secs(30);
-/// How long another copy must seem to have room before a primary on a full disk gives way. A node that has just started has not probed yet.
-const ROOM_EVIDENCE_WAIT: Duration = Duration::from_secs(5);
+/// How long another node must seem to have room before a primary on a full disk gives way. An idle node probes its disk only every 5 s, and
+/// its report may have to wait for an election.
+const ROOM_EVIDENCE_WAIT: Duration = Duration::from_secs(15);
 const ACTION: Action = Action("internal:cluster/shard/started");
 
 /// The copies that a reconcile pass covers.
@@ -388,15 +389,19 @@ impl Job {
     }
 
     /// Whether a copy stays open although its disk is too full to store its term as the primary. It could not be opened again, so it is
-    /// failed only in favour of a copy that has room.
+    /// failed only if another node has room. A follower is left out, because a retry could take its fork for stored.
     async fn keeps_serving_searches(&self) -> bool {
-        if self.indices.active(&self.key).is_none() {
+        if self.indices.active(&self.key).is_none_or(|(_, role, _)| role == Role::Follower) {
             return false;
         }
         let cluster = &self.indices.cluster;
-        let me = &cluster.local_node().id;
-        let has_no_successor = |state: &ClusterState| (!state.has_other_writable_copy(&self.key.0, self.key.1, me)).then_some(());
-        cluster.wait_for(&Context::background(ACTION).within(ROOM_EVIDENCE_WAIT), has_no_successor).await.is_some()
+        let context = Context::background(ACTION).within(ROOM_EVIDENCE_WAIT);
+        let are_all_full = |state: &ClusterState| (!state.has_room_beside(&cluster.local_node().id)).then_some(());
+        tokio::select! {
+            biased;
+            () = self.cancelled.cancelled() => true,
+            found = cluster.wait_for(&context, are_all_full) => found.is_some(),
+        }
     }
 
     async fn open(&self) -> Result<()> {

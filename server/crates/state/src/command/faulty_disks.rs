@@ -53,13 +53,9 @@ impl ClusterState {
         self.faulty_disks.values().any(|disk| disk.fault.stops_writes()) && !dispensable_copies(self).is_empty()
     }
 
-    /// Whether a member other than `node` has an in-sync copy of a shard, assigned or not, on a disk that takes writes.
-    pub fn has_other_writable_copy(&self, uuid: &IndexUuid, shard: u32, node: &NodeId) -> bool {
-        let Some(metadata) = self.index_by_uuid(uuid).and_then(|index| index.shards.get(shard as usize)) else { return false };
-        let is_in_sync = |copy: &&ShardRouting| copy.allocation_id.as_ref().is_some_and(|id| metadata.in_sync.contains(id));
-        let in_sync = self.copies(uuid, shard).iter().filter(is_in_sync);
-        let mut homes = in_sync.filter_map(|copy| copy.node.as_ref().or_else(|| copy.unassigned.as_ref()?.last_node.as_ref()));
-        homes.any(|home| home != node && self.nodes.contains_key(home) && self.disk_takes_writes(home))
+    /// Whether a data node other than `node` has a disk that takes writes.
+    pub fn has_room_beside(&self, node: &NodeId) -> bool {
+        self.nodes.values().any(|other| other.is_data() && other.id != *node && self.disk_takes_writes(&other.id))
     }
 
     fn disk_takes_writes(&self, node: &NodeId) -> bool {
