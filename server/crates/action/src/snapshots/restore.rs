@@ -201,7 +201,7 @@ impl<'a> Plan<'a> {
         let mut targets: BTreeMap<String, Selected> = BTreeMap::new();
         for selected in select(&Vec::from_iter(self.manifest.indices.keys()), &self.request.indices)? {
             let name = selected.renamed(&self.indices)?;
-            if selected.would_be_exposed_as(&name) {
+            if selected.would_be_exposed_as(&name, &self.request.indices.names) {
                 continue;
             }
             index_names::validate(&name)?;

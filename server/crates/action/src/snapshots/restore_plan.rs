@@ -20,8 +20,6 @@ pub struct Selected {
     pub name: String,
     /// Whether it was selected through its data stream. If so, renaming applies to the name of the data stream.
     by_stream: bool,
-    /// Whether only patterns have selected it.
-    by_pattern: bool,
 }
 
 /// Returns the indices of a snapshot that match names, patterns and exclusions, sorted by name. A data stream stands for its backing indices.
@@ -45,7 +43,7 @@ pub fn select(names: &[&String], wanted: &IndexNames) -> Result<Vec<Selected>> {
             if excludes {
                 chosen.remove(name);
             } else {
-                chosen.insert(name, Selected { name: name.clone(), by_stream, by_pattern: !wanted.names.contains(name) });
+                chosen.insert(name, Selected { name: name.clone(), by_stream });
             }
         }
         let may_miss = if part.contains('*') { wanted.options.allow_no_indices } else { wanted.options.ignore_unavailable };
@@ -83,9 +81,9 @@ fn is_fixed(key: &str) -> bool {
 
 impl Selected {
     /// Whether a restore leaves the index out rather than give it `new_name`. Only its name keeps the index of the console private, so a
-    /// request has to spell that name out to make a copy.
-    pub fn would_be_exposed_as(&self, new_name: &str) -> bool {
-        self.by_pattern && self.name == SAVED_OBJECTS_INDEX && new_name != self.name
+    /// copy is made only if that name is among the `requested` ones.
+    pub fn would_be_exposed_as(&self, new_name: &str, requested: &[String]) -> bool {
+        self.name == SAVED_OBJECTS_INDEX && new_name != self.name && !requested.contains(&self.name)
     }
 
     /// Returns the name under which the index is restored.
@@ -130,7 +128,7 @@ mod tests {
     fn the_index_of_the_console_is_renamed_only_if_it_is_named() {
         let is_left_out = |wanted: &str, new_name: &str| {
             let wanted = IndexNames { names: wanted.split(',').map(str::to_owned).collect(), ..IndexNames::default() };
-            select(&[&SAVED_OBJECTS_INDEX.to_owned()], &wanted).unwrap()[0].would_be_exposed_as(new_name)
+            select(&[&SAVED_OBJECTS_INDEX.to_owned()], &wanted).unwrap()[0].would_be_exposed_as(new_name, &wanted.names)
         };
         assert!(is_left_out("*", "copy"));
         assert!(!is_left_out("*", SAVED_OBJECTS_INDEX));

@@ -67,7 +67,7 @@ impl Selection<'_> {
         let mut names = BTreeSet::new();
         for (selected, uuid, mark) in self.resolve_names().await? {
             let name = selected.renamed(renaming)?;
-            if selected.would_be_exposed_as(&name) {
+            if selected.would_be_exposed_as(&name, &request.indices) {
                 found.left_out.push((selected.name, "under another name, the saved objects of all users would be readable".to_owned()));
                 continue;
             }
