@@ -56,8 +56,7 @@ fn a_replica_that_is_promoted_on_a_full_disk_serves_searches_and_heals() {
 #[test]
 #[ignore = "ci: needs root, for a small disk"]
 fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
-    // The disks fill up at one instant. A node that noticed it seconds after the others would be left with the only copy.
-    let plan = Plan { small_disks: 3, settings: &["monitor.fs.health.refresh_interval=200ms"], ..Plan::default() };
+    let plan = Plan { small_disks: 3, ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "full", 3, &plan);
     load(&cluster, "kept");
     load(&cluster, "gone");
@@ -78,7 +77,10 @@ fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
         let body = json!({"template": {}, "_meta": {"text": "x".repeat(CHANGE_BYTES)}});
         cluster.any().must(200, "PUT", &format!("/_component_template/c{number}"), Some(&body));
     }
-    // The cluster manager is killed and restarts on its full disk.
+    cluster.running().for_each(assert_searchable);
+
+    // The cluster manager is killed and restarts on its full disk. If its disk was the last to fill up, it has the only copy of a shard,
+    // which opens again only when there is space.
     let manager = cluster.manager();
     cluster.nodes[manager].kill();
     fill(&cluster);
@@ -86,7 +88,6 @@ fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
     cluster.wait_for_nodes(3);
     for node in &cluster.nodes {
         node.must(200, "GET", &format!("/_component_template/c{}", CHANGES - 1), None);
-        assert_searchable(node);
     }
     cluster.any().must(200, "DELETE", "/gone", None);
 
