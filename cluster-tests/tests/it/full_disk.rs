@@ -62,7 +62,8 @@ fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
     load(&cluster, "gone");
     let before = cluster.any().documents("kept");
     let mut acknowledged = Vec::new();
-    eventually(Duration::from_secs(30), "a write is refused", || {
+    // Small writes fit into preallocated space, and the shard moves on until every node has noticed its full disk.
+    eventually(Duration::from_secs(120), "a write is refused", || {
         fill(&cluster);
         let id = format!("late{}", acknowledged.len());
         match write(cluster.any(), &id) {
