@@ -62,7 +62,7 @@ fn a_cluster_whose_disks_are_full_serves_reads_deletes_indices_and_heals() {
     load(&cluster, "gone");
     let before = cluster.any().documents("kept");
     let mut acknowledged = Vec::new();
-    // Small writes fit into preallocated space, and the shard moves on until every node has noticed its full disk.
+    // The disks are filled one after the other, and the shard moves on while a node has room.
     eventually(Duration::from_secs(120), "a write is refused", || {
         fill(&cluster);
         let id = format!("late{}", acknowledged.len());
