@@ -37,7 +37,7 @@ fn assert_searchable(node: &TestNode) {
 
 #[test]
 #[ignore = "ci: needs root, for a small disk"]
-fn a_replica_that_is_promoted_on_a_full_disk_serves_searches_and_heals() {
+fn a_replica_that_is_promoted_on_a_full_disk_serves_reads_and_heals() {
     let plan = Plan { small_disks: 3, ..Plan::default() };
     let mut cluster = TestCluster::start_as(NODE, "promoted", 3, &plan);
     load(&cluster, "kept");
@@ -45,9 +45,10 @@ fn a_replica_that_is_promoted_on_a_full_disk_serves_searches_and_heals() {
     fill(&cluster);
     cluster.nodes[primary].kill();
     cluster.wait_for_nodes(2);
-    // The write waits for the promotion, which finds no space for the new primary term.
+    // The write waits for the promotion, which has to store the new primary term.
     write(cluster.any(), "during");
     cluster.running().for_each(assert_searchable);
+    cluster.any().must(200, "GET", "/kept/_doc/d1", None);
 
     cluster.disks().for_each(SmallDisk::free);
     eventually(Duration::from_secs(40), "writes are taken again", || matches!(write(cluster.any(), "after"), 200 | 201));

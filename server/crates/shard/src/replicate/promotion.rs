@@ -34,7 +34,11 @@ impl Inner {
     /// Persists the lineage of the translog and the highest primary term.
     pub(crate) async fn store_identity(self: &Arc<Self>) -> Result<()> {
         let owned = self.clone();
-        blocking::run(move || owned.log.store_checkpoint()).await.inspect_err(|error| self.judge(error))
+        let store = move || match owned.log.store_checkpoint() {
+            Err(Error::DiskFull { .. }) => owned.log.finish(),
+            stored => stored,
+        };
+        blocking::run(store).await.inspect_err(|error| self.judge(error))
     }
 
     async fn activate(self: &Arc<Self>, role: Role, primary_term: PrimaryTerm, others_in_sync: &BTreeSet<AllocationId>) -> Result<()> {

@@ -443,7 +443,8 @@ impl Translog {
         self.write_checkpoint(&mut writer, &[newest])
     }
 
-    /// Like [`Self::store_checkpoint`], but also releases the preallocated space of the newest file. Call it after the last write.
+    /// Like [`Self::store_checkpoint`], but first releases the preallocated space of the newest file. Call it after the last write, or
+    /// when the disk has no other room for the checkpoint.
     pub(crate) fn finish(&self) -> Result<()> {
         let mut writer = self.writer.lock();
         writer.trim()?;
