@@ -108,6 +108,20 @@ impl Windows {
     }
 }
 
+/// Joins as many whole names as fit into [`TEXT_CHARS_MAX`].
+fn first_names(names: &[String]) -> String {
+    let mut joined = String::new();
+    for name in names {
+        if joined.chars().count() + name.chars().count() > TEXT_CHARS_MAX {
+            break;
+        }
+        joined.push_str(name);
+        joined.push(',');
+    }
+    joined.pop();
+    joined
+}
+
 impl TopQueries {
     /// Records a search if it is among the slowest of its window.
     pub(crate) fn record(&self, context: &Context, request: &SearchRequest, source: &SearchSource, response: &SearchResponse) {
@@ -123,7 +137,7 @@ impl TopQueries {
             timestamp,
             took,
             phases,
-            indices: shortened(&request.indices.names.join(",")),
+            indices: first_names(&request.indices.names),
             // The search has succeeded, and must not exceed its budget because it is recorded.
             source: budget::unstoppable(|| excerpt(&source.to_json())),
             is_dfs: request.search_type == SearchType::DfsQueryThenFetch,
@@ -241,6 +255,12 @@ mod tests {
 
     fn seconds(top: &TopQueries, from: Option<i64>, now_millis: i64) -> Vec<u64> {
         top.find(&TopQueriesFilter { from, to: None, id: None }, now_millis).iter().map(|query| query.took.as_secs()).collect()
+    }
+
+    #[test]
+    fn a_long_list_of_indices_ends_with_a_whole_name() {
+        let names = ["a".repeat(255), "b".repeat(255), "logs".to_owned()];
+        assert_eq!(first_names(&names), names[..2].join(","));
     }
 
     #[test]
