@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::Services;
+use tandem_api::alter::CATCHING_UP;
 use tandem_archive::write::flush;
 use tandem_common::env::clock;
 use tandem_common::units::format_time;
@@ -32,7 +33,6 @@ const RETREAT_TIMEOUT: Duration = Duration::from_secs(5);
 const STALL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// The longest pause between two holds.
 const SWITCH_PAUSE_MAX: Duration = Duration::from_secs(60);
-const CATCHING_UP: &str = "the new index is catching up with the writes";
 
 /// Since when, and at which positions, the attempts of this cluster manager have failed, by the UUID of the new index.
 #[derive(Default)]

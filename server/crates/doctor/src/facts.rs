@@ -1,9 +1,11 @@
 //! The data that the doctor collects from a node. A failed request is recorded and leaves its field empty, so that the other checks still
 //! run.
 
+use super::alters;
 use super::copy_to::{self, Unfilled};
 use super::set_aside::{self, SetAside};
 use tandem_api::Named;
+use tandem_api::alter::AlterStatus;
 use tandem_api::archive::{ArchiveStatusJson, RestoresJson};
 use tandem_api::client::{Client, if_permitted, read, request, segment};
 use tandem_api::protection::ProtectionStatus;
@@ -65,6 +67,7 @@ pub(super) struct Facts {
     pub(super) archive_restores: Option<RestoresJson>,
     pub(super) unfilled: Vec<Unfilled>,
     pub(super) set_aside: Vec<SetAside>,
+    pub(super) alters: Vec<AlterStatus>,
     /// The requests that failed, with their errors.
     pub(super) missing: Named<String>,
 }
@@ -133,6 +136,7 @@ impl Facts {
         self.archive = self.answer("archive", read(client, "/_plugins/_archive").await.map(Some));
         // Only those who may restore see restores, so a user who monitors misses nothing here.
         self.archive_restores = self.answer("restores", if_permitted(read(client, "/_plugins/_archive/_restores").await));
+        self.alters = self.answer("alters", alters::find(client).await);
         self.unfilled = copy_to::find(client).await.map_err(|error| self.note("copy_to targets", &error)).unwrap_or_default();
         self.set_aside = set_aside::find(client).await.map_err(|error| self.note("documents set aside", &error)).unwrap_or_default();
         if matches!(text(&self.health["status"]), "red" | "yellow") {

@@ -8,6 +8,7 @@
 //! - *How it is tested*: unit tests on responses, and process tests that run the printed commands.
 #![warn(missing_docs)]
 
+mod alters;
 mod archive;
 mod assessment;
 mod cluster;
@@ -54,6 +55,7 @@ fn examine(facts: &Facts, lag_max: Duration) -> Vec<Finding> {
     set_aside::check(facts, &mut report);
     two_leaders::check(facts, &mut report);
     old_tokens::check(facts, &mut report);
+    alters::check(facts, &mut report);
     archive::check(facts, &mut report);
     assessment::check(facts, lag_max, &mut report);
     replication::check(facts, &mut report);

@@ -13,7 +13,7 @@ pub(super) fn check(facts: &Facts, report: &mut Report) {
         let message = format!("[{index}] keeps the tokens that [{}] made before release 0.11", components.join(", "));
         report.add(Severity::Warning, "old_tokens", message).advise(
             "Some searches find other documents than in OpenSearch. Once all nodes of this cluster and of its followers are upgraded, \
-             create an index with the same settings and mapping, and reindex into it. For a follower, do that on its leader.",
+             run `tandem alter` on the index, without options. For a follower, do that on its leader.",
         );
         if components.contains(&"smartcn") {
             report.advise("First install the dictionary [smartcn] on all those nodes, with scripts/release/dictionaries.sh.");

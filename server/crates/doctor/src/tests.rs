@@ -2,6 +2,7 @@
 
 use super::*;
 use serde_json::{Value, from_value, json};
+use tandem_api::alter::{AlterStatus, CATCHING_UP};
 use tandem_api::overview::{Follower, Group, Overview};
 
 /// Each finding as `severity check: message`, followed by its commands.
@@ -214,6 +215,21 @@ fn an_index_with_the_tokens_of_an_earlier_release_is_named() {
     let state = json!({"metadata": {"indices": {"shop": {"tandem": {"old_tokens": ["kstem", "smartcn"]}}}}});
     let facts = Facts { state, ..Facts::default() };
     assert_finds(&facts, &[&["warning old_tokens", "[shop]", "[kstem, smartcn]"]]);
+}
+
+#[test]
+fn only_an_alter_that_waits_is_named() {
+    let alter = |index: &str, state: &str| AlterStatus { index: index.to_owned(), state: state.to_owned(), ..AlterStatus::default() };
+    let alters = vec![
+        alter("copying", "running"),
+        AlterStatus { waiting_for: Some(CATCHING_UP.to_owned()), ..alter("busy", "running") },
+        AlterStatus { refused_count: 2, ..alter("shop", "running") },
+        AlterStatus { waiting_for: Some("a snapshot runs".to_owned()), ..alter("logs", "running") },
+        AlterStatus { refused_count: 2, ..alter("ended", "cancelled") },
+    ];
+    let expected: [&[&str]; 2] =
+        [&["warning alter_waiting", "[shop]", "refuses 2 documents", "tandem alter shop --status"], &["[logs]", "a snapshot runs"]];
+    assert_finds(&Facts { alters, ..Facts::default() }, &expected);
 }
 
 #[test]
