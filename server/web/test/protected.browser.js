@@ -77,17 +77,17 @@ pairTest("a status that is refused or stale is unknown", async (page) => {
   await checkLooks(page, "status-unknown");
 });
 
-pairTest("a rehearsal is opened and ended", async (page) => {
+pairTest("a drill is opened and ended", async (page) => {
   await visit(page, "west", "replication");
   await page.getByRole("button", { name: "Rehearse standby in west" }).click();
   await dialogButton(page, "Open the branch").click();
-  await region(page, "Rehearsals")
+  await region(page, "DR drills")
     .getByText(/^open$/)
     .waitFor();
   await west.get("/rehearsal-notes/_doc/first");
-  await page.getByRole("button", { name: "End the rehearsal of standby in west" }).click();
+  await page.getByRole("button", { name: "End the drill of standby in west" }).click();
   await dialogButton(page, "End").click();
-  await region(page, "Rehearsals")
+  await region(page, "DR drills")
     .getByText(/^ended$/)
     .waitFor();
 });

@@ -31,8 +31,8 @@ export function Rehearsals({ model, open }) {
     </Button>
   ));
   return (
-    <Panel title="Rehearsals" actions={actions}>
-      {!all.length && <p class="pad">A rehearsal opens a writable branch of a group for a test application. Replication goes on.</p>}
+    <Panel title="DR drills" actions={actions}>
+      {!all.length && <p class="pad">A drill opens a writable branch of a group for a test application. Replication goes on.</p>}
       {schedules.map(({ site, schedule }) => (
         <p key={`${site.id} ${schedule.group}`} class="pad">
           {site.name} rehearses {schedule.group} next on {dateTime(schedule.next_at)}.
@@ -52,7 +52,7 @@ export function Rehearsals({ model, open }) {
             {!rehearsal.ended_at && (
               <Button
                 small
-                aria-label={`End the rehearsal of ${rehearsal.group} in ${site.name}`}
+                aria-label={`End the drill of ${rehearsal.group} in ${site.name}`}
                 disabled={!site.isLive}
                 onClick={() => open(EndDialog, { site, rehearsal })}
               >
@@ -130,11 +130,11 @@ function OpenDialog({ group, onChanged, onClose }) {
 function EndDialog({ site, rehearsal, onChanged, onClose }) {
   const end = async () => {
     await site.cluster.delete(API + path`/_group/${rehearsal.group}/_rehearsal`, undefined, PATIENT);
-    toast(`Ended the rehearsal of ${rehearsal.group} in ${site.name}`);
+    toast(`Ended the drill of ${rehearsal.group} in ${site.name}`);
     onChanged();
   };
   return (
-    <FormDialog title={`End the rehearsal of ${rehearsal.group} in ${site.name}`} submit="End" danger onSubmit={end} onClose={onClose}>
+    <FormDialog title={`End the drill of ${rehearsal.group} in ${site.name}`} submit="End" danger onSubmit={end} onClose={onClose}>
       <p>This deletes the indices that begin with {rehearsal.prefix}. The report stays.</p>
     </FormDialog>
   );

@@ -221,7 +221,7 @@ function twoLeadersOf(model) {
   return {
     tone: "bad",
     title: `Both ${former} and ${promoted} take writes to ${what}`,
-    text: `There are two leaders, and neither gets the writes of the other. Point all writers at ${promoted}, and let ${former} follow.`,
+    text: `Split brain: there are two leaders, and neither gets the writes of the other. Point all writers at ${promoted}, and let ${former} follow.`,
     splits: toFailBack.length ? toFailBack : undefined,
     twoLeaders: { site, splits },
   };

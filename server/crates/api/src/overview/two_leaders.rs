@@ -28,7 +28,7 @@ impl<'a> TwoLeaders<'a> {
     pub fn sentence(&self) -> String {
         let what = self.group.map_or_else(|| listed(&self.names()), |name| format!("the group {name}"));
         let promoted = if self.is_promoted_here { "this cluster" } else { self.peer };
-        format!("two leaders: this cluster and {} both take writes to {what}, since {promoted} was promoted", self.peer)
+        format!("split brain, two leaders: this cluster and {} both take writes to {what}, since {promoted} was promoted", self.peer)
     }
 
     /// Returns the arguments that select them in a command to this cluster.

@@ -82,7 +82,7 @@ enum Verb {
     Operations(operations::Operations),
     /// Shows what would be missing if the leader were lost now; exit code 3 if anything would
     Readiness(readiness::Readiness),
-    /// Opens a writable branch of a group for a test application, ends it, and shows the reports
+    /// Runs DR drills, which open a writable branch of a group for a test application
     #[command(subcommand)]
     Rehearse(rehearse::Rehearse),
     /// Creates, edits, shows and deletes replication groups

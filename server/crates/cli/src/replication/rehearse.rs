@@ -17,7 +17,7 @@ const RESPONSE_MARGIN: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Rehearse {
-    /// Opens a branch of a group that this cluster follows
+    /// Starts a DR drill: opens a branch of a group that this cluster follows
     Start(Terms),
     /// Deletes the branch of a group, and shows the report
     End {
@@ -25,17 +25,17 @@ pub(super) enum Rehearse {
         #[arg(value_parser = parse_name)]
         group: String,
     },
-    /// Lists the rehearsals and the schedules
+    /// Lists the drills and the schedules
     List,
-    /// Shows one report; exit code 3 if the rehearsal has failed or found a problem
+    /// Shows one report; exit code 3 if the drill has failed or found a problem
     Report {
-        /// The id of the rehearsal
+        /// The id of the drill
         #[arg(allow_hyphen_values = true, value_parser = parse_name)]
         id: String,
     },
     /// Deletes a report; without reports and schedules, a prefix is free for real indices
     Forget {
-        /// The id of the rehearsal
+        /// The id of the drill
         #[arg(allow_hyphen_values = true, value_parser = parse_name)]
         id: String,
     },
@@ -147,12 +147,12 @@ fn overview(all: &RehearsalsJson) -> Page {
     };
     let (rows, mut page): (Vec<_>, _) = (all.rehearsals.iter().map(row).collect(), Page::default());
     if rows.is_empty() {
-        page.line("There has been no rehearsal.");
+        page.line("There has been no drill.");
     } else {
         page.table(&["ID", "GROUP", "PREFIX", "STATUS", "STARTED", "ENDED"], &rows);
     }
     for one in &all.schedules {
-        page.line(&format!("The next rehearsal of {} is at {}.", one.group, one.next_at));
+        page.line(&format!("The next drill of {} is at {}.", one.group, one.next_at));
     }
     page
 }
@@ -160,7 +160,7 @@ fn overview(all: &RehearsalsJson) -> Page {
 fn report(one: &RehearsalJson) -> Page {
     let mut page = Page::default();
     let by = one.user.as_deref().map(|user| format!(" by {user}")).unwrap_or_default();
-    page.line(&format!("Rehearsal {} of the group {}, led by {}: {}", one.id, one.group, one.leader, one.status));
+    page.line(&format!("Drill {} of the group {}, led by {}: {}", one.id, one.group, one.leader, one.status));
     page.line(&format!("Started at {}{by}.", one.started_at));
     if let Some(took) = one.opened_in_millis
         && let Some(branch) = &one.branch

@@ -214,7 +214,7 @@ async fn replay_page(nodes: &mut Nodes<'_>, walk: &mut Walk, request: &ReplayReq
         access::require_index(&services.access, context, &[INDEX], name)?;
         let found = index_names::write_index(&state, name)?;
         if found.is_branch() {
-            let reason = format!("[{name}] is in the branch of a rehearsal, with which the writes would be lost again");
+            let reason = format!("[{name}] is in the branch of a drill, with which the writes would be lost again");
             return Err(Error::illegal_argument(reason));
         }
         target.clone_from(&found.name);

@@ -72,8 +72,8 @@ pub async fn open(services: &CcrServices, context: &Context, group: &str, reques
         |state: &ClusterState| state.rehearsals.get(&id).ok().filter(|one| !matches!(one.phase, Phase::Choosing | Phase::Filling)).cloned();
     match services.cluster.wait_for(&waiting, has_settled).await {
         Some(rehearsal) if rehearsal.opened_millis.is_some() => Ok(rehearsal),
-        Some(ended) => Err(Error::named("illegal_state_exception", 409, format!("rehearsal [{id}] did not open: {}", ended.detail))),
-        None => Err(Error::Timeout { reason: format!("rehearsal [{id}] has neither opened nor failed in time") }),
+        Some(ended) => Err(Error::named("illegal_state_exception", 409, format!("drill [{id}] did not open: {}", ended.detail))),
+        None => Err(Error::Timeout { reason: format!("drill [{id}] has neither opened nor failed in time") }),
     }
 }
 
@@ -84,7 +84,7 @@ pub async fn open(services: &CcrServices, context: &Context, group: &str, reques
 #[tandem_common::boxed]
 pub async fn end(services: &CcrServices, context: &Context, group: &str) -> Result<Arc<Rehearsal>> {
     let state = services.cluster.read_index(context).await?;
-    let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] is not being rehearsed") };
+    let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] has no open drill") };
     let rehearsal = state.rehearsals.running().find(|one| one.group == group).ok_or_else(none)?;
     require(services, context, &rehearsal.terms)?;
     let (id, observed) = (rehearsal.id.clone(), observe::observe(services, rehearsal).await);

@@ -27,7 +27,7 @@ tandem_action::requests! {
 async fn pin(services: &CcrServices, context: &Context, rehearsal: &str, shards: &[ShardKey]) -> Result<Vec<SeqNo>> {
     // A node releases the pins of a rehearsal that it does not know.
     let known = services.cluster.wait_for(context, |state| state.rehearsals.get(rehearsal).ok().map(drop)).await;
-    known.ok_or_else(|| Error::Timeout { reason: format!("a node has not heard of rehearsal [{rehearsal}]") })?;
+    known.ok_or_else(|| Error::Timeout { reason: format!("a node has not heard of drill [{rehearsal}]") })?;
     let pinning: Vec<_> = shards.iter().map(|key| services.indices.pin_for_branch(rehearsal, key)).collect();
     join_in_batches(AT_ONCE, pinning).await.into_iter().collect()
 }

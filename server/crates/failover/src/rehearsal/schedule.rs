@@ -20,7 +20,7 @@ pub(super) fn start(services: &CcrServices) {
         while states.wait_for(|state| !state.rehearsals.schedules.is_empty()).await.is_ok() {
             for command in due(&owned) {
                 if let Err(error) = submit(&owned, &Context::background(ACTION), command).await {
-                    log::debug!(%error, "a scheduled rehearsal begins later");
+                    log::debug!(%error, "a scheduled drill begins later");
                 }
             }
             clock::sleep(LOOK_INTERVAL).await;

@@ -151,7 +151,7 @@ pub(super) fn refuse_change_of_branch(state: &ClusterState, call: &Call) -> Resu
     }
     let Some(name) = all_names(call).into_iter().find(|name| state.rehearsal_over(name).is_some()) else { return Ok(()) };
     let here = &state.cluster_name;
-    Err(Error::illegal_argument(format!("[{name}] is in the branch of a rehearsal in cluster [{here}]; send the request there")))
+    Err(Error::illegal_argument(format!("[{name}] is in the branch of a drill in cluster [{here}]; send the request there")))
 }
 
 /// Returns the indices that a request names, and of a change also the aliases, definitions and patterns.

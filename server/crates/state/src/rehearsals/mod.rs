@@ -152,10 +152,7 @@ impl Rehearsals {
     /// # Errors
     /// `resource_not_found_exception`.
     pub fn get(&self, id: &str) -> Result<&Arc<Rehearsal>> {
-        self.all
-            .iter()
-            .find(|one| one.id == id)
-            .ok_or_else(|| Error::ResourceNotFound { reason: format!("no rehearsal has the id [{id}]") })
+        self.all.iter().find(|one| one.id == id).ok_or_else(|| Error::ResourceNotFound { reason: format!("no drill has the id [{id}]") })
     }
 }
 

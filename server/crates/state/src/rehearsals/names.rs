@@ -172,7 +172,7 @@ impl ClusterState {
             Some(prefix) if is_under(prefix, &to) => Ok(to),
             Some(prefix) => Ok(prefixed(prefix, &to)),
             None if self.rehearsal_over(&to).is_none() => Ok(to),
-            None => Err(Error::illegal_argument(format!("a write to [{from}] cannot go to [{to}], which is in the branch of a rehearsal"))),
+            None => Err(Error::illegal_argument(format!("a write to [{from}] cannot go to [{to}], which is in the branch of a drill"))),
         }
     }
 }

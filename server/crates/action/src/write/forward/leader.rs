@@ -113,7 +113,7 @@ async fn create(services: &Services, context: &Context, name: &str, path: &[Stri
     // The caller may not know the prefix yet, and would wait in vain for the index.
     if state.rehearsal_over(name).is_some() {
         let here = &state.cluster_name;
-        return Err(Error::illegal_argument(format!("[{name}] is in the branch of a rehearsal in cluster [{here}]; send the write there")));
+        return Err(Error::illegal_argument(format!("[{name}] is in the branch of a drill in cluster [{here}]; send the write there")));
     }
     if !index_names::exists(&state, name) {
         match names::group_for_new(&state, name) {

@@ -15,7 +15,7 @@ pub(super) fn begin(state: &mut ClusterState, facts: &Facts, id: &str, group: &s
         return Ok(());
     }
     if let Some(other) = state.rehearsals.running().find(|other| other.group == group) {
-        let reason = format!("replication group [{group}] is being rehearsed under the prefix [{}]; end that first", other.terms.prefix);
+        let reason = format!("replication group [{group}] has an open drill under the prefix [{}]; end that first", other.terms.prefix);
         return Err(Error::named("resource_already_exists_exception", 400, reason));
     }
     check(state, group, terms)?;
@@ -78,7 +78,7 @@ fn check(state: &ClusterState, group: &str, terms: &Terms) -> Result<()> {
     let mut others = running.chain(state.rehearsals.schedules.iter().map(|(group, schedule)| (group, &schedule.terms.prefix)));
     let overlapping = others.find(|(of, other)| *of != group && (other.starts_with(prefix) || prefix.starts_with(other.as_str())));
     let obstacle = match (overlapping, state.real_name_under(prefix), pattern_under(state, prefix)) {
-        (Some((of, other)), ..) => format!("the prefix [{other}] of the rehearsals of replication group [{of}]"),
+        (Some((of, other)), ..) => format!("the prefix [{other}] of the drills of replication group [{of}]"),
         (_, Some(_), _) => "the name of an index, an alias or a data stream".to_owned(),
         (_, _, Some(pattern)) => format!("the pattern [{pattern}] of a template, a group or a rule"),
         (None, None, None) => return Ok(()),

@@ -37,7 +37,7 @@ pub(in crate::command) fn dispatch_beside_branches(command: &Command, state: &mu
 
 fn refuse_mixing(command: &Command, state: &ClusterState) -> Result<()> {
     let refuse = |uuid: &IndexUuid, what: &str| match state.index_by_uuid(uuid).filter(|index| index.is_branch()) {
-        Some(index) => Err(Error::illegal_argument(format!("[{}] is in the branch of a rehearsal, and cannot {what}", index.name))),
+        Some(index) => Err(Error::illegal_argument(format!("[{}] is in the branch of a drill, and cannot {what}", index.name))),
         None => Ok(()),
     };
     if let Some(index) = command.created_index() {

@@ -91,7 +91,7 @@ impl RehearsalCommand {
                 }
             }
             Self::Forget(id) if state.rehearsals.get(id)?.is_running() => {
-                return Err(Error::illegal_argument(format!("rehearsal [{id}] has not ended; end it first")));
+                return Err(Error::illegal_argument(format!("drill [{id}] has not ended; end it first")));
             }
             Self::Forget(id) => Arc::make_mut(&mut state.rehearsals).all.retain(|one| one.id != *id),
             Self::Schedule(group, schedule) => begin::put_schedule(state, group, schedule.as_ref())?,
@@ -109,7 +109,7 @@ impl RehearsalCommand {
 /// Returns a rehearsal for modification, if it is in this phase.
 fn in_phase<'a>(state: &'a mut ClusterState, id: &str, phase: Phase) -> Result<&'a mut Rehearsal> {
     let found = Arc::make_mut(&mut state.rehearsals).all.iter_mut().find(|one| one.id == id && one.phase == phase);
-    found.map(Arc::make_mut).ok_or_else(|| Error::IllegalState { reason: format!("rehearsal [{id}] has gone on meanwhile") })
+    found.map(Arc::make_mut).ok_or_else(|| Error::IllegalState { reason: format!("drill [{id}] has changed meanwhile") })
 }
 
 /// Deletes the branch of a running rehearsal, and keeps its report.
