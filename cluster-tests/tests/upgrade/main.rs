@@ -1,6 +1,7 @@
 //! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. For `field_names` and `too_old`
 //! it names an older one.
 
+mod alter;
 mod archive;
 mod command_line;
 mod field_names;
