@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use tandem_macros::response;
 
-/// The value of [`AlterStatus::waiting_for`] that needs no operator.
+/// The value of [`AlterStatus::waiting_for`] while the latest writes are copied.
 pub const CATCHING_UP: &str = "the new index is catching up with the writes";
 
 /// The body of `POST /{index}/_alter`. An empty one rebuilds the index as it is.

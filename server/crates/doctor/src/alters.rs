@@ -1,4 +1,4 @@
-//! Names an online reindex that waits for the operator.
+//! Names an online reindex that waits. Most waits end by themselves, so only refused documents are a warning.
 
 use super::facts::Facts;
 use super::{Report, Severity};
@@ -17,13 +17,15 @@ pub(super) async fn find(client: &dyn Client) -> Result<Vec<AlterStatus>> {
 
 pub(super) fn check(facts: &Facts, report: &mut Report) {
     for alter in facts.alters.iter().filter(|alter| alter.state == "running") {
-        let cause = match &alter.waiting_for {
-            _ if alter.refused_count > 0 => format!("the new index refuses {}", counted(alter.refused_count, "document")),
-            Some(cause) if cause != CATCHING_UP => cause.clone(),
+        let (severity, cause) = match &alter.waiting_for {
+            _ if alter.refused_count > 0 => {
+                (Severity::Warning, format!("the new index refuses {}", counted(alter.refused_count, "document")))
+            }
+            Some(cause) if cause != CATCHING_UP => (Severity::Note, cause.clone()),
             _ => continue,
         };
         report
-            .add(Severity::Warning, "alter_waiting", format!("the alter of [{}] is waiting: {cause}", alter.index))
+            .add(severity, "alter_waiting", format!("the alter of [{}] cannot switch yet: {cause}", alter.index))
             .advise("The index works as before, and its copy takes disk space until the alter ends or is cancelled. For the details:")
             .command(&format!("alter {} --status", quoted(&alter.index)));
     }

@@ -227,8 +227,10 @@ fn only_an_alter_that_waits_is_named() {
         AlterStatus { waiting_for: Some("a snapshot runs".to_owned()), ..alter("logs", "running") },
         AlterStatus { refused_count: 2, ..alter("ended", "cancelled") },
     ];
-    let expected: [&[&str]; 2] =
-        [&["warning alter_waiting", "[shop]", "refuses 2 documents", "tandem alter shop --status"], &["[logs]", "a snapshot runs"]];
+    let expected: [&[&str]; 2] = [
+        &["warning alter_waiting", "[shop]", "refuses 2 documents", "tandem alter shop --status"],
+        &["note alter_waiting", "[logs]", "a snapshot runs"],
+    ];
     assert_finds(&Facts { alters, ..Facts::default() }, &expected);
 }
 
