@@ -215,7 +215,7 @@ impl LogWriter {
         self.allocated = if self.file.allocate(room).is_ok() { room } else { length };
     }
 
-    /// Releases the unused preallocated space. All data was synced before, so this need not be durable.
+    /// Releases the unused preallocated space. No data is cut, so this need not be durable.
     pub(super) fn trim(&mut self) -> Result<()> {
         if self.allocated > self.end.offset && !self.broken && !self.closed {
             self.file.set_len(self.end.offset)?;
