@@ -122,7 +122,7 @@ fn blockers(state: &ClusterState, old: &IndexMetadata, new: &CreateIndex) -> Vec
     let rules = [
         (old.state == IndexState::Close, "the index is closed"),
         (old.backed_stream().unwrap_or(&old.name).starts_with('.'), "it is a system index"),
-        (old.is_branch(), "the index belongs to a rehearsal"),
+        (old.is_branch(), "the index belongs to a drill"),
         (!(0..old.number_of_shards()).all(|shard| state.is_primary_started(&old.uuid, shard)), "a primary shard is not active"),
         (!keeps_source(&old.mapping), "the index does not keep the whole [_source]"),
         (keeps_source(&old.mapping) && !keeps_source(&new.mapping), "the new mapping would not keep the whole [_source]"),

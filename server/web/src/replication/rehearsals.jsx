@@ -35,7 +35,7 @@ export function Rehearsals({ model, open }) {
       {!all.length && <p class="pad">A drill opens a writable branch of a group for a test application. Replication goes on.</p>}
       {schedules.map(({ site, schedule }) => (
         <p key={`${site.id} ${schedule.group}`} class="pad">
-          {site.name} rehearses {schedule.group} next on {dateTime(schedule.next_at)}.
+          The next drill of {schedule.group} in {site.name} is on {dateTime(schedule.next_at)}.
         </p>
       ))}
       <ul class="entries">

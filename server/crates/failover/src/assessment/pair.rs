@@ -313,14 +313,14 @@ fn add_split_brain(list: &mut ProblemList<'_>, state: &ClusterState, group: &Gro
             std::mem::swap(&mut new, &mut former);
         }
         let when = if both_lead { "act as the leader" } else { "acted as the leader at their last contact" };
-        let message = format!("both {former} and {new} {when}, and neither gets the writes of the other");
+        let message = format!("split brain: both {former} and {new} {when}, and neither gets the writes of the other");
         let advice = format!("{new} has taken over. Point all writers at it, and let {former} follow.");
         list.add(Critical, "two_leaders", &message, &advice).rejoin(&group.name, former, new);
         return true;
     }
     let is_partial = known.iter().filter_map(|split| split.indices()).any(|(index, _)| group.covers_name(&index.name));
     if is_partial {
-        let message = format!("both {new} and {former} lead indices that were promoted without their group");
+        let message = format!("split brain: both {new} and {former} lead indices that were promoted without their group");
         list.add(Critical, "two_leaders", &message, "Promote the whole group, or let those indices follow again.");
     }
     is_partial

@@ -68,7 +68,7 @@ pub async fn put_schedule(
 #[tandem_common::boxed]
 pub async fn delete_schedule(services: &CcrServices, context: &Context, group: &str) -> Result<()> {
     let state = services.cluster.state();
-    let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] has no schedule of rehearsals") };
+    let none = || Error::ResourceNotFound { reason: format!("replication group [{group}] has no schedule of drills") };
     require(services, context, &state.rehearsals.schedules.get(group).ok_or_else(none)?.terms)?;
     announce(services, context, RehearsalCommand::Schedule(group.to_owned(), None)).await
 }

@@ -93,7 +93,7 @@ impl ClusterState {
         };
         let Some(rehearsal) = self.rehearsals.all.iter().find(contests) else { return Ok(()) };
         Err(Error::illegal_argument(format!(
-            "[{name}] has the prefix [{}] of a rehearsal, whose test application may still write to it. Stop that, and delete the \
+            "[{name}] has the prefix [{}] of a drill, whose test application may still write to it. Stop that, and delete the \
              reports of that prefix, such as with DELETE /_plugins/_replication/_rehearsals/{}",
             rehearsal.terms.prefix, rehearsal.id
         )))
@@ -109,8 +109,8 @@ impl ClusterState {
         self.refuse_contested(name)?;
         if let Some(prefix) = self.leaders_prefix(name).filter(|_| self.rehearsal_over(name).is_none()) {
             return Err(Error::illegal_argument(format!(
-                "[{name}] has the prefix [{prefix}] of a rehearsal in the cluster that leads, so a write to it is not forwarded. Send it \
-                 there; GET /_plugins/_replication/_rehearsals there lists the rehearsals"
+                "[{name}] has the prefix [{prefix}] of a drill in the cluster that leads, so a write to it is not forwarded. Send it \
+                 there; GET /_plugins/_replication/_rehearsals there lists the drills"
             )));
         }
         let Some(prefix) = self.rehearsed_prefix(name).filter(|_| !self.is_rehearsal_name(name) || index_names::exists(self, name)) else {
@@ -127,7 +127,7 @@ impl ClusterState {
             return Ok(());
         }
         Err(Error::illegal_argument(format!(
-            "[{name}] has the prefix [{prefix}] of a rehearsal, so a write to it is not forwarded. Send it to the leader, or stop the \
+            "[{name}] has the prefix [{prefix}] of a drill, so a write to it is not forwarded. Send it to the leader, or stop the \
              test application and delete the reports and the schedule of that prefix; GET /_plugins/_replication/_rehearsals lists them"
         )))
     }
@@ -140,7 +140,7 @@ impl ClusterState {
         match self.reserved_prefix(name).filter(|_| self.rehearsal_over(name).is_none() && !index_names::exists(self, name)) {
             None => Ok(()),
             Some(prefix) => Err(Error::illegal_argument(format!(
-                "[{name}] has the prefix [{prefix}] of a rehearsal that is not open. To use the prefix for real indices, delete its \
+                "[{name}] has the prefix [{prefix}] of a drill that is not open. To use the prefix for real indices, delete its \
                  reports and its schedule; GET /_plugins/_replication/_rehearsals lists them"
             ))),
         }
