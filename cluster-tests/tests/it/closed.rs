@@ -65,3 +65,24 @@ fn the_copies_of_a_closed_index_are_replaced_and_moved() {
         assert_eq!(node.must(200, "GET", "/old/_doc/1?preference=_local", None)["_source"], json!({"a": 1}));
     }
 }
+
+#[test]
+#[ignore = "ci"]
+fn a_search_that_races_with_a_close_does_not_wait_for_its_timeout() {
+    let node = TestNode::start(NODE, "racing");
+    // About one round in eight has a search that finds the index open and its shard closed.
+    for round in 0..30 {
+        let index = format!("i{round}");
+        node.must(200, "PUT", &format!("/{index}"), Some(&json!({"settings": {"number_of_replicas": 0}})));
+        let target = format!("/{index}/_search");
+        std::thread::scope(|scope| {
+            for _ in 0..8 {
+                let client = node.client().with_silence_limit(Duration::from_secs(40));
+                let target = &target;
+                let is_closed = move || client.json("GET", target, None).unwrap().1["error"]["type"] == "index_closed_exception";
+                scope.spawn(move || eventually(LIMIT, "the index is closed", is_closed));
+            }
+            node.must(200, "POST", &format!("/{index}/_close"), None);
+        });
+    }
+}

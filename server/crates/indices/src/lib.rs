@@ -303,7 +303,10 @@ impl IndicesService {
                 let state = self.cluster.state();
                 let copies = state.copies(&key.0, key.1);
                 let me = &self.cluster.local_node().id;
-                if !copies.iter().any(|copy| copy.is_started() && copy.node.as_ref() == Some(me)) || changes.changed().await.is_err() {
+                let is_started = copies.iter().any(|copy| copy.is_started() && copy.node.as_ref() == Some(me));
+                // The copies of a closed index stay started, but are never activated.
+                let will_open = state.index_by_uuid(&key.0).is_some_and(|index| state.needs_open_stores(index, key.1));
+                if !is_started || !will_open || changes.changed().await.is_err() {
                     return None;
                 }
             }
