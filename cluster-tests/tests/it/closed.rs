@@ -68,7 +68,7 @@ fn the_copies_of_a_closed_index_are_replaced_and_moved() {
 
 #[test]
 #[ignore = "ci"]
-fn a_search_that_races_with_a_close_does_not_wait_for_its_timeout() {
+fn a_search_that_races_with_a_close_says_that_the_index_is_closed() {
     let node = TestNode::start(NODE, "racing");
     // About one round in eight has a search that finds the index open and its shard closed.
     for round in 0..30 {
@@ -79,7 +79,11 @@ fn a_search_that_races_with_a_close_does_not_wait_for_its_timeout() {
             for _ in 0..8 {
                 let client = node.client().with_silence_limit(Duration::from_secs(40));
                 let target = &target;
-                let is_closed = move || client.json("GET", target, None).unwrap().1["error"]["type"] == "index_closed_exception";
+                let is_closed = move || {
+                    let (status, response) = client.json("GET", target, None).unwrap();
+                    assert!(status < 500, "{response}");
+                    response["error"]["root_cause"][0]["type"] == "index_closed_exception"
+                };
                 scope.spawn(move || eventually(LIMIT, "the index is closed", is_closed));
             }
             node.must(200, "POST", &format!("/{index}/_close"), None);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tandem_common::env::clock::{self, Instant};
 use tandem_common::settings::catalogue::{ADAPTIVE_REPLICA_SELECTION, SHARD_COUNT_LIMIT};
 use tandem_common::{Context, Error, IndexUuid, NodeId, Result, budget, pattern};
-use tandem_state::{ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, ShardRouting};
+use tandem_state::{ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, IndexState, ShardRouting};
 
 /// How long a read waits when a shard has no started copy.
 pub(super) const NO_COPY_WAIT: Duration = Duration::from_secs(2);
@@ -199,7 +199,7 @@ impl<'a> CopyIterator<'a> {
     /// Returns the next copy to try.
     ///
     /// # Errors
-    /// No copy is started, or all have failed, in which case the last error is returned.
+    /// No copy is started, the index was closed meanwhile, or all copies have failed, in which case the last error is returned.
     pub(super) async fn next(&mut self) -> Result<Copy> {
         loop {
             if let Some(copy) = self.left.next() {
@@ -207,6 +207,9 @@ impl<'a> CopyIterator<'a> {
             }
             let cluster = &self.services.cluster;
             if let Some(last) = self.missed.take() {
+                if self.index.state == IndexState::Open && is_closed(&cluster.state(), &self.index.uuid) {
+                    return Err(Error::IndexClosed { index: self.index.name.clone(), uuid: self.index.uuid.clone() });
+                }
                 if !last.is_absence() || clock::now() >= self.until {
                     return Err(last);
                 }
@@ -229,6 +232,11 @@ impl<'a> CopyIterator<'a> {
         self.missed = Some(error);
         Ok(())
     }
+}
+
+/// Whether an index is closed. A retired one does not count, because its name may belong to an open index by now.
+fn is_closed(state: &ClusterState, index: &IndexUuid) -> bool {
+    !state.retired.contains_key(index) && state.index_by_uuid(index).is_some_and(|index| index.state != IndexState::Open)
 }
 
 fn no_active_copy(index: &IndexMetadata, shard: u32) -> Error {
