@@ -58,7 +58,7 @@ fn it_is_refused_until_the_standby_is_upgraded() {
     protect_one_way(&east, &west);
     level(&west, "shop", 0);
     let refusal = east.must(400, "POST", ALTER, Some(&request()));
-    assert!(refusal.to_string().contains("is not known to be upgraded"), "{refusal}");
+    assert!(refusal.to_string().contains("[west] is not known to be upgraded"), "{refusal}");
     write(&east, 2);
     level(&west, "shop", 1);
 

@@ -59,7 +59,9 @@ pub async fn find_blocker(services: &Services, context: &Context) -> Option<Stri
             followers.push((group.peer.uuid.clone(), COMPACT_VECTORS));
         }
     }
-    first_outdated(&followers).map(|uuid| format!("the follower cluster [{uuid}] is not known to be upgraded"))
+    let uuid = first_outdated(&followers)?;
+    let peer = state.groups.values().map(|group| &group.peer).find(|peer| peer.uuid == uuid && !peer.name.is_empty());
+    Some(format!("the follower cluster [{}] is not known to be upgraded", peer.map_or(uuid, |peer| &peer.name)))
 }
 
 /// Returns the primaries that have data and are not started.
