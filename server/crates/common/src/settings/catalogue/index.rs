@@ -165,7 +165,7 @@ settings! {
     PRIVATE in IndexPrivate;
     /// The leader of a follower index, as alias:index.
     LEADER_INDEX: String = "index.plugins.replication.follower.leader_index", "", Text;
-    /// The prefix of the rehearsal to whose branch the index belongs.
+    /// The prefix of the drill to whose branch the index belongs.
     BRANCH_PREFIX: String = "index.plugins.replication.rehearsal.prefix", "", Text;
     /// Set while the index is closed.
     VERIFIED_BEFORE_CLOSE: String = "index.verified_before_close", "", Text;
