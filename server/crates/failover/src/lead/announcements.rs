@@ -4,6 +4,8 @@
 //! the connection that has verified it. Neither adds a trusted cluster, a role or a subject, and neither pins an unpinned connection.
 //! The cluster managers speak, because the nodes of a cluster differ in the middle of a rotation.
 //!
+//! A clone has the UUID of its original, so a contender stores only the calls of the incarnation that it listens to.
+//!
 //! A standby also adopts the revocations of its leader, so that they hold after a failover.
 
 use super::background;
@@ -26,6 +28,7 @@ use tandem_state::command::known_remotes::UpdateRemotes;
 use tandem_state::command::{Command, UpdateClusterSettings};
 use tandem_state::groups::Peer;
 use tandem_state::known_remotes::KnownRemote;
+use tandem_state::lead::Known;
 use tandem_state::trust::trusted_clusters;
 
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -41,6 +44,9 @@ const REVOKED_MAX: usize = 512;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Announcement {
     cluster_uuid: String,
+    /// The id of the sender's incarnation.
+    #[serde(default)]
+    incarnation: u64,
     addresses: Vec<String>,
     /// In PEM; empty without TLS, and if there are too many to store.
     trusted_cas: String,
@@ -83,6 +89,7 @@ fn own_announcement(services: &CcrServices, receiver: &Peer) -> Announcement {
         accepted_cas: accepted_cas(services, &state, &receiver.uuid),
         revoked: if is_pair { state.revoked_clusters.iter().take(REVOKED_MAX).cloned().collect() } else { Vec::new() },
         cluster_uuid: state.cluster_uuid.clone(),
+        incarnation: state.incarnations.current().id,
         addresses: state.nodes.values().take(ADDRESSES_MAX).map(|node| node.transport_address.clone()).collect(),
         trusted_cas: services
             .cluster
@@ -96,6 +103,14 @@ fn own_announcement(services: &CcrServices, receiver: &Peer) -> Announcement {
 /// Whether a cluster shares a group with this one, or this one is its witness.
 pub(crate) fn is_partner(state: &ClusterState, uuid: &str) -> bool {
     state.groups.values().any(|group| group.peer.uuid == uuid) || state.leads.votes.values().any(|vote| vote.record.is_contender(uuid))
+}
+
+/// Whether this cluster, as a contender, listens to another incarnation of the sender. The sender is then a clone, or has just restarted
+/// and is heard at one of its next calls. Other votes do not count, because they may outlive their group and then are never updated.
+fn listens_to_another(state: &ClusterState, theirs: &Announcement) -> bool {
+    let votes = state.leads.groups.values().filter_map(|lead| state.leads.votes.get(&lead.id));
+    let heard: Vec<u64> = votes.filter_map(|vote| vote.acquaintance.contenders.get(&theirs.cluster_uuid)).map(Known::id).collect();
+    !heard.is_empty() && !heard.contains(&theirs.incarnation)
 }
 
 /// Returns the clusters that this one calls for its groups, by UUID.
@@ -181,7 +196,7 @@ async fn adopt_revocations(services: &CcrServices, state: &ClusterState, revoked
 pub(super) async fn accept(services: &CcrServices, caller: &Peer, theirs: Announcement) -> Result<Announcement> {
     let theirs = checked(services, &caller.uuid, theirs)?;
     let state = services.cluster.state();
-    if !is_partner(&state, &caller.uuid) {
+    if !is_partner(&state, &caller.uuid) || listens_to_another(&state, &theirs) {
         return Ok(own_announcement(services, caller));
     }
     let mut update = UpdateRemotes::default();
