@@ -158,6 +158,8 @@ fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
     operator.cure(DOCTOR_EAST, "the last snapshot");
     operator.wait_until_protected();
 
+    // At any other time, a standby copies a damaged index anew by itself.
+    operator.shell("tandem dr maintenance on --for 1h --context west").ends_with(0);
     let shards = index_folder(west, "orders");
     west.kill();
     std::fs::remove_dir_all(shards).unwrap();
@@ -167,6 +169,7 @@ fn the_remedies_for_shards_snapshots_and_a_stuck_switchover_work() {
     operator.shell(&format!("{copy_anew} --yes")).ends_with(0);
     operator.cure(DOCTOR_WEST, "[orders] is paused");
     operator.wait_until_gone(DOCTOR_WEST, "orders is red");
+    operator.shell("tandem dr maintenance off --context west").ends_with(0);
     operator.wait_until_protected();
     west.must(200, "GET", "/orders/_doc/1", None);
     for words in ["cat shards", "cat recovery", "replication readiness", "replication lost definitions"] {
