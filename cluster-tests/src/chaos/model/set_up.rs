@@ -24,6 +24,11 @@ impl Director<'_> {
                 self.insist("pairing", || pair(operator, from, to))?;
             }
         }
+        if plan.secured && plan.standby {
+            for region in Region::CANDIDATES {
+                self.insist("allowing forwarded requests", || allow_forwarding(operator, region))?;
+            }
+        }
         for region in Region::CANDIDATES {
             self.connect(region)?;
         }
@@ -88,4 +93,11 @@ fn pair(operator: Operator<'_>, from: Region, to: Region) -> Answer<()> {
         remote["code"] = operator.send(to, "POST", "/_plugins/_security/api/remote_clusters/_invite", None)?["code"].clone();
     }
     operator.send(from, "POST", "/_remote/_add", Some(&remote)).map(drop)
+}
+
+/// Gives the other candidate the roles that `tandem protect` would give it. Those of a new connection allow no writes.
+fn allow_forwarding(operator: Operator<'_>, region: Region) -> Answer<()> {
+    let roles = json!({"roles": ["cross_cluster_replication_leader_full_access", "cross_cluster_replication_forwarder"]});
+    let target = format!("/_plugins/_security/api/remote_clusters/{}", region.other().name());
+    operator.send(region, "PUT", &target, Some(&roles)).map(drop)
 }
