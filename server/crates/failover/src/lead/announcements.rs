@@ -4,7 +4,7 @@
 //! the connection that has verified it. Neither adds a trusted cluster, a role or a subject, and neither pins an unpinned connection.
 //! The cluster managers speak, because the nodes of a cluster differ in the middle of a rotation.
 //!
-//! A clone has the UUID of its original, so a contender stores only the calls of the incarnation that it listens to.
+//! A clone has the UUID of its original, so a candidate stores only the calls of the incarnation that it listens to.
 //!
 //! A standby also adopts the revocations of its leader, so that they hold after a failover.
 
@@ -105,7 +105,7 @@ pub(crate) fn is_partner(state: &ClusterState, uuid: &str) -> bool {
     state.groups.values().any(|group| group.peer.uuid == uuid) || state.leads.votes.values().any(|vote| vote.record.is_contender(uuid))
 }
 
-/// Whether this cluster, as a contender, listens to another incarnation of the sender. The sender is then a clone, or has just restarted
+/// Whether this cluster, as a candidate, listens to another incarnation of the sender. The sender is then a clone, or has just restarted
 /// and is heard at one of its next calls. Other votes do not count, because they may outlive their group and then are never updated.
 fn listens_to_another(state: &ClusterState, theirs: &Announcement) -> bool {
     let votes = state.leads.groups.values().filter_map(|lead| state.leads.votes.get(&lead.id));
