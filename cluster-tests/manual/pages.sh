@@ -15,7 +15,7 @@ examples() {
     "id": {"type": "long"}, "size": {"type": "long"}, "sold": {"type": "long"}, "price": {"type": "double"},
     "location": {"type": "geo_point"}, "created": {"type": "date"}, "at": {"type": "date"}, "@timestamp": {"type": "date"},
     "name": {"type": "completion", "contexts": [{"name": "genre", "type": "category"}]},
-    "kind": {"type": "join", "relations": {"question": "answer"}}}}}'
+    "tokens": {"type": "rank_features"}, "kind": {"type": "join", "relations": {"question": "answer"}}}}}'
   for index in example books logs logs-old visits; do
     request PUT "/$index/_doc/1?refresh" '{"title": "The fox, an electric kettle and a hotel in Dune", "body": "a brown fox", "brand": "a",
       "host": "a", "level": "error", "id": 1, "size": 5, "sold": 1, "price": 9.5, "location": "52.5,13.4", "@timestamp": 0}'
