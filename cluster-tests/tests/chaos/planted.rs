@@ -99,7 +99,12 @@ fn applying_what_is_not_committed_is_found() {
 #[test]
 fn keeping_what_the_primary_does_not_have_is_found() {
     // Once the replica is promoted, the writes that belonged in place of its stale tail are lost.
-    finds("CutSkipped", &[Fault::IsolatePrimary, Fault::KillPrimary], &[Kind::Diverged, Kind::OrderForked, Kind::Lost]);
+    let expected = [Kind::Diverged, Kind::OrderForked, Kind::Lost];
+    finds_with("CutSkipped", &[Fault::IsolatePrimary], &expected, |options| {
+        // A primary has such a tail if it is cut off until it is replaced. With a copy on every node, none is rebuilt in its place.
+        options.fault = (Duration::from_secs(5), Duration::from_secs(8));
+        options.replicas = 2;
+    });
 }
 
 #[test]

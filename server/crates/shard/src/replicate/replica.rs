@@ -212,16 +212,15 @@ impl IndexShard {
         let (lineage, _) = inner.log.identity();
         // If already matched under this term, operations may be arriving concurrently.
         let known = inner.log.matched_term() == Some(primary_term);
-        let shared = match known {
+        let mut shared = match known {
             true => end,
             false => lineage.last_shared(end, primary, primary_end).ok_or_else(|| {
                 let detail = "the two logs have no history in common".to_owned();
                 Error::HistoryMismatch { seq_no: 0, detail }
             })?,
         };
-        let mut must_cut = !known;
-        planted!(CutSkipped, &inner.path, must_cut = false);
-        if must_cut {
+        planted!(CutSkipped, &inner.path, shared = end);
+        if !known {
             inner.cut_log(shared).await?;
         }
         if !known || primary.forks.len() > lineage.forks.len() {
