@@ -54,7 +54,6 @@ impl Voter {
     /// Whether the voter could vote for `candidate`.
     pub fn is_free_for(&self, candidate: &str, record: &Record, now: Instant) -> bool {
         let is_void = |to: &str| to == candidate || (to == record.holder && record.phase == Phase::Released);
-        planted!(VoterForgetsItsWait, return true);
         self.bound.as_ref().is_some_and(|(to, until)| is_void(to) || now >= *until)
     }
 
@@ -151,13 +150,15 @@ impl Voter {
         let record = &vote.record;
         self.observe(record, now);
         let is_newer = record.version() > request.record.version();
+        let mut is_free = self.is_free_for(caller, record, arrived);
+        planted!(VoterForgetsItsWait, is_free = true);
         let is_granted = match request.ask {
             // Two copies of a holder can write different records of one version.
             Ask::Renew(_) if record.heirs != request.record.heirs => false,
             Ask::Renew(ticket) => !is_newer && vote.epoch == record.epoch && record.holder == caller && ticket == self.ticket,
-            Ask::PreVote => self.is_free_for(caller, record, arrived),
+            Ask::PreVote => is_free,
             // The candidate has to decide again with the newer record.
-            Ask::Vote(_) if is_newer || !self.is_free_for(caller, record, arrived) => false,
+            Ask::Vote(_) if is_newer || !is_free => false,
             Ask::Vote(epoch) if epoch > vote.epoch => return Decision::Store(Change::Promise(epoch, caller.to_owned())),
             Ask::Vote(epoch) => epoch == vote.epoch && epoch > record.epoch && vote.candidate == caller,
         };
