@@ -11,7 +11,7 @@
 //! | `ConflictNotConfirmed` | the link is cut, a repeated `create` gets a 409, and the leader is lost: `Lost` |
 //! | `AloneBeforeHeirs` | a leader that may go on alone is cut off: `Lost` |
 //! | `LeadCountedFromAnswer` | the leader's links are slow before they are cut: `TwoLeaders` |
-//! | `VoterForgetsItsWait` | the witness restarts while the follower asks for its vote: `TwoLeaders` |
+//! | `VoterForgetsItsWait` | the link is cut, and the follower asks the witness for its vote: `TwoLeaders` |
 //! | `LeadCheckedBeforeWait` | the leader is cut off while writes wait for its disks: `TwoLeaders` |
 //! | `ConfirmedAfterPromotion` | the follower is promoted while the leader lives: `Lost` |
 //! | `CachedSyncStateTrusted` | the leader falls back behind a cut link, and the follower is asked and then promoted: `LossMisreported` |

@@ -87,7 +87,7 @@ bugs! {
     LowerTermAccepted,
     /// A replica takes a global checkpoint above what it has on disk.
     GlobalAboveLocal,
-    /// A replica keeps operations that its primary lacks.
+    /// A replica keeps operations that its primary lacks, and reports them as shared.
     CutSkipped,
     /// A replica acknowledges before it has synced.
     CopyAcknowledgedBeforeSync,
