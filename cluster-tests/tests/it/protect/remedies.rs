@@ -195,6 +195,9 @@ fn the_remedy_for_a_clone_and_for_a_copied_voter_keeps_one_cluster() {
     wait_until_leading(&west.client());
     witness.roll_back_to(&copy);
     witness.restart();
+    // A choice does not cover what the witness learns later, and the first call of west can tell it that its copy is old.
+    let votes = || witness.client().must(200, "GET", "/_plugins/_replication/_votes", None);
+    eventually(LIMIT, "the witness has heard west", || votes()["votes"][0]["leader"] == "west");
     operator.cure_at_a_cost("doctor --context witness", "does not vote on standby", "may have forgotten who leads");
     wait_until_leading(&west.client());
 }
