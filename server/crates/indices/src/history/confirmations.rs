@@ -20,6 +20,8 @@ use tokio::sync::{Notify, watch};
 pub const HEARTBEAT: Duration = Duration::from_secs(1);
 /// A synchronous follower that sends nothing on any stream of its route for this long counts as disconnected.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
+/// The minimum lifetime of a replaced stream. It limits how often two copies of a follower replace each other.
+const TURN_MIN: Duration = Duration::from_secs(1);
 /// The maximum number of follower indices per shard.
 const LINKS_MAX: usize = 1_024;
 
@@ -62,6 +64,8 @@ pub struct Link {
     heartbeat: Arc<Heartbeat>,
     /// Makes the stream send a response.
     prompt: Arc<Notify>,
+    /// Tells the stream that a later one has taken its place.
+    replaced: Arc<Notify>,
     /// Distinguishes this stream from earlier ones of the same follower.
     stream: u64,
 }
@@ -177,24 +181,25 @@ impl ShardFollowers {
         self.links.subscribe()
     }
 
-    /// Registers a stream in place of earlier ones of the same follower, and discards their confirmations.
+    /// Registers a stream in place of earlier ones of the same follower, discards their confirmations, and tells them to end.
     ///
     /// # Errors
     /// The shard has too many followers.
     pub(super) fn connect(self: &Arc<Self>, follower: FollowerIndex, confirmed: SeqNo, heartbeat: Arc<Heartbeat>) -> Result<Connection> {
-        let (mut stream, prompt) = (None, Arc::<Notify>::default());
+        let (mut stream, prompt, replaced) = (None, Arc::<Notify>::default(), Arc::<Notify>::default());
         self.links.send_modify(|links| {
             let next = links.iter().map(|link| link.stream + 1).max().unwrap_or(0);
             let is_full = links.len() >= LINKS_MAX;
+            links.iter().filter(|link| link.follower.is(&follower)).for_each(|link| link.replaced.notify_one());
             links.retain(|link| !link.follower.is(&follower) && (link.is_open || !is_full));
             if links.len() < LINKS_MAX {
-                let (heartbeat, prompt) = (Arc::clone(&heartbeat), Arc::clone(&prompt));
-                links.push(Link { follower, confirmed, is_open: true, heard: heartbeat.hear(), heartbeat, prompt, stream: next });
+                let (heartbeat, prompt, replaced) = (Arc::clone(&heartbeat), Arc::clone(&prompt), Arc::clone(&replaced));
+                links.push(Link { follower, confirmed, is_open: true, heard: heartbeat.hear(), heartbeat, prompt, replaced, stream: next });
                 stream = Some(next);
             }
         });
         let stream = stream.ok_or_else(|| Error::Rejected { reason: format!("[{LINKS_MAX}] indices follow this shard already") })?;
-        Ok(Connection { followers: Arc::clone(self), stream, heartbeat, prompt })
+        Ok(Connection { followers: Arc::clone(self), stream, opened: clock::now(), heartbeat, prompt, replaced })
     }
 
     /// Returns for how long a follower has been known to be disconnected, or `None` if it is connected. For a synchronous follower this
@@ -253,15 +258,24 @@ impl ShardFollowers {
 pub(super) struct Connection {
     followers: Arc<ShardFollowers>,
     stream: u64,
+    opened: Instant,
     pub(super) heartbeat: Arc<Heartbeat>,
     /// Notified when the stream must send a response.
     pub(super) prompt: Arc<Notify>,
+    replaced: Arc<Notify>,
 }
 
 impl Connection {
     /// Records a message of the follower.
     pub(super) fn confirm(&self, confirmed: SeqNo) {
         self.change(|link| (link.confirmed, link.heard) = (link.confirmed.max(confirmed), self.heartbeat.hear()));
+    }
+
+    /// Waits until the stream must end, because a later one has taken its place and its confirmations no longer count. The later one may
+    /// come from a deposed primary of the follower, so the present primary has to open a new stream.
+    pub(super) async fn wait_until_replaced(&self) {
+        self.replaced.notified().await;
+        clock::sleep(TURN_MIN.saturating_sub(elapsed(self.opened))).await;
     }
 
     fn change(&self, change: impl FnOnce(&mut Link)) {
@@ -316,6 +330,19 @@ mod tests {
         drop(new);
         assert_eq!(confirmed(&followers, Awaited::Cluster("west")), 5);
         assert!(!Awaited::Any.is_connected(&followers.links.borrow()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stream_ends_after_its_turn_when_its_follower_opens_another() {
+        let followers = Arc::<ShardFollowers>::default();
+        let connect = |index_uuid| followers.connect(west(index_uuid), SeqNo(0), Arc::default()).unwrap();
+        let (other, old, new) = (connect("b"), connect("a"), connect("a"));
+        let began = clock::now();
+        assert!(clock::timeout(2 * TURN_MIN, old.wait_until_replaced()).await.is_some());
+        assert!(elapsed(began) >= TURN_MIN);
+        for kept in [other, new] {
+            assert!(clock::timeout(2 * TURN_MIN, kept.wait_until_replaced()).await.is_none());
+        }
     }
 
     #[test]

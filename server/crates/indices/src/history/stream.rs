@@ -104,6 +104,7 @@ async fn serve(
     let connection = stream.followers.connect(stream.follower.clone(), stream.confirmed(&first)?, heartbeat)?;
     tokio::select! {
         biased;
+        () = connection.wait_until_replaced() => Ok(()),
         outcome = stream.listen(&connection, requests) => outcome,
         outcome = stream.send(&connection, begin, first.accepts_silence) => outcome,
     }
