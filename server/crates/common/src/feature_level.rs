@@ -133,3 +133,9 @@ pub const LOOKUP_AND_SPARSE_QUERIES: u32 = 12;
 pub const TEXT_CHUNKING: u32 = 12;
 /// Online reindex: its records, its requests between nodes, and the switch on a follower.
 pub const ALTER: u32 = 12;
+
+/// The indices of a restore from the archive start in order, and each serves as soon as it is whole.
+pub const ORDERED_RESTORE: u32 = 13;
+
+/// The overrides of a group's settings stay with the cluster that they were set for.
+pub const OVERRIDES_BY_CLUSTER: u32 = 13;
