@@ -11,7 +11,7 @@ use std::io;
 use std::ops::Range;
 use tandem_common::cache::Blocks;
 use tantivy::directory::{FileSlice, OwnedBytes};
-use tantivy::{DocId, HasLen as _};
+use tantivy::{DocAddress, DocId, HasLen as _, SegmentOrdinal};
 
 /// The footer has the version (4 bytes), the offset of the skip index (8), the id of the compression (1), and padding.
 const FOOTER_BYTES: usize = 28;
@@ -29,6 +29,15 @@ pub(crate) struct DocStore {
     layers: Vec<OwnedBytes>,
     compression: u8,
     cached: Blocks,
+}
+
+/// The state of a reader of many documents in their order.
+#[derive(Default)]
+pub struct StoredScan {
+    /// The segment, documents and content of the block that was read last.
+    block: Option<(SegmentOrdinal, Range<DocId>, Vec<u8>)>,
+    /// About how many bytes of files it has read.
+    pub bytes_read: u64,
 }
 
 struct Checkpoint {
@@ -60,6 +69,22 @@ impl DocStore {
         let Checkpoint { first_doc, bytes } = self.seek(doc).ok_or_else(|| malformed("the skip index"))?;
         let block = self.cached.get(bytes.start, || self.decompress(bytes))?;
         document_at(&block, (doc - first_doc) as usize).and_then(StoredDocument::decode).ok_or_else(|| malformed("a block"))
+    }
+
+    /// As [`Self::get`], but keeps only the block that `scan` has come to.
+    pub(crate) fn get_in_order(&self, address: DocAddress, scan: &mut StoredScan) -> io::Result<StoredDocument> {
+        let DocAddress { segment_ord, doc_id } = address;
+        let (_, docs, block) = match &mut scan.block {
+            Some(last) if last.0 == segment_ord && last.1.contains(&doc_id) => last,
+            other => {
+                let Checkpoint { first_doc, bytes } = self.seek(doc_id).ok_or_else(|| malformed("the skip index"))?;
+                scan.bytes_read += bytes.len() as u64;
+                let block = self.decompress(bytes)?;
+                let count = block.last_chunk().copied().map_or(0, u32::from_le_bytes);
+                other.insert((segment_ord, first_doc..first_doc.saturating_add(count), block))
+            }
+        };
+        document_at(block, (doc_id - docs.start) as usize).and_then(StoredDocument::decode).ok_or_else(|| malformed("a block"))
     }
 
     fn seek(&self, doc: DocId) -> Option<Checkpoint> {

@@ -1,5 +1,6 @@
 //! An immutable point-in-time view of a shard for readers.
 
+mod operations;
 mod origins;
 mod reopen;
 mod restricted;
@@ -7,6 +8,7 @@ mod set_aside;
 mod statistics;
 mod thresholds;
 
+pub use operations::Found;
 pub use origins::Origin;
 pub use restricted::Shown;
 pub use statistics::VisibleCounts;
@@ -14,8 +16,10 @@ pub use tandem_redaction::FieldRules;
 pub use thresholds::Thresholds;
 
 use super::columns::{LiveDocs, SegmentView, SegmentViews};
+use super::inverted::InvertedIndex;
 use super::schema::ShardSchema;
 use crate::stored_document::GetResult;
+use operations::OperationColumns;
 use restricted::Restricted;
 use std::collections::{BTreeMap, HashSet};
 use std::path::Path;
@@ -24,11 +28,10 @@ use std::sync::{Arc, OnceLock};
 use tandem_analysis::{AnalyzerRegistry, Similarities};
 use tandem_common::cache::Cache;
 use tandem_common::env::fs;
-use tandem_common::{Error, NodeId, PrimaryTerm, Result, SeqNo, ShardId};
+use tandem_common::{Error, NodeId, Result, SeqNo, ShardId};
 use tandem_mapping::{DerivedFields, FieldType};
-use tantivy::columnar::Column;
 use tantivy::schema::IndexRecordOption;
-use tantivy::{DocAddress, DocSet as _, InvertedIndexReader, SegmentReader, TERMINATED, Term};
+use tantivy::{DocAddress, DocSet as _, SegmentReader, TERMINATED};
 
 /// The blocks that tantivy's own doc store readers cache. One is used only if the view of a segment lacks the file, for one document.
 pub const STORED_BLOCKS_CACHED: usize = 0;
@@ -76,28 +79,9 @@ pub struct ShardSearcher {
 /// The readers of a segment that belong to one searcher. Cached, because opening them costs more than a lookup.
 #[derive(Default)]
 struct Opened {
-    ids: OnceLock<Arc<InvertedIndexReader>>,
+    ids: OnceLock<Arc<InvertedIndex>>,
     operations: OnceLock<OperationColumns>,
     live_docs: OnceLock<LiveDocs>,
-}
-
-/// The doc values that describe the last operation on each document of a segment.
-struct OperationColumns {
-    seq_no: Column<i64>,
-    op_term: Column<u64>,
-    version: Column<i64>,
-}
-
-/// The address of a document and the metadata of its last operation.
-#[derive(Clone, Copy, Debug)]
-pub struct Found {
-    address: DocAddress,
-    /// The sequence number of its last operation.
-    pub seq_no: SeqNo,
-    /// The op term of that operation.
-    pub op_term: PrimaryTerm,
-    /// Its version.
-    pub version: i64,
 }
 
 fn failed(error: impl std::fmt::Display) -> Error {
@@ -168,47 +152,35 @@ impl ShardSearcher {
         &self.views
     }
 
+    /// As [`Self::views`], for a holder that outlives a borrow of this searcher.
+    pub fn shared_views(&self) -> Arc<[Arc<SegmentView>]> {
+        Arc::clone(&self.views)
+    }
+
     /// Returns the live documents of the segment with this ordinal, or `None` if it has no deleted ones.
     pub fn live_docs(&self, ord: u32) -> Option<&LiveDocs> {
         let alive = self.searcher.segment_readers().get(ord as usize)?.alive_bitset()?;
         Some(self.opened.get(ord as usize)?.live_docs.get_or_init(|| LiveDocs::new(alive)))
     }
 
-    fn ids<'a>(&self, segment: &SegmentReader, opened: &'a Opened) -> Result<&'a InvertedIndexReader> {
-        if let Some(ids) = opened.ids.get() {
+    fn ids(&self, ord: usize) -> Result<&InvertedIndex> {
+        let opened = &self.opened[ord].ids;
+        if let Some(ids) = opened.get() {
             return Ok(ids);
         }
-        let ids = segment.inverted_index(self.schema.id()).map_err(failed)?;
-        Ok(opened.ids.get_or_init(|| ids))
-    }
-
-    fn operation_columns<'a>(&self, segment: &SegmentReader, opened: &'a Opened) -> Result<&'a OperationColumns> {
-        if let Some(columns) = opened.operations.get() {
-            return Ok(columns);
-        }
-        let fields = segment.fast_fields();
-        let seq_no = fields.i64(self.name(self.schema.seq_no())).map_err(failed)?;
-        let op_term = fields.u64(self.name(self.schema.op_term())).map_err(failed)?;
-        let version = fields.i64(self.name(self.schema.version())).map_err(failed)?;
-        Ok(opened.operations.get_or_init(|| OperationColumns { seq_no, op_term, version }))
+        let ids = self.views[ord].inverted_index(&self.searcher.segment_readers()[ord], self.schema.id()).map_err(failed)?;
+        Ok(opened.get_or_init(|| ids))
     }
 
     /// Looks up the live document with this id. Blocks if the pages are not in memory.
     pub fn find(&self, id: &str) -> Result<Option<Found>> {
-        let term = Term::from_field_text(self.schema.id(), id);
-        for (ordinal, (segment, opened)) in (0..).zip(self.searcher.segment_readers().iter().zip(self.opened.iter())) {
-            let postings = self.ids(segment, opened)?.read_postings(&term, IndexRecordOption::Basic).map_err(failed)?;
-            let Some(mut postings) = postings else { continue };
+        for (ord, segment) in self.searcher.segment_readers().iter().enumerate() {
+            let ids = self.ids(ord)?;
+            let Some(info) = ids.get(id.as_bytes()).map_err(failed)? else { continue };
+            let mut postings = ids.read_postings_from_terminfo(&info, IndexRecordOption::Basic).map_err(failed)?;
             while postings.doc() != TERMINATED {
-                let doc = postings.doc();
-                if !segment.is_deleted(doc) {
-                    let columns = self.operation_columns(segment, opened)?;
-                    let missing = || Error::Corrupt { reason: format!("document [{id}] has no sequence number") };
-                    let seq_no = columns.seq_no.first(doc).ok_or_else(missing)?;
-                    let version = columns.version.first(doc).ok_or_else(missing)?;
-                    let op_term = columns.op_term.first(doc).ok_or_else(missing)?;
-                    let address = DocAddress::new(ordinal, doc);
-                    return Ok(Some(Found { address, seq_no: SeqNo(seq_no), op_term: PrimaryTerm(op_term), version }));
+                if !segment.is_deleted(postings.doc()) {
+                    return self.found_at(DocAddress::new(ord as u32, postings.doc())).map(Some);
                 }
                 postings.advance();
             }

@@ -64,7 +64,7 @@ impl StoredDocument {
     }
 
     /// The first value of a field as bytes, whatever its stored type.
-    pub(crate) fn bytes(&self, field: Field) -> Option<&[u8]> {
+    pub fn bytes(&self, field: Field) -> Option<&[u8]> {
         self.0.iter().find(|(of, _)| *of == field).map(|(_, value)| match value {
             StoredValue::Text(text) => text.as_bytes(),
             StoredValue::Bytes(bytes) => bytes.as_slice(),

@@ -4,7 +4,7 @@
 use crate::index_error;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
-use tantivy::columnar::StrColumn;
+use tandem_index::columns::TextColumn;
 use tantivy::schema::Field;
 use tantivy::{InvertedIndexReader, SegmentReader};
 
@@ -19,7 +19,7 @@ const SORTED_CHUNK: usize = 4_096;
 
 /// Resolves term ordinals that come in any order.
 pub(crate) enum Dictionary {
-    Column { column: Option<StrColumn>, pages: Vec<Page>, bytes: usize },
+    Column { column: Option<TextColumn>, pages: Vec<Page>, bytes: usize },
     Index(Arc<InvertedIndexReader>),
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Page {
 }
 
 impl Dictionary {
-    pub(crate) fn of_column(column: Option<StrColumn>) -> Self {
+    pub(crate) fn of_column(column: Option<TextColumn>) -> Self {
         let pages = vec![Page::default(); column.as_ref().map_or(0, |column| column.num_terms().div_ceil(PAGE))];
         Dictionary::Column { column, pages, bytes: 0 }
     }
@@ -67,7 +67,7 @@ impl Dictionary {
 ///
 /// # Errors
 /// The dictionary cannot be read.
-pub(crate) fn each_term(column: &StrColumn, mut ordinals: impl Iterator<Item = u64>, take: &mut dyn FnMut(u64, &[u8])) -> Result<()> {
+pub(crate) fn each_term(column: &TextColumn, mut ordinals: impl Iterator<Item = u64>, take: &mut dyn FnMut(u64, &[u8])) -> Result<()> {
     loop {
         let chunk: Vec<u64> = ordinals.by_ref().take(SORTED_CHUNK).collect();
         if chunk.is_empty() {

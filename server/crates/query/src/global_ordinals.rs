@@ -10,8 +10,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tandem_common::env::memory;
 use tandem_common::{Error, Result, budget};
 use tandem_index::columns::NumberColumn;
+use tandem_index::columns::TextColumn;
 use tandem_index::searcher::ShardSearcher;
-use tantivy::columnar::StrColumn;
 use tantivy::index::SegmentId;
 use tantivy::{DocId, SegmentReader};
 
@@ -61,7 +61,7 @@ impl SegmentOrdinals {
 struct Dictionaries<'s> {
     shard: &'s ShardSearcher,
     column: &'s str,
-    segments: Vec<(SegmentId, StrColumn)>,
+    segments: Vec<(SegmentId, TextColumn)>,
     cached: Option<Arc<GlobalOrdinals>>,
 }
 
@@ -193,7 +193,7 @@ impl<'s> Dictionaries<'s> {
         self.cached.as_ref().filter(|cached| cached.terms.is_some())?.segments.get(id)
     }
 
-    fn unknown(&self) -> impl Iterator<Item = &(SegmentId, StrColumn)> {
+    fn unknown(&self) -> impl Iterator<Item = &(SegmentId, TextColumn)> {
         self.segments.iter().filter(|(id, _)| self.known(id).is_none())
     }
 

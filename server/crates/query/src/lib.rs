@@ -37,6 +37,7 @@ mod source;
 mod statistics;
 pub mod suggest;
 mod term_lookups;
+mod term_queries;
 mod term_search;
 pub mod term_vectors;
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 use std::collections::binary_heap::PeekMut;
 use tandem_common::{Result, budget};
-use tantivy::columnar::StrColumn;
+use tandem_index::columns::TextColumn;
 
 /// The number of terms that a list reads at once.
 const PAGE: usize = 2_048;
@@ -42,7 +42,7 @@ impl Terms {
 /// Where the terms of a list are.
 #[derive(Clone, Copy)]
 pub(crate) enum TermSource<'t> {
-    Column(&'t StrColumn),
+    Column(&'t TextColumn),
     Memory(&'t Terms),
 }
 

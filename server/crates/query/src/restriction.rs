@@ -5,6 +5,7 @@ use super::query::join::level;
 use super::query::{Query, QueryContext, without_nested};
 use super::resolved::Resolved;
 use super::source::SearchSource;
+use crate::term_lookups::TermLookups;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::sync::Arc;
@@ -107,6 +108,7 @@ impl Restriction {
         // Rules refer to an index by its local name, not by `cluster:index`.
         let mut whole = shard.clone();
         whole.shard.index = shard.shard.index.rsplit(':').next().unwrap_or_default().to_owned();
+        let _lookups = TermLookups::begin(&whole);
         let search = SearchSource { resolved: Arc::clone(&self.resolved), ..Self::search_of(&self.rules)? };
         let context = QueryContext::of(&whole, settings, now_millis, &search);
         let query = search.query.as_ref().unwrap_or(&Query::match_all()).build_on_shard(&context)?;

@@ -5,6 +5,7 @@
 
 use super::query::QueryContext;
 use super::source::SearchSource;
+use crate::term_lookups::TermLookups;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -66,6 +67,7 @@ fn key_of(term: &Term) -> Cow<'_, str> {
 /// # Errors
 /// The query does not fit the mapping.
 pub fn dfs_phase(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<Statistics> {
+    let _lookups = TermLookups::begin(shard);
     let collected = Rc::new(RefCell::new(Statistics::default()));
     let mut failure = None;
     source.visit_queries(&mut |query| {

@@ -1,5 +1,6 @@
 //! Lets a search use more threads while processors are idle.
 
+use crate::term_lookups::TermLookups;
 use std::ops::Range;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -31,9 +32,11 @@ impl Searching {
     /// Runs `theirs` on the reserved thread while this one runs `mine`.
     pub(crate) fn beside<T: Send>(self, mine: impl FnOnce() -> Result<T>, theirs: impl FnOnce() -> Result<T> + Send) -> Result<(T, T)> {
         let budget = Budget::current();
+        let begin_lookups = TermLookups::for_helper();
         let (first, second) = std::thread::scope(|scope| {
             let other = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, move || {
                 let _helper = self;
+                let _lookups = begin_lookups();
                 budget.enter(theirs)
             });
             other.map(|other| (mine(), other.join()))

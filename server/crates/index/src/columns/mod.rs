@@ -3,13 +3,14 @@
 //! Opening a column reads the headers of all its blocks, which takes longer than most searches do. A segment never changes, so its open
 //! columns are reused by later searchers.
 //!
-//! [`SegmentView::numbers`] returns a [`NumberColumn`]. It knows the minimum and maximum of each block of 512 rows without reading the
+//! [`SegmentView::numbers`] returns a [`NumberColumn`]. It has bounds on the values of each block of 512 rows without reading the
 //! block, and decodes a block at once. Code that visits many documents should work block by block.
 
 mod counts;
 mod cursor;
 mod files;
 mod filter_cache;
+mod layout;
 mod live_docs;
 mod masked;
 mod numbers;
@@ -17,9 +18,11 @@ mod packed;
 mod runs;
 #[cfg(test)]
 mod tests;
+mod texts;
 
 pub use counts::most_values;
 pub use cursor::FirstValues;
+pub(crate) use files::SegmentFiles;
 pub use filter_cache::CacheLookup;
 pub use filter_cache::CachedMatches;
 pub(crate) use filter_cache::FilterCache;
@@ -34,19 +37,21 @@ pub use numbers::group_blocks;
 pub use numbers::set_bits;
 pub use packed::BLOCK;
 pub use packed::Steps;
+pub(crate) use packed::bits_at;
 pub use runs::Run;
+pub use texts::TextColumn;
 
 use super::doc_store::DocStore;
+use super::inverted::{InvertedIndex, InvertedIndices};
 use super::schema::name_among;
 use super::vectors::{SegmentVectors, VectorLookup, usage};
-use files::SegmentFiles;
 use parking_lot::Mutex;
 use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use tandem_common::cache::Cache;
 use tandem_common::{Error, Result, budget};
-use tantivy::columnar::{DynamicColumn, DynamicColumnHandle, StrColumn};
+use tantivy::columnar::DynamicColumnHandle;
 use tantivy::index::SegmentId;
 use tantivy::schema::Field;
 use tantivy::{DocId, SegmentReader};
@@ -74,7 +79,8 @@ type OpenVectors = Arc<[Arc<SegmentVectors>]>;
 pub struct SegmentView {
     /// By tantivy's name; `None` where the segment has no such column.
     numbers: Mutex<HashMap<Box<str>, Option<Arc<NumberColumn>>>>,
-    texts: Mutex<HashMap<Box<str>, Option<StrColumn>>>,
+    texts: Mutex<HashMap<Box<str>, Option<TextColumn>>>,
+    inverted: InvertedIndices,
     runs: OnceLock<Option<Box<[Run]>>>,
     vectors: Mutex<Option<OpenVectors>>,
     pub(crate) vector_lookup: OnceLock<VectorLookup>,
@@ -94,6 +100,10 @@ pub struct SegmentView {
 }
 
 impl SegmentView {
+    fn new(segment: &SegmentReader) -> Arc<Self> {
+        Arc::new(SegmentView { files: SegmentFiles::of(segment), ..SegmentView::default() })
+    }
+
     /// Returns a view of the same segment that obeys these rules, and shares no cache with this one but the doc store and,
     /// unless a field is masked, the fielddata.
     pub(crate) fn under(&self, rules: HashMap<Box<str>, ColumnRule>) -> SegmentView {
@@ -143,31 +153,33 @@ impl SegmentView {
         }
         let handles = self.handles(segment, path)?;
         let opened = match handles.first() {
-            Some(handle) => NumberColumn::open(handle, segment.max_doc())?.map(Arc::new),
+            Some(handle) => Some(Arc::new(NumberColumn::open(handle, segment.max_doc())?)),
             None => None,
         };
         self.numbers.lock().insert(path.into(), opened.clone());
         Ok(opened)
     }
 
-    /// Returns the column of a string field with its dictionary. The first call blocks.
+    /// Returns the dictionary of a string field. The first call blocks.
     ///
     /// # Errors
     /// The index cannot be read.
-    pub fn texts(&self, segment: &SegmentReader, path: &str) -> Result<Option<StrColumn>> {
+    pub fn texts(&self, segment: &SegmentReader, path: &str) -> Result<Option<TextColumn>> {
         let path = &*self.name_of(segment, path);
         if let Some(known) = self.texts.lock().get(path) {
             return Ok(known.clone());
         }
-        let opened = match self.rules.contains_key(path) {
-            false => segment.fast_fields().str(path).map_err(failed)?,
-            true => match self.handles(segment, path)?.first().map(DynamicColumnHandle::open).transpose()? {
-                Some(DynamicColumn::Str(column)) => Some(column),
-                _ => None,
-            },
-        };
+        let opened = self.handles(segment, path)?.first().map(TextColumn::open).transpose()?.flatten();
         self.texts.lock().insert(path.into(), opened.clone());
         Ok(opened)
+    }
+
+    /// Returns the terms and postings of a field. The first call blocks.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn inverted_index(&self, segment: &SegmentReader, field: Field) -> tantivy::Result<Arc<InvertedIndex>> {
+        self.inverted.get(segment, &self.files, field)
     }
 
     /// Returns the vectors of a field, or `None` if no document has one. The first call blocks.
@@ -183,7 +195,7 @@ impl SegmentView {
             usage::HITS.count();
             return Ok(open);
         }
-        // Opening may read the whole files, to verify their checksums.
+        // Opening reads the doc ids of all vectors.
         budget::abandon_slice();
         let opened = SegmentVectors::of_files(&|extension| self.files.open(extension)).inspect_err(|_| usage::FAILED_LOADS.count());
         let opened: OpenVectors = opened.map_err(failed)?.into_iter().map(Arc::new).collect();
@@ -220,14 +232,21 @@ pub struct SegmentViews {
 }
 
 impl SegmentViews {
+    /// Returns the view of a segment. If no searcher has that yet, the view is not kept.
+    pub fn of_one(&self, segment: &SegmentReader) -> Arc<SegmentView> {
+        let kept = self.kept.lock().get(&segment.segment_id()).cloned();
+        kept.unwrap_or_else(|| SegmentView::new(segment))
+    }
+
     /// Returns the views of a searcher's segments, in order. Views of other segments are evicted, and live on only while a searcher holds
     /// them.
     pub fn of(&self, segments: &[SegmentReader]) -> Arc<[Arc<SegmentView>]> {
         let mut kept = self.kept.lock();
         kept.retain(|_, view| view.files.is_complete());
-        let new = |segment: &SegmentReader| Arc::new(SegmentView { files: SegmentFiles::of(segment), ..SegmentView::default() });
-        let views: Arc<[Arc<SegmentView>]> =
-            segments.iter().map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| new(segment)))).collect();
+        let views: Arc<[Arc<SegmentView>]> = segments
+            .iter()
+            .map(|segment| Arc::clone(kept.entry(segment.segment_id()).or_insert_with(|| SegmentView::new(segment))))
+            .collect();
         if kept.len() > segments.len() {
             kept.retain(|id, _| segments.iter().any(|segment| segment.segment_id() == *id));
         }

@@ -3,15 +3,16 @@
 //! Numbers, dates and booleans are read as the `u64` that tantivy stores for them ([`tantivy::i64_to_u64`] and the like). Strings are read
 //! as their ordinals in the segment, and IP addresses as their compact codes.
 
+use super::layout;
 use super::packed::{BLOCK, Packed, Steps};
+use crate::verified::LazyBytes;
 use std::io;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 use tantivy::DocId;
 use tantivy::columnar::column_index::{MultiValueIndex, Set as _};
-use tantivy::columnar::column_values::CompactSpaceU64Accessor;
-use tantivy::columnar::{Cardinality, Column, ColumnIndex, ColumnType, ColumnValues, DynamicColumnHandle};
-use tantivy::directory::OwnedBytes;
+use tantivy::columnar::column_values::{CompactSpaceU64Accessor, load_u64_based_column_values};
+use tantivy::columnar::{Cardinality, ColumnIndex, ColumnType, ColumnValues, DynamicColumnHandle};
 
 /// A bit for each document of a block.
 pub type BlockBits = [u64; BLOCK / 64];
@@ -26,19 +27,41 @@ pub fn group_blocks(documents: DocId) -> usize {
 
 /// A column of one segment. It has one row per value, in document order. If each document has exactly one value, row numbers equal doc ids.
 pub struct NumberColumn {
+    bytes: LazyBytes,
     index: ColumnIndex,
     values: Values,
     documents: u32,
     /// A bit for each document that has a value. Used only if some documents have none.
     present: OnceLock<Box<[u64]>>,
-    document_bounds: OnceLock<Box<[DocumentBounds]>>,
-    group_bounds: OnceLock<Box<[DocumentBounds]>>,
+    /// The mapping between codes and addresses, in an IP column.
+    addresses: Option<Arc<dyn ColumnValues<u64>>>,
+    /// The bounds of each group of blocks.
+    groups: OnceLock<Box<[GroupBounds]>>,
 }
 
 /// The value bounds of the documents in a block or in a group of blocks.
+#[derive(Clone, Copy)]
 struct DocumentBounds {
     ends: Option<(u64, u64)>,
     all_present: bool,
+}
+
+/// The bounds of a group of blocks, and those of each of its blocks.
+struct Bounds {
+    of_group: DocumentBounds,
+    of_blocks: Box<[DocumentBounds]>,
+}
+
+/// The bounds that the file has can be twice as wide as the values, or those of the whole column. Exact ones need the values themselves. So
+/// they are computed once searches have read those anyway, and no search reads a part of a column only to learn that it can skip it.
+#[derive(Default)]
+struct GroupBounds {
+    exact: OnceLock<Bounds>,
+    loose: OnceLock<Bounds>,
+}
+
+fn widen(all: (u64, u64), one: (u64, u64)) -> (u64, u64) {
+    (all.0.min(one.0), all.1.max(one.1))
 }
 
 enum Values {
@@ -47,54 +70,34 @@ enum Values {
     Library(Arc<dyn ColumnValues<u64>>),
 }
 
-/// Returns the encoded values of a column file, and whether each document has exactly one. Returns `None` if tantivy must decode the file.
-fn numbers_of(handle: &DynamicColumnHandle) -> io::Result<Option<(OwnedBytes, bool)>> {
-    if handle.column_type() == ColumnType::IpAddr {
-        return Ok(None);
-    }
-    let bytes = handle.file_slice().read_bytes()?;
-    // The length of the first part is stored at the end.
-    let split = |bytes: &OwnedBytes| -> Option<(OwnedBytes, OwnedBytes)> {
-        let (front, length) = bytes.split_last_chunk::<4>()?;
-        let length = u32::from_le_bytes(*length) as usize;
-        (length <= front.len()).then(|| (bytes.slice(0..length), bytes.slice(length..front.len())))
-    };
-    let column = match handle.column_type() {
-        // A dictionary comes first.
-        ColumnType::Str | ColumnType::Bytes => split(&bytes).map(|(_, column)| column),
-        _ => Some(bytes),
-    };
-    let parts = column.and_then(|column| split(&column));
-    Ok(parts.map(|(index, numbers)| (numbers, index.as_slice() == [Cardinality::Full as u8])))
-}
-
 impl NumberColumn {
-    /// Opens a column of a segment with the given document count. Returns `None` if the column cannot be read as numbers.
-    pub(super) fn open(handle: &DynamicColumnHandle, documents: u32) -> io::Result<Option<NumberColumn>> {
-        let new = |index, values| {
-            Ok(Some(NumberColumn {
-                index,
-                values,
-                documents,
-                present: OnceLock::new(),
-                document_bounds: OnceLock::new(),
-                group_bounds: OnceLock::new(),
-            }))
+    /// Opens a column of a segment with the given document count.
+    pub(super) fn open(handle: &DynamicColumnHandle, documents: u32) -> io::Result<NumberColumn> {
+        let mut column = LazyBytes::open(handle.file_slice())?;
+        if matches!(handle.column_type(), ColumnType::Str | ColumnType::Bytes) {
+            // A dictionary comes first.
+            (_, column) = layout::split(&column)?;
+        }
+        let (index, numbers) = layout::split(&column)?;
+        let index = layout::open_index(&index)?;
+
+        let (values, addresses) = if handle.column_type() == ColumnType::IpAddr {
+            let addresses = layout::open_addresses(&numbers)?;
+            (Values::Library(addresses.codes), Some(addresses.mapping))
+        } else if let Some(packed) = Packed::open(&numbers)? {
+            (Values::Packed(packed), None)
+        } else {
+            (Values::Library(load_u64_based_column_values(numbers.read_all()?)?), None)
         };
-        let (packed, is_full) = match numbers_of(handle)? {
-            Some((numbers, is_full)) => (Packed::open(&numbers), is_full),
-            None => (None, false),
-        };
-        let packed = match packed {
-            Some(packed) if is_full && packed.rows() == documents => return new(ColumnIndex::Full, Values::Packed(packed)),
-            packed => packed,
-        };
-        let Some(Column { index, values }) = handle.open_u64_lenient()? else { return Ok(None) };
-        let values = match packed.filter(|packed| packed.rows() == values.num_vals()) {
-            Some(packed) => Values::Packed(packed),
-            None => Values::Library(values),
-        };
-        new(index, values)
+        Ok(NumberColumn { index, values, documents, present: OnceLock::new(), addresses, groups: OnceLock::new(), bytes: column })
+    }
+
+    /// Fails if a read may have given a neutral value in place of a damaged one. The result of a search is voided anyway.
+    ///
+    /// # Errors
+    /// The store has met damage.
+    pub fn check_store(&self) -> io::Result<()> {
+        self.bytes.check_store()
     }
 
     /// Whether each document has one value, at most one, or any number.
@@ -227,10 +230,7 @@ impl NumberColumn {
 
     /// The mapping from its codes to IP addresses, if it is an IP column.
     pub fn addresses(&self) -> Option<&CompactSpaceU64Accessor> {
-        match &self.values {
-            Values::Packed(_) => None,
-            Values::Library(values) => values.downcast_ref(),
-        }
+        self.addresses.as_ref()?.downcast_ref()
     }
 
     #[inline]
@@ -261,10 +261,13 @@ impl NumberColumn {
     }
 
     /// Returns inclusive bounds on the values of a block's documents (`None` if there are no values), and whether every document has a
-    /// value. They are computed once, since those that the file has can be twice as wide as the values.
+    /// value. A later call may give narrower ones.
+    #[inline]
     pub fn document_bounds(&self, block: usize) -> (Option<(u64, u64)>, bool) {
-        let bounds = self.document_bounds.get_or_init(|| self.read_document_bounds());
-        bounds.get(block).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
+        let length = self.group_blocks();
+        // The length is a power of two, which the compiler does not see.
+        let group = self.bounds(block >> length.trailing_zeros());
+        group.and_then(|group| group.of_blocks.get(block & (length - 1))).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
     }
 
     /// Returns [`group_blocks`] of its segment.
@@ -275,35 +278,70 @@ impl NumberColumn {
 
     /// [`Self::document_bounds`] of a group of blocks.
     pub fn group_bounds(&self, group: usize) -> (Option<(u64, u64)>, bool) {
-        let bounds = self.group_bounds.get_or_init(|| {
-            let blocks: Vec<_> = (0..(self.documents as usize).div_ceil(BLOCK)).map(|block| self.document_bounds(block)).collect();
-            let groups = blocks.chunks(self.group_blocks()).map(|blocks| DocumentBounds {
-                ends: blocks.iter().filter_map(|(ends, _)| *ends).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1))),
-                all_present: blocks.iter().all(|(_, all_present)| *all_present),
-            });
-            groups.collect()
-        });
-        bounds.get(group).map_or((None, false), |bounds| (bounds.ends, bounds.all_present))
+        self.bounds(group).map_or((None, false), |bounds| (bounds.of_group.ends, bounds.of_group.all_present))
     }
 
-    fn read_document_bounds(&self) -> Box<[DocumentBounds]> {
-        let mut numbers = Vec::new();
-        let read = |first: usize| {
-            if let (ColumnIndex::Full, Values::Packed(packed)) = (&self.index, &self.values)
-                && packed.is_line(first / BLOCK)
-            {
-                return DocumentBounds { ends: Some(packed.bounds(first / BLOCK)), all_present: true };
-            }
-            let first = u32::try_from(first).unwrap_or(u32::MAX);
-            let end = first.saturating_add(BLOCK as u32).min(self.documents);
-            let rows = self.index.docid_range_to_rowids(first..end);
-            numbers.resize(rows.len(), 0);
-            self.read(rows.start, &mut numbers);
-            let ends = numbers.iter().map(|number| (*number, *number)).reduce(|all, one| (all.0.min(one.0), all.1.max(one.1)));
-            let present: u32 = self.present(first as usize / BLOCK).iter().map(|word| word.count_ones()).sum();
-            DocumentBounds { ends, all_present: present == end - first }
+    #[inline]
+    fn bounds(&self, group: usize) -> Option<&Bounds> {
+        let groups = self.groups.get_or_init(|| {
+            let count = (self.documents as usize).div_ceil(BLOCK * self.group_blocks());
+            std::iter::repeat_with(GroupBounds::default).take(count).collect()
+        });
+        let known = groups.get(group)?;
+        Some(known.exact.get().unwrap_or_else(|| self.find_bounds(group, known)))
+    }
+
+    #[cold]
+    fn find_bounds<'g>(&self, group: usize, known: &'g GroupBounds) -> &'g Bounds {
+        let length = self.group_blocks();
+        let blocks = group * length..((group + 1) * length).min((self.documents as usize).div_ceil(BLOCK));
+        let is_read = match (&self.values, &self.index) {
+            (Values::Packed(packed), ColumnIndex::Full | ColumnIndex::Optional(_)) => packed.is_verified(&self.rows_of_blocks(&blocks)),
+            _ => self.bytes.is_verified(),
         };
-        (0..self.documents as usize).step_by(BLOCK).map(read).collect()
+        let collect = |ends: &mut dyn FnMut(usize) -> Option<(u64, u64)>| {
+            let of_block = |block: usize| {
+                let present: usize = self.present(block).iter().map(|word| word.count_ones() as usize).sum();
+                let all_present = present == BLOCK.min(self.documents as usize - block * BLOCK);
+                DocumentBounds { ends: if present == 0 { None } else { ends(block) }, all_present }
+            };
+            let of_blocks: Box<[DocumentBounds]> = blocks.clone().map(of_block).collect();
+            let ends = of_blocks.iter().filter_map(|bounds| bounds.ends).reduce(widen);
+            Bounds { of_group: DocumentBounds { ends, all_present: of_blocks.iter().all(|bounds| bounds.all_present) }, of_blocks }
+        };
+        if is_read {
+            let mut numbers = Vec::new();
+            known.exact.get_or_init(|| collect(&mut |block| self.exact_ends(block, &mut numbers)))
+        } else {
+            known.loose.get_or_init(|| collect(&mut |block| self.loose_ends(block)))
+        }
+    }
+
+    /// Returns the rows of the documents in a range of blocks.
+    fn rows_of_blocks(&self, blocks: &Range<usize>) -> Range<u32> {
+        let first_document = |block: usize| u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
+        self.index.docid_range_to_rowids(first_document(blocks.start)..first_document(blocks.end))
+    }
+
+    fn exact_ends(&self, block: usize, numbers: &mut Vec<u64>) -> Option<(u64, u64)> {
+        if let (ColumnIndex::Full, Values::Packed(packed)) = (&self.index, &self.values)
+            && packed.is_line(block)
+        {
+            return Some(packed.bounds(block));
+        }
+        let rows = self.rows_of_blocks(&(block..block + 1));
+        numbers.resize(rows.len(), 0);
+        self.read(rows.start, numbers);
+        numbers.iter().map(|number| (*number, *number)).reduce(widen)
+    }
+
+    /// Returns bounds on a block that has values, without reading them.
+    fn loose_ends(&self, block: usize) -> Option<(u64, u64)> {
+        let (Values::Packed(packed), ColumnIndex::Full | ColumnIndex::Optional(_)) = (&self.values, &self.index) else {
+            return Some((self.least(), self.most()));
+        };
+        let rows = self.rows_of_blocks(&(block..block + 1));
+        (rows.start as usize / BLOCK..(rows.end as usize).div_ceil(BLOCK)).map(|packed_block| packed.bounds(packed_block)).reduce(widen)
     }
 
     /// Which documents of a block have a value.

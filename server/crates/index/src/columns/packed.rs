@@ -4,11 +4,15 @@
 //! that line. This gives the bounds of a block without decoding it, and lets a block be unpacked in bulk.
 //!
 //! A value is `least + divisor * steps`. Steps usually fit in 32 bits, and are compared and summed without conversion.
+//!
+//! The bytes of a block are verified when it is first read. A damaged one reads as the column's minimum, and the store voids the result.
 
+use crate::verified::LazyBytes;
 use crate::vint::take_number;
 use bitpacking::{BitPacker as _, BitPacker1x};
 use prefetch_index::prefetch_index;
-use tantivy::directory::OwnedBytes;
+use std::io;
+use std::ops::Range;
 
 /// The number of values in a block. The last block of a column may have fewer.
 pub const BLOCK: usize = 512;
@@ -28,6 +32,9 @@ const LINES: u8 = 2;
 
 /// Larger steps could be confused with negative, wrapped values of a line.
 const RANGE_MAX: u64 = 1 << 62;
+
+/// A column begins with the id of its codec and four numbers of up to ten bytes.
+const FRONT_BYTES_MAX: usize = 41;
 
 /// The header of a block.
 #[derive(Clone, Copy, Default)]
@@ -56,6 +63,12 @@ impl Head {
         }
     }
 
+    /// Returns the bytes that its packed data have, if the block is full.
+    #[inline]
+    fn bytes(&self) -> Range<usize> {
+        self.start..self.start.wrapping_add(BLOCK / 8 * usize::from(self.bits))
+    }
+
     /// Returns the steps at index `at` of the block, whose packed data begin with `data`.
     #[inline]
     fn value(&self, data: &[u8], at: usize) -> u64 {
@@ -77,7 +90,7 @@ enum Heads {
 
 /// A numeric column, in row order.
 pub(super) struct Packed {
-    data: OwnedBytes,
+    data: LazyBytes,
     heads: Heads,
     least: u64,
     divisor: u64,
@@ -92,7 +105,7 @@ fn mask(bits: u8) -> u64 {
 
 /// Reads `bits` bits at bit offset `at`. tantivy never uses widths of 57 to 63, so a value spans at most eight bytes.
 #[inline]
-fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
+pub(crate) fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
     let bytes = data.get(at / 8..).unwrap_or_default();
     let word = match bytes.first_chunk::<8>() {
         Some(word) => u64::from_le_bytes(*word),
@@ -104,34 +117,44 @@ fn bits_at(data: &[u8], at: usize, bits: u8) -> u64 {
 
 impl Packed {
     /// Parses the column's metadata. Returns `None` for another codec or malformed data.
-    pub(super) fn open(bytes: &OwnedBytes) -> Option<Packed> {
-        let mut rest = bytes.as_slice();
-        let (kind, after) = rest.split_first()?;
-        rest = after;
+    pub(super) fn open(bytes: &LazyBytes) -> io::Result<Option<Packed>> {
+        let front = bytes.read(0..bytes.len().min(FRONT_BYTES_MAX))?;
+        let mut heads: &[u8] = &[];
+        if front.first() == Some(&LINES) {
+            // The block headers follow the blocks, and are followed by their total length.
+            let length = u32::from_le_bytes(bytes.read_last()?) as usize;
+            let end = bytes.len() - size_of::<u32>();
+            heads = bytes.read(end.saturating_sub(length)..end)?;
+        }
+        Ok(Self::parse(bytes, front, heads))
+    }
+
+    fn parse(bytes: &LazyBytes, front: &[u8], heads: &[u8]) -> Option<Packed> {
+        let (kind, mut rest) = front.split_first()?;
         let (least, divisor) = (take_number(&mut rest)?, take_number(&mut rest)?);
         let (range, rows) = (take_number(&mut rest)?, u32::try_from(take_number(&mut rest)?).ok()?);
         if divisor == 0 {
             return None;
         }
         least.checked_add(range.checked_mul(divisor)?)?;
-        let data = bytes.slice(bytes.len() - rest.len()..bytes.len());
+        let data = bytes.slice(front.len() - rest.len()..bytes.len());
         let (heads, used) = match *kind {
             PLAIN => {
                 let bits = 64 - range.leading_zeros() as u8;
                 let bits = if bits > 56 { 64 } else { bits };
                 (Heads::Plain(bits), (rows as usize * usize::from(bits)).div_ceil(8))
             }
-            LINES => Self::read_heads(&data, range, rows)?,
+            LINES => {
+                let (lines, packed_bytes) = Self::read_heads(heads, range, rows)?;
+                (lines, packed_bytes + heads.len() + size_of::<u32>())
+            }
             _ => return None,
         };
         (data.len() >= used).then_some(Packed { data, heads, least, divisor, range, rows })
     }
 
-    /// Parses the block headers. They follow the blocks, and are followed by their total length.
-    fn read_heads(data: &[u8], range: u64, rows: u32) -> Option<(Heads, usize)> {
-        let (front, length) = data.split_last_chunk::<4>()?;
-        let mut rest = front.get(front.len().checked_sub(u32::from_le_bytes(*length) as usize)?..)?;
-        let packed = front.len() - rest.len();
+    /// Parses the block headers, and returns them with the size of the blocks.
+    fn read_heads(mut rest: &[u8], range: u64, rows: u32) -> Option<(Heads, usize)> {
         let mut start = 0;
         let mut heads = Vec::with_capacity((rows as usize).div_ceil(BLOCK));
         for first in (0..rows as usize).step_by(BLOCK) {
@@ -144,7 +167,7 @@ impl Packed {
             heads.push(head);
             start += (count * usize::from(*bits)).div_ceil(8);
         }
-        (start <= packed).then_some((Heads::Lines(heads.into()), start))
+        Some((Heads::Lines(heads.into()), start))
     }
 
     pub(super) fn rows(&self) -> u32 {
@@ -180,6 +203,23 @@ impl Packed {
         }
     }
 
+    /// Returns the header of a block, and the data from the block's start on. Only the block's own bytes are verified.
+    #[inline]
+    fn block(&self, block: usize) -> (Head, &[u8]) {
+        let head = self.head(block);
+        match self.data.verify(head.bytes()) {
+            Ok(()) => (head, self.data.unverified().get(head.start..).unwrap_or_default()),
+            Err(_) => (Head::default(), &[]),
+        }
+    }
+
+    /// Whether reading these rows would verify nothing new.
+    pub(super) fn is_verified(&self, rows: &Range<u32>) -> bool {
+        let first = self.head(rows.start as usize / BLOCK);
+        let last = self.head(rows.end.saturating_sub(1) as usize / BLOCK);
+        rows.is_empty() || self.data.has_verified(first.start..last.bytes().end)
+    }
+
     fn count(&self, block: usize) -> usize {
         BLOCK.min((self.rows as usize).saturating_sub(block * BLOCK))
     }
@@ -209,22 +249,21 @@ impl Packed {
     /// Returns the value of one row.
     #[inline]
     pub(super) fn get(&self, row: u32) -> u64 {
-        let head = self.head(row as usize / BLOCK);
-        self.number(head.value(self.data.get(head.start..).unwrap_or_default(), row as usize % BLOCK))
+        let (head, data) = self.block(row as usize / BLOCK);
+        self.number(head.value(data, row as usize % BLOCK))
     }
 
     /// Begins to load the value of a row from memory.
     #[inline]
     pub(super) fn prefetch(&self, row: u32) {
         let head = self.head(row as usize / BLOCK);
-        prefetch_index(self.data.as_slice(), head.start + (row as usize % BLOCK) * usize::from(head.bits) / 8);
+        prefetch_index(self.data.unverified().as_slice(), head.start + (row as usize % BLOCK) * usize::from(head.bits) / 8);
     }
 
     /// Decodes the steps of a block and returns their count. Requires `has_steps`.
     pub(super) fn read_steps(&self, block: usize, steps: &mut Steps) -> usize {
-        let head = self.head(block);
+        let (head, data) = self.block(block);
         let count = self.count(block);
-        let data = self.data.get(head.start..).unwrap_or_default();
         let bits = usize::from(head.bits);
         if bits == 0 {
             steps.fill(0);
@@ -292,16 +331,14 @@ impl Packed {
             self.read_steps(block, &mut steps);
             into.extend(positions.map(|at| self.number(u64::from(steps[at]))));
         } else {
-            let head = self.head(block);
-            let data = self.data.get(head.start..).unwrap_or_default();
+            let (head, data) = self.block(block);
             into.extend(positions.map(|at| self.number(head.value(data, at))));
         }
     }
 
     /// As [`Self::read`], within a block.
     fn read_one_by_one(&self, first_row: usize, into: &mut [u64]) {
-        let head = self.head(first_row / BLOCK);
-        let data = self.data.get(head.start..).unwrap_or_default();
+        let (head, data) = self.block(first_row / BLOCK);
         for (at, to) in (first_row % BLOCK..).zip(into) {
             *to = self.number(head.value(data, at));
         }

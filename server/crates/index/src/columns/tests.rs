@@ -42,7 +42,7 @@ proptest! {
         let mut file = Vec::new();
         serialize_u64_based_column_values(&numbers.as_slice(), &[kind], &mut file).unwrap();
         let bytes = OwnedBytes::new(file);
-        let packed = Packed::open(&bytes).unwrap();
+        let packed = Packed::open(&bytes.clone().into()).unwrap().unwrap();
         let library = load_u64_based_column_values::<u64>(bytes).unwrap();
         prop_assert_eq!((packed.rows(), packed.least(), packed.most()), (library.num_vals(), library.min_value(), library.max_value()));
         let mut read = vec![0; numbers.len()];
@@ -77,7 +77,7 @@ proptest! {
     #[test]
     fn the_reader_never_panics_on_malformed_input(bytes in proptest::collection::vec(any::<u8>(), 0..80), lines in any::<bool>()) {
         let bytes = [vec![if lines { 2 } else { 0 }], bytes].concat();
-        if let Some(packed) = Packed::open(&OwnedBytes::new(bytes)).filter(|packed| packed.rows() < 10_000) {
+        if let Some(packed) = Packed::open(&OwnedBytes::new(bytes).into()).ok().flatten().filter(|packed| packed.rows() < 10_000) {
             packed.read(0, &mut vec![0; packed.rows() as usize]);
             packed.bounds(0);
         }
@@ -97,7 +97,7 @@ proptest! {
         let columns = ColumnarReader::open(file).unwrap();
         for name in ["n", "s"] {
             let Some(handle) = columns.read_columns(name).unwrap().pop() else { continue };
-            let column = NumberColumn::open(&handle, documents.len() as u32).unwrap().unwrap();
+            let column = NumberColumn::open(&handle, documents.len() as u32).unwrap();
             let library = handle.open_u64_lenient().unwrap().unwrap();
             prop_assert_eq!(column.cardinality(), library.get_cardinality());
             for block in 0..documents.len().div_ceil(BLOCK) {
@@ -128,7 +128,7 @@ fn nested_documents_belong_to_the_run_of_their_root() {
     let mut file = Vec::new();
     writer.serialize(9, None, &mut file).unwrap();
     let handle = ColumnarReader::open(file).unwrap().read_columns("_seq_no").unwrap().pop().unwrap();
-    let runs = find(&NumberColumn::open(&handle, 9).unwrap().unwrap()).unwrap();
+    let runs = find(&NumberColumn::open(&handle, 9).unwrap()).unwrap();
     assert_eq!(*runs, [Run { start: 0, end: 4, seq_no: 7 }, Run { start: 4, end: 9, seq_no: 1 }]);
 }
 
@@ -149,6 +149,6 @@ fn runs_begin_where_sequence_numbers_decrease() {
     let mut file = Vec::new();
     writer.serialize(doc, None, &mut file).unwrap();
     let handle = ColumnarReader::open(file).unwrap().read_columns("_seq_no").unwrap().pop().unwrap();
-    let column = NumberColumn::open(&handle, doc).unwrap().unwrap();
+    let column = NumberColumn::open(&handle, doc).unwrap();
     assert_eq!(find(&column).as_deref(), Some(expected.as_slice()));
 }

@@ -13,6 +13,7 @@ use super::statistics::VisibleCounts;
 use super::{Opened, SEARCHERS, STORED_BLOCKS_CACHED, ShardSearcher, failed};
 use crate::columns::{ColumnRule, MaskedColumn, SegmentView};
 use crate::derived_source::{is_packed, unpack_stored};
+use crate::doc_store::StoredScan;
 use crate::schema::ShardSchema;
 use crate::stored_document::StoredDocument;
 use std::collections::{HashMap, HashSet};
@@ -105,7 +106,7 @@ impl ShardSearcher {
             restricted.schema = Arc::new(schema);
         }
         let searcher = reopen(&self.searcher, &self.views, &shown.live, &opened_schema).map_err(failed)?;
-        let counts = shown.hides_documents.then(|| Arc::new(VisibleCounts::new(searcher.clone())));
+        let counts = shown.hides_documents.then(|| Arc::new(VisibleCounts::new(searcher.clone(), Arc::clone(&restricted.views))));
         Ok(ShardSearcher {
             opened: self.views.iter().map(|_| Opened::default()).collect(),
             number: SEARCHERS.fetch_add(1, Ordering::Relaxed),
@@ -175,13 +176,39 @@ impl ShardSearcher {
         if self.hides(segment, address.doc_id) {
             return Err(Error::internal("a hidden document cannot be loaded"));
         }
-        let mut document = match self.views[address.segment_ord as usize].doc_store()? {
+        let document = match self.views[address.segment_ord as usize].doc_store()? {
             Some(store) => store.get(address.doc_id).map_err(failed)?,
             None => {
                 let bytes = segment.get_store_reader(STORED_BLOCKS_CACHED)?.get_document_bytes(address.doc_id).map_err(failed)?;
                 StoredDocument::decode(&bytes).ok_or_else(|| failed("a stored document is malformed"))?
             }
         };
+        self.complete_stored(document, address, is_wanted)
+    }
+
+    /// As [`Self::stored`], for a caller that reads a whole shard in the order of its documents. It leaves the node's cache to searches.
+    ///
+    /// # Errors
+    /// As [`Self::stored`].
+    pub fn stored_in_order(&self, address: DocAddress, scan: &mut StoredScan) -> Result<StoredDocument> {
+        let is_hidden = self.hides(self.searcher.segment_reader(address.segment_ord), address.doc_id);
+        let Some(store) = self.views[address.segment_ord as usize].doc_store()?.filter(|_| !is_hidden) else { return self.stored(address) };
+        let document = store.get_in_order(address, scan).map_err(failed)?;
+        let source_bytes = |document: &StoredDocument| document.bytes(self.schema.source()).map_or(0, <[u8]>::len);
+        let stored_bytes = source_bytes(&document);
+        let document = self.complete_stored(document, address, &|_| true)?;
+        // Vectors come from a file of their own, and are less than half as long as their text.
+        scan.bytes_read += source_bytes(&document).saturating_sub(stored_bytes) as u64 / 2;
+        Ok(document)
+    }
+
+    /// Puts the vectors back into the source, and removes what the searcher hides.
+    fn complete_stored(
+        &self,
+        mut document: StoredDocument,
+        address: DocAddress,
+        is_wanted: &dyn Fn(Field) -> bool,
+    ) -> Result<StoredDocument> {
         if document.bytes(self.schema.source()).is_some_and(is_packed) {
             let view = &self.views[address.segment_ord as usize];
             document.rewrite(self.schema.source(), &|source| Ok(unpack_stored(source, view, address.doc_id, is_wanted)?.into()))?;

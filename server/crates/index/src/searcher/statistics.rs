@@ -5,13 +5,14 @@
 
 use super::{ShardSearcher, failed};
 use crate::columns::SegmentView;
+use crate::inverted::InvertedIndex;
 use std::io;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_common::cache::Cache;
 use tantivy::postings::TermInfo;
 use tantivy::schema::{Field, IndexRecordOption};
-use tantivy::{DocId, InvertedIndexReader, Searcher, SegmentReader, Term};
+use tantivy::{DocId, Searcher, SegmentReader, Term};
 
 /// How many document frequencies a restricted searcher caches. Then it begins anew.
 const TERMS_MAX: usize = 1_024;
@@ -36,14 +37,15 @@ enum Count {
 /// The counts of a searcher that hides documents.
 pub struct VisibleCounts {
     searcher: Searcher,
+    views: Arc<[Arc<SegmentView>]>,
     /// By term.
     frequencies: Cache,
     sums: Cache,
 }
 
 impl VisibleCounts {
-    pub(super) fn new(searcher: Searcher) -> Self {
-        VisibleCounts { searcher, frequencies: Cache::default(), sums: Cache::default() }
+    pub(super) fn new(searcher: Searcher, views: Arc<[Arc<SegmentView>]>) -> Self {
+        VisibleCounts { searcher, views, frequencies: Cache::default(), sums: Cache::default() }
     }
 
     /// Returns the number of visible documents with a term.
@@ -52,8 +54,8 @@ impl VisibleCounts {
             return Ok(*known);
         }
         let mut sum = 0;
-        for segment in self.searcher.segment_readers() {
-            let index = segment.inverted_index(term.field())?;
+        for (segment, view) in self.searcher.segment_readers().iter().zip(&*self.views) {
+            let index = view.inverted_index(segment, term.field())?;
             if let Some(info) = index.get_term_info(term)? {
                 sum += read_postings(&index, &info, IndexRecordOption::Basic, &|doc| !segment.is_deleted(doc))?.documents;
             }
@@ -88,7 +90,7 @@ impl std::ops::AddAssign for PostingSums {
 }
 
 fn read_postings(
-    index: &InvertedIndexReader,
+    index: &InvertedIndex,
     info: &TermInfo,
     option: IndexRecordOption,
     counts: &dyn Fn(DocId) -> bool,
@@ -122,11 +124,18 @@ impl ShardSearcher {
 
     /// Returns the number of documents with a term.
     pub fn doc_freq(&self, term: &Term) -> tantivy::Result<u64> {
-        self.visible_counts().map_or_else(|| self.searcher.doc_freq(term), |counts| counts.doc_freq(term))
+        if let Some(counts) = self.visible_counts() {
+            return counts.doc_freq(term);
+        }
+        let mut sum = 0;
+        for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {
+            sum += view.inverted_index(segment, term.field())?.get_term_info(term)?.map_or(0, |info| u64::from(info.doc_freq));
+        }
+        Ok(sum)
     }
 
     /// Returns the number of documents in a segment that contain an entry of its term dictionary.
-    pub fn doc_freq_in(&self, segment: &SegmentReader, index: &InvertedIndexReader, info: &TermInfo) -> io::Result<u64> {
+    pub fn doc_freq_in(&self, segment: &SegmentReader, index: &InvertedIndex, info: &TermInfo) -> io::Result<u64> {
         if !self.hides_documents() || !segment.has_deletes() {
             return Ok(info.doc_freq.into());
         }
@@ -134,7 +143,7 @@ impl ShardSearcher {
     }
 
     /// Whether an entry of a segment's term dictionary may be shown.
-    pub fn shows_term(&self, segment: &SegmentReader, index: &InvertedIndexReader, info: &TermInfo) -> bool {
+    pub fn shows_term(&self, segment: &SegmentReader, index: &InvertedIndex, info: &TermInfo) -> bool {
         self.doc_freq_in(segment, index, info).is_ok_and(|documents| documents > 0)
     }
 
@@ -142,7 +151,7 @@ impl ShardSearcher {
     pub fn occurrences(&self, term: &Term) -> tantivy::Result<u64> {
         let mut sum = 0;
         for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {
-            let index = segment.inverted_index(term.field())?;
+            let index = view.inverted_index(segment, term.field())?;
             let Some(info) = index.get_term_info(term)? else { continue };
             let read = || read_postings(&index, &info, IndexRecordOption::WithFreqs, &|doc| !self.hides(segment, doc));
             sum += if self.hides_documents() || info.doc_freq < CACHED_DOC_FREQ_MIN {
@@ -159,9 +168,9 @@ impl ShardSearcher {
         let Some(counts) = self.visible_counts() else { return Ok(None) };
         let add_up = || -> Result<PostingSums> {
             let mut sums = PostingSums::default();
-            for segment in self.searcher.segment_readers() {
-                let index = segment.inverted_index(field).map_err(failed)?;
-                let mut terms = index.terms().stream()?;
+            for (segment, view) in self.searcher.segment_readers().iter().zip(self.views()) {
+                let index = view.inverted_index(segment, field).map_err(failed)?;
+                let mut terms = index.all_terms()?.stream()?;
                 while terms.advance() {
                     sums += read_postings(&index, terms.value(), IndexRecordOption::WithFreqs, &|doc| !segment.is_deleted(doc))?;
                 }
@@ -176,7 +185,8 @@ impl ShardSearcher {
     pub fn tokens(&self, field: Field) -> Result<u64> {
         let segments = self.searcher.segment_readers();
         let Some(counts) = self.visible_counts() else {
-            return segments.iter().map(|segment| Ok(segment.inverted_index(field).map_err(failed)?.total_num_tokens())).sum();
+            let indices = segments.iter().zip(self.views()).map(|(segment, view)| view.inverted_index(segment, field).map_err(failed));
+            return indices.map(|index| Ok(index?.total_num_tokens())).sum();
         };
         let entry = self.searcher.schema().get_field_entry(field);
         if entry.is_fast() {

@@ -45,7 +45,7 @@ pub(super) fn build_in_parts(
     let mut links = Vec::with_capacity(link_count + upper_starts.len() + 1);
     links.resize_with(link_count, || AtomicU32::new(NO_LINK));
     let builder = Builder {
-        graph: Graph { points, links: &links, upper_starts: &upper_starts },
+        graph: Graph { points, links: &links, upper_starts: &upper_starts, lazy: None },
         entry: Mutex::new(base.and_then(Base::entry).unwrap_or_else(|| pending.remove(0))),
         locks: (0..LOCKS).map(|_| Mutex::default()).collect(),
         nodes_per_thread,

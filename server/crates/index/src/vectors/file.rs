@@ -1,12 +1,13 @@
 //! The format of both vector files: sections of 32-bit words, a table of contents in JSON, and the length of that table.
 
+use crate::verified::LazyBytes;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::io::Write as _;
 use std::ops::Range;
 use tandem_mapping::field_types::{Quantization, SpaceType};
 use tantivy::directory::error::OpenReadError;
-use tantivy::directory::{FileSlice, OwnedBytes, TerminatingWrite as _, WritePtr};
+use tantivy::directory::{FileSlice, TerminatingWrite as _, WritePtr};
 use tantivy::index::SegmentComponent;
 use tantivy::{Segment, TantivyError};
 
@@ -119,21 +120,53 @@ impl SectionWriter {
     }
 }
 
-/// Returns the sections of a file, or none if it does not exist. Each can be cast to words.
-pub(super) fn sections(file: Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<(FieldInfo, OwnedBytes)>> {
+/// Returns the sections of a file without reading them, or none if it does not exist. Each can be cast to words.
+pub(super) fn sections(file: Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<(FieldInfo, LazyBytes)>> {
     let bytes = match file {
         Err(OpenReadError::FileDoesNotExist(_)) => return Ok(Vec::new()),
-        file => file?.read_bytes()?,
+        file => LazyBytes::open(&file?)?,
     };
-    split(&bytes).ok_or_else(|| TantivyError::InternalError("a vector file is damaged".to_owned()))
-}
+    let damaged = || TantivyError::InternalError("a vector file is damaged".to_owned());
+    let table_bytes = usize::try_from(u64::from_le_bytes(bytes.read_last()?)).map_err(|_| damaged())?;
+    let table_end = bytes.len() - size_of::<u64>();
+    let table = bytes.read(table_end.checked_sub(table_bytes).ok_or_else(damaged)?..table_end)?;
 
-fn split(bytes: &OwnedBytes) -> Option<Vec<(FieldInfo, OwnedBytes)>> {
-    let (front, length) = bytes.split_last_chunk()?;
-    let table = &front[front.len().checked_sub(usize::try_from(u64::from_le_bytes(*length)).ok()?)?..];
     let section = |(info, range): (FieldInfo, Range<usize>)| {
-        bytemuck::try_cast_slice::<u8, u32>(bytes.get(range.clone())?).ok()?;
+        bytemuck::try_cast_slice::<u8, u32>(bytes.unverified().get(range.clone())?).ok()?;
         Some((info, bytes.slice(range)))
     };
-    serde_json::from_slice::<Vec<_>>(table).ok()?.into_iter().map(section).collect()
+    serde_json::from_slice::<Vec<_>>(table).ok().and_then(|table| table.into_iter().map(section).collect()).ok_or_else(damaged)
+}
+
+/// As [`sections`], verified whole. A merge or a graph that is built must fail at damage, because no store voids what it writes.
+pub(super) fn verified_sections(file: Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<(FieldInfo, LazyBytes)>> {
+    sections(file)?.into_iter().map(|(info, section)| Ok((info, section.read_all()?.into()))).collect()
+}
+
+/// Items of equal size in a section.
+#[derive(Clone, Copy)]
+pub(super) struct Items<'v> {
+    bytes: &'v [u8],
+    /// Set unless all of them are verified.
+    lazy: Option<&'v LazyBytes>,
+}
+
+impl<'v> Items<'v> {
+    pub(super) fn new(section: &'v LazyBytes) -> Self {
+        Items { bytes: section.unverified(), lazy: (!section.is_verified()).then_some(section) }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Returns an item. Any bytes make a vector or a code, so those of a damaged one do no harm until the store voids the result.
+    #[inline]
+    pub(super) fn get(&self, ordinal: u32, item_bytes: usize) -> &'v [u8] {
+        let start = ordinal as usize * item_bytes;
+        if let Some(lazy) = self.lazy {
+            drop(lazy.verify(start..start + item_bytes));
+        }
+        &self.bytes[start..][..item_bytes]
+    }
 }

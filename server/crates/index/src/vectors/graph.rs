@@ -4,6 +4,7 @@
 //! node, the index of its first higher-level list (plus one index for the end); and the entry point. A list of links ends at [`NO_LINK`].
 
 use super::points::{Points, Probe};
+use crate::verified::LazyBytes;
 use prefetch_index::prefetch_index;
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
@@ -128,28 +129,41 @@ pub(super) struct Graph<'g, L> {
     pub(super) points: Points<'g>,
     pub(super) links: &'g [L],
     pub(super) upper_starts: &'g [u32],
+    /// The section of the file, unless all of it is verified.
+    pub(super) lazy: Option<&'g LazyBytes>,
 }
 
 impl<'g> Graph<'g, u32> {
-    /// Returns the graph in `words` with its entry point.
-    pub(super) fn read(points: Points<'g>, words: &'g [u32]) -> Option<(Self, u32)> {
-        let (entry, words) = words.split_last()?;
+    /// Returns the graph in `section` with its entry point.
+    pub(super) fn read(points: Points<'g>, section: &'g LazyBytes) -> Option<(Self, u32)> {
+        let entry = u32::from_le_bytes(section.read_last().ok()?);
+        let (_, words) = bytemuck::cast_slice(section.unverified()).split_last()?;
         let (links, upper_starts) = words.split_at(words.len().checked_sub(points.count() + 1)?);
-        Some((Graph { points, links, upper_starts }, *entry))
+        Some((Graph { points, links, upper_starts, lazy: (!section.is_verified()).then_some(section) }, entry))
     }
 }
 
 impl<'g, L: Link> Graph<'g, L> {
+    /// Whether some words of the graph are intact. If not, their node has no links, and the store voids the result.
+    #[inline]
+    fn verify(&self, first_word: usize, count: usize) -> bool {
+        self.lazy.is_none_or(|lazy| lazy.verify(first_word * size_of::<u32>()..(first_word + count) * size_of::<u32>()).is_ok())
+    }
+
     pub(super) fn top_level(&self, node: u32) -> usize {
-        (self.upper_starts[node as usize + 1] - self.upper_starts[node as usize]) as usize
+        let node = node as usize;
+        if self.verify(self.links.len() + node, 2) { (self.upper_starts[node + 1] - self.upper_starts[node]) as usize } else { 0 }
     }
 
     pub(super) fn list(&self, node: u32, level: usize) -> &'g [L] {
         let (m, count) = (self.points.info.m, self.upper_starts.len() - 1);
-        match level {
-            0 => &self.links[node as usize * 2 * m..][..2 * m],
-            _ => &self.links[(2 * count + self.upper_starts[node as usize] as usize + level - 1) * m..][..m],
-        }
+        let node = node as usize;
+        let (first, length) = match level {
+            0 => (node * 2 * m, 2 * m),
+            _ if self.verify(self.links.len() + node, 1) => ((2 * count + self.upper_starts[node] as usize + level - 1) * m, m),
+            _ => return &[],
+        };
+        if self.verify(first, length) { &self.links[first..][..length] } else { &[] }
     }
 
     pub(super) fn linked(&self, node: u32, level: usize) -> impl Iterator<Item = u32> {

@@ -1,6 +1,6 @@
 //! The stored vectors of a field in a segment, and the distances from them.
 
-use super::file::{Encoding, FieldInfo};
+use super::file::{Encoding, FieldInfo, Items};
 use super::graph::Neighbor;
 use super::kernels::{BATCH, dots, squared_distances};
 use super::quantizer::{Estimate, Quantizer, QueryCode};
@@ -21,16 +21,16 @@ const SCREENING_MARGIN: f32 = 1.3;
 pub(super) struct Codes<'v> {
     quantizer: &'v Quantizer,
     code_bytes: usize,
-    bytes: &'v [u8],
+    bytes: Items<'v>,
 }
 
 impl<'v> Codes<'v> {
-    pub(super) fn new(quantizer: &'v Quantizer, bytes: &'v [u8]) -> Self {
+    pub(super) fn new(quantizer: &'v Quantizer, bytes: Items<'v>) -> Self {
         Self { quantizer, code_bytes: quantizer.code_bytes(), bytes }
     }
 
     fn get(&self, ordinal: u32) -> &'v [u8] {
-        &self.bytes[ordinal as usize * self.code_bytes..][..self.code_bytes]
+        self.bytes.get(ordinal, self.code_bytes)
     }
 }
 
@@ -39,7 +39,7 @@ impl<'v> Codes<'v> {
 pub(super) struct Points<'v> {
     pub(super) info: FieldInfo,
     /// One row of exact elements for each vector.
-    pub(super) rows: &'v [u8],
+    pub(super) rows: Items<'v>,
     pub(super) codes: Option<Codes<'v>>,
     /// The bits of each vector's squared norm, or 0 until its first use. Empty if no norms are kept.
     pub(super) squared_norms: &'v [AtomicU32],
@@ -51,7 +51,7 @@ impl<'v> Points<'v> {
     }
 
     pub(super) fn row(&self, ordinal: u32) -> &'v [u8] {
-        &self.rows[ordinal as usize * self.info.row_bytes()..][..self.info.row_bytes()]
+        self.rows.get(ordinal, self.info.row_bytes())
     }
 
     /// Returns a vector of floats with its norm.

@@ -1,13 +1,15 @@
 //! The vectors of one field in one segment.
 
-use super::file::{Encoding, FieldInfo, GRAPHS, VECTORS, component, sections};
+use super::file::{Encoding, FieldInfo, GRAPHS, Items, VECTORS, component, sections, verified_sections};
 use super::graph::{Beam, Graph, Neighbor, Visited};
 use super::points::{Codes, Points, Probe};
 use super::quantizer::Quantizer;
 use super::rescore::{Wanted, rescore};
 use super::space::Point;
 use super::usage::GRAPH_SEARCHES;
+use crate::verified::LazyBytes;
 use std::borrow::Cow;
+use std::io;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicU32;
 use tandem_common::budget;
@@ -29,33 +31,36 @@ const SCAN_STEP: u32 = 64;
 /// The vectors of one field in one segment, and their graph.
 pub struct SegmentVectors {
     pub(super) info: FieldInfo,
-    rows: OwnedBytes,
+    rows: LazyBytes,
     docs: OwnedBytes,
-    codes: Option<(Quantizer, OwnedBytes)>,
-    graph: Option<OwnedBytes>,
+    codes: Option<(Quantizer, LazyBytes)>,
+    graph: Option<LazyBytes>,
     /// See [`Points::squared_norms`]. They are in no file, so segments of every format have them.
     squared_norms: OnceLock<Box<[AtomicU32]>>,
 }
 
 impl SegmentVectors {
-    /// Opens all vector fields of a segment.
+    /// Opens and verifies all vector fields of a segment.
     pub fn open(segment: &SegmentReader) -> tantivy::Result<Vec<Self>> {
-        Self::of_files(&|extension| segment.open_read(component(extension)))
+        let [vectors, graphs] = [VECTORS, GRAPHS].map(|extension| verified_sections(segment.open_read(component(extension))));
+        Ok(Self::from_sections(&vectors?, &graphs?)?)
     }
 
-    /// As [`Self::open`], from the files that `open` returns for their extensions.
+    /// Opens them for searches, from the files that `open` returns for their extensions. Vectors, codes and links are verified as they are
+    /// read.
     pub(crate) fn of_files(open: &dyn Fn(&str) -> Result<FileSlice, OpenReadError>) -> tantivy::Result<Vec<Self>> {
-        Ok(Self::from_sections(&sections(open(VECTORS))?, &sections(open(GRAPHS))?))
+        Ok(Self::from_sections(&sections(open(VECTORS))?, &sections(open(GRAPHS))?)?)
     }
 
-    pub(super) fn from_sections(vectors: &[(FieldInfo, OwnedBytes)], graphs: &[(FieldInfo, OwnedBytes)]) -> Vec<Self> {
-        let open_field = |sections: &[(FieldInfo, OwnedBytes)]| {
-            let (info, section) = sections[0].clone();
+    pub(super) fn from_sections(vectors: &[(FieldInfo, LazyBytes)], graphs: &[(FieldInfo, LazyBytes)]) -> io::Result<Vec<Self>> {
+        let open_field = |sections: &[(FieldInfo, LazyBytes)]| {
+            let (info, section) = &sections[0];
             let count = section.len() / (info.row_bytes() + size_of::<DocId>());
-            let (rows, docs) = section.split(count * info.row_bytes());
-            let codes = sections.get(1).and_then(|(_, section)| read_codes(info, section, count));
+            let rows = section.slice(0..count * info.row_bytes());
+            let docs = section.slice(rows.len()..section.len()).read_all()?;
+            let codes = sections.get(1).map(|(_, section)| read_codes(*info, section, count)).transpose()?.flatten();
             let graph = graphs.iter().find(|(other, _)| other.field == info.field).map(|(_, graph)| graph.clone());
-            Self { info, rows, docs, codes, graph, squared_norms: OnceLock::new() }
+            Ok(Self { info: *info, rows, docs, codes, graph, squared_norms: OnceLock::new() })
         };
         vectors.chunk_by(|a, b| a.0.field == b.0.field).map(open_field).collect()
     }
@@ -70,23 +75,26 @@ impl SegmentVectors {
         self.codes.is_some() && matches!(self.info.encoding, Encoding::Quantized(_))
     }
 
-    /// Returns the parts that searches need in memory.
-    fn sections(&self) -> impl Iterator<Item = &OwnedBytes> {
+    /// Returns the parts that searches need in memory, besides the doc ids.
+    fn sections(&self) -> impl Iterator<Item = &LazyBytes> {
         let rows = if self.is_quantized() { None } else { Some(&self.rows) };
-        [rows, Some(&self.docs), self.codes.as_ref().map(|(_, codes)| codes), self.graph.as_ref()].into_iter().flatten()
+        [rows, self.codes.as_ref().map(|(_, codes)| codes), self.graph.as_ref()].into_iter().flatten()
     }
 
     /// Returns the memory that searches need.
     pub(super) fn bytes(&self) -> u64 {
-        self.sections().map(|section| section.len() as u64).sum()
+        self.sections().map(|section| section.len() as u64).sum::<u64>() + self.docs.len() as u64
     }
 
     /// Reads one byte of each page.
-    pub(super) fn warm(&self) {
-        for byte in self.sections().flat_map(|section| section.iter().step_by(PAGE_BYTES)) {
-            budget::tick();
-            std::hint::black_box(*byte);
+    pub(super) fn warm(&self) -> io::Result<()> {
+        for section in self.sections() {
+            for start in (0..section.len()).step_by(PAGE_BYTES) {
+                budget::tick();
+                std::hint::black_box(section.read(start..start + 1)?[0]);
+            }
         }
+        Ok(())
     }
 
     /// Returns the doc id of each ordinal.
@@ -120,7 +128,7 @@ impl SegmentVectors {
     }
 
     pub(super) fn row(&self, ordinal: u32) -> &[u8] {
-        Points { info: self.info, rows: &self.rows, codes: None, squared_norms: &[] }.row(ordinal)
+        Items::new(&self.rows).get(ordinal, self.info.row_bytes())
     }
 
     pub(super) fn points(&self) -> Points<'_> {
@@ -128,12 +136,12 @@ impl SegmentVectors {
             let keeps_norms = self.info.space == SpaceType::Cosine && self.info.encoding != Encoding::Bytes && !self.is_quantized();
             if keeps_norms { self.docs().iter().map(|_| AtomicU32::new(0)).collect() } else { Box::default() }
         });
-        let codes = self.codes.as_ref().map(|(quantizer, bytes)| Codes::new(quantizer, bytes));
-        Points { info: self.info, rows: &self.rows, codes, squared_norms }
+        let codes = self.codes.as_ref().map(|(quantizer, bytes)| Codes::new(quantizer, Items::new(bytes)));
+        Points { info: self.info, rows: Items::new(&self.rows), codes, squared_norms }
     }
 
     pub(super) fn graph(&self) -> Option<(Graph<'_, u32>, u32)> {
-        Graph::read(self.points(), bytemuck::cast_slice(self.graph.as_ref()?))
+        Graph::read(self.points(), self.graph.as_ref()?)
     }
 
     /// Compares the query with every accepted vector. Returns at least the wanted ones, with exact distances and in any order.
@@ -183,9 +191,10 @@ impl SegmentVectors {
     }
 }
 
-fn read_codes(info: FieldInfo, section: &OwnedBytes, count: usize) -> Option<(Quantizer, OwnedBytes)> {
-    let centroid: &[f32] = bytemuck::cast_slice(section.get(..info.row_bytes())?);
-    let quantizer = Quantizer::new(info.space, info.quantization()?, centroid.to_vec());
+fn read_codes(info: FieldInfo, section: &LazyBytes, count: usize) -> io::Result<Option<(Quantizer, LazyBytes)>> {
+    let Some(quantization) = info.quantization().filter(|_| section.len() >= info.row_bytes()) else { return Ok(None) };
+    let centroid: &[f32] = bytemuck::cast_slice(section.read(0..info.row_bytes())?);
+    let quantizer = Quantizer::new(info.space, quantization, centroid.to_vec());
     let codes = section.slice(info.row_bytes()..section.len());
-    (codes.len() == count * quantizer.code_bytes()).then_some((quantizer, codes))
+    Ok((codes.len() == count * quantizer.code_bytes()).then_some((quantizer, codes)))
 }

@@ -5,6 +5,7 @@ use super::builder::{build, build_in_parts};
 use super::file::{Encoding, FieldInfo};
 use super::quantizer::Quantizer;
 use super::{SegmentVectors, Wanted, distance};
+use crate::verified::LazyBytes;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 use tandem_common::budget;
@@ -28,7 +29,7 @@ fn top_ten() -> Wanted<'static> {
 /// The sections of a segment with one field.
 struct Stored {
     info: FieldInfo,
-    sections: Vec<(FieldInfo, OwnedBytes)>,
+    sections: Vec<(FieldInfo, LazyBytes)>,
 }
 
 impl Stored {
@@ -36,25 +37,25 @@ impl Stored {
         let info = FieldInfo { field: 0, width: vectors[0].len(), space, m: 8, ef_construction: 40, encoding };
         let mut rows: Vec<u8> = vectors.iter().flat_map(|vector| info.to_row(vector).into_owned()).collect();
         rows.extend((0..vectors.len() as u32).flat_map(u32::to_le_bytes));
-        let mut sections = vec![(info, OwnedBytes::new(rows))];
+        let mut sections = vec![(info, OwnedBytes::new(rows).into())];
         if let Some(quantization) = info.quantization() {
             let sample: Vec<&[f32]> = vectors.iter().map(Vec::as_slice).collect();
             let quantizer = Quantizer::from_sample(space, quantization, &sample);
             let mut codes = info.to_row(quantizer.centroid()).into_owned();
             codes.extend(vectors.iter().map_while(|vector| quantizer.encode(vector)).flatten());
-            sections.push((info, OwnedBytes::new(codes)));
+            sections.push((info, OwnedBytes::new(codes).into()));
         }
         Self { info, sections }
     }
 
     fn without_graph(&self) -> SegmentVectors {
-        SegmentVectors::from_sections(&self.sections, &[]).remove(0)
+        SegmentVectors::from_sections(&self.sections, &[]).unwrap().remove(0)
     }
 
     fn with_graph(&self, base: Option<&Base<'_>>) -> SegmentVectors {
         let words = build_in_parts(self.without_graph().points(), base, 200, &|| true).unwrap();
         let graph: Vec<u8> = words.into_iter().flat_map(u32::to_le_bytes).collect();
-        SegmentVectors::from_sections(&self.sections, &[(self.info, OwnedBytes::new(graph))]).remove(0)
+        SegmentVectors::from_sections(&self.sections, &[(self.info, OwnedBytes::new(graph).into())]).unwrap().remove(0)
     }
 }
 

@@ -62,7 +62,7 @@ impl ShardSearcher {
     /// The index cannot be read.
     pub fn warm_vectors(&self) -> Result<()> {
         for view in self.views() {
-            view.all_vectors()?.iter().for_each(|vectors| vectors.warm());
+            view.all_vectors()?.iter().try_for_each(|vectors| vectors.warm())?;
         }
         Ok(())
     }

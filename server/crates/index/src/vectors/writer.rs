@@ -2,7 +2,7 @@
 
 use super::base::Base;
 use super::builder::build;
-use super::file::{Encoding, FieldInfo, GRAPHS, SectionWriter, VECTORS, component, sections};
+use super::file::{Encoding, FieldInfo, GRAPHS, SectionWriter, VECTORS, component, verified_sections};
 use super::quantizer::Quantizer;
 use super::reader::SegmentVectors;
 use crate::index_document::{IndexDocument, IndexValue};
@@ -150,7 +150,7 @@ impl VectorsPlugin {
     /// Builds the graphs from the segment's vector file, so that the vectors need no heap.
     fn write_graphs(&self, segment: &Segment, bases: &BTreeMap<u32, Base<'_>>) -> tantivy::Result<()> {
         let mut file = SectionWriter::create(segment, GRAPHS)?;
-        for vectors in SegmentVectors::from_sections(&sections(segment.open_read(component(VECTORS)))?, &[]) {
+        for vectors in SegmentVectors::from_sections(&verified_sections(segment.open_read(component(VECTORS)))?, &[])? {
             let info = vectors.info;
             if self.needs_graph(vectors.docs().len()) {
                 let graph = build(vectors.points(), bases.get(&info.field), &self.can_write);

@@ -9,9 +9,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::{BLOCK, BlockValues, NumberColumn};
+use tandem_index::inverted::InvertedIndex;
 use tandem_mapping::field_types::{GeoPoint, Moment};
+use tantivy::DocId;
 use tantivy::columnar::Cardinality;
-use tantivy::{DocId, InvertedIndexReader};
 
 /// Decoding a whole block costs as much as this many single-value lookups.
 const SINGLE_MAX: usize = 64;
@@ -329,7 +330,7 @@ pub(super) struct Longs {
     missing: Option<i64>,
     column: Option<Arc<NumberColumn>>,
     /// The current segment's inverted index, if the field is indexed.
-    index: Option<Arc<InvertedIndexReader>>,
+    index: Option<Arc<InvertedIndex>>,
     documents: DocId,
     scripted: Option<Box<Scripted>>,
     numbers: Read<u64>,
@@ -386,7 +387,7 @@ impl Longs {
     }
 
     /// Returns the inverted index of the current segment, if its terms are the values that are read.
-    fn terms(&self) -> Option<&InvertedIndexReader> {
+    fn terms(&self) -> Option<&InvertedIndex> {
         let is_exact = self.missing.is_none() && matches!(self.field.kind, ValuesKind::Long | ValuesKind::Unsigned | ValuesKind::Boolean);
         self.index.as_deref().filter(|_| is_exact && self.scripted.is_none())
     }
@@ -398,7 +399,7 @@ impl Longs {
     pub(super) fn doc_freq(&self, value: i64) -> Result<Option<u64>> {
         let Some(index) = self.terms() else { return Ok(None) };
         let number = if self.field.kind == ValuesKind::Long { tantivy::i64_to_u64(value) } else { value as u64 };
-        Ok(Some(index.terms().get(number.to_be_bytes())?.map_or(0, |info| u64::from(info.doc_freq))))
+        Ok(Some(index.get(&number.to_be_bytes())?.map_or(0, |info| u64::from(info.doc_freq))))
     }
 
     /// Returns each value's `code` and doc frequency from the term dictionary. Returns `None` unless `docs` is the whole segment and there
@@ -409,11 +410,11 @@ impl Longs {
     pub(super) fn frequencies(&self, docs: &Range<DocId>, code: impl Fn(i64) -> u64) -> Result<Option<Vec<(u64, u64)>>> {
         let kind = self.field.kind;
         let Some(index) = self.terms().filter(|_| *docs == (0..self.documents)) else { return Ok(None) };
-        if index.terms().num_terms() > docs.len() / DOCUMENTS_PER_TERM {
+        if index.num_terms() > docs.len() / DOCUMENTS_PER_TERM {
             return Ok(None);
         }
         let mut found = Vec::new();
-        let mut terms = index.terms().stream()?;
+        let mut terms = index.all_terms()?.stream()?;
         while terms.advance() {
             let Ok(bytes) = <[u8; 8]>::try_from(terms.key()) else { return Ok(None) };
             found.push((code(value_of(kind, u64::from_be_bytes(bytes))), u64::from(terms.value().doc_freq)));

@@ -4,7 +4,6 @@ use super::collector::CollectorContext;
 use super::format::Format;
 use super::scripted::ValuesScript;
 use crate::filter::SegmentContext;
-use crate::index_error;
 use crate::query::{ColumnType, QueryContext, column_type};
 use crate::scripts::Derived;
 use crate::sort::keys::{has_words, no_columns};
@@ -12,6 +11,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use tandem_common::json::Params;
 use tandem_common::{Error, Result};
+use tandem_index::inverted::InvertedIndex;
 use tandem_index::schema::name_in;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::field_types::{
@@ -19,7 +19,6 @@ use tandem_mapping::field_types::{
 };
 use tandem_mapping::{FieldType, FieldValue, LeafField};
 use tandem_script::{DecimalFormat, Script};
-use tantivy::InvertedIndexReader;
 use tantivy::schema::Field;
 
 /// The parameters that aggregations over values have in common.
@@ -367,7 +366,7 @@ impl ValuesField {
             let Some(column) = leaf.view.numbers(leaf.segment, name)? else { continue };
             // The range of term ordinals has no gaps, but that of numbers has.
             let index = if self.kind == ValuesKind::Text { None } else { self.inverted_index(leaf)? };
-            let terms = index.map_or(column.rows() as usize, |index| index.terms().num_terms());
+            let terms = index.map_or(column.rows() as usize, |index| index.num_terms());
             most = column.most().saturating_sub(column.least()).saturating_add(1).min(terms as u64).max(most);
         }
         Ok(Some(most))
@@ -377,11 +376,11 @@ impl ValuesField {
     ///
     /// # Errors
     /// The index cannot be read.
-    pub(super) fn inverted_index(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<InvertedIndexReader>>> {
+    pub(super) fn inverted_index(&self, leaf: SegmentContext<'_>) -> Result<Option<Arc<InvertedIndex>>> {
         let schema = leaf.segment.schema();
         let field = self.column.as_deref().and_then(|name| schema.get_field(&name_in(schema, name)).ok());
         let field = field.filter(|field| schema.get_field_entry(*field).is_indexed());
-        field.map(|field| leaf.segment.inverted_index(field)).transpose().map_err(index_error)
+        field.map(|field| leaf.inverted_index(field)).transpose()
     }
 
     /// Creates a field without a column, for which no document has a value.

@@ -3,10 +3,11 @@
 use super::leaves::term_set;
 use super::{Explain, Explainer, Explanation, describe, java_float};
 use crate::query::{Boosted, Constant, DisMax, Excluded, FieldScored, Rescored, TermScoring, WITHOUT_K1_PLUS_1, matching};
+use crate::term_queries::{PhraseQuery, TermQuery};
 use tandem_analysis::Model;
 use tandem_common::Result;
 use tandem_index::searcher::ShardSearcher;
-use tantivy::query::{BooleanQuery, EmptyQuery, ExistsQuery, Occur, PhraseQuery, Query as IndexQuery, TermQuery};
+use tantivy::query::{BooleanQuery, EmptyQuery, ExistsQuery, Occur, Query as IndexQuery};
 use tantivy::schema::Type;
 
 /// How a clause of a boolean query occurs, in the order in which OpenSearch lists them.

@@ -18,6 +18,7 @@ pub use requests::{describe_query, explain_document};
 
 use super::index_error;
 use super::query::{self, QueryContext};
+use crate::term_queries;
 use std::fmt;
 use tandem_common::{Error, Result, budget};
 use tandem_index::searcher::ShardSearcher;
@@ -47,8 +48,8 @@ const TYPES: &[Downcast] = &[
     downcast::<library::BooleanQuery>,
     downcast::<library::EmptyQuery>,
     downcast::<library::ExistsQuery>,
-    downcast::<library::PhraseQuery>,
-    downcast::<library::TermQuery>,
+    downcast::<term_queries::PhraseQuery>,
+    downcast::<term_queries::TermQuery>,
     downcast::<library::TermSetQuery>,
     downcast::<query::join::BlockJoinQuery>,
     downcast::<query::join::JoinQuery>,

@@ -2,6 +2,7 @@
 
 use super::{describe, explain};
 use crate::query::{Built, QueryContext};
+use crate::term_lookups::TermLookups;
 use crate::{Query, SearchSource};
 use serde_json::value::RawValue;
 use tandem_common::{Error, Result, Settings};
@@ -20,6 +21,7 @@ pub fn explain_document(
     settings: &Settings,
 ) -> Result<Option<(bool, Box<RawValue>)>> {
     let Some(address) = shard.address_of(id)? else { return Ok(None) };
+    let _lookups = TermLookups::begin(shard);
     let context = QueryContext::of(shard, settings, now_millis, source);
     let explanation = explain(&context, &*build(&context, source)?, address.segment_ord, address.doc_id)?;
     Ok(Some((explanation.matched, explanation.to_json()?)))
@@ -30,6 +32,7 @@ pub fn explain_document(
 /// # Errors
 /// A query that does not fit the mapping.
 pub fn describe_query(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<String> {
+    let _lookups = TermLookups::begin(shard);
     let query = build(&QueryContext::of(shard, settings, now_millis, source), source)?;
     let text = describe(shard, &*query);
     if query.is::<AllQuery>() {

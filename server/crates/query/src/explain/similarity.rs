@@ -6,6 +6,7 @@ use crate::index_error;
 use crate::query::{TermScoring, matching};
 use tandem_analysis::{Model, WordStatistics};
 use tandem_common::Result;
+use tandem_index::norms::Norms;
 use tantivy::query::Query as IndexQuery;
 use tantivy::{Score, Term};
 
@@ -45,7 +46,7 @@ impl Explainer<'_> {
         let documents = self.statistics.total_num_docs().map_err(index_error)?;
         let tokens = self.statistics.total_num_tokens(field).map_err(index_error)?;
         let containing = terms.iter().map(|term| self.statistics.doc_freq(term).map_err(index_error)).collect::<Result<Vec<_>>>()?;
-        let length = self.segment.fieldnorms_readers().get_field(field).map_err(index_error)?.map_or(1, |norms| norms.fieldnorm(self.doc));
+        let length = Norms::open(self.segment, field)?.fieldnorm(self.doc);
 
         let model = match model {
             TermScoring::Model(model) => *model,

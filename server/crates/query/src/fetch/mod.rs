@@ -28,6 +28,7 @@ use super::scripts::FieldScripts;
 use super::sort::SortValue;
 use super::source::SearchSource;
 use super::threads::Searching;
+use crate::term_lookups::TermLookups;
 use derived::DerivedFetcher;
 use doc_values::docvalue_fields;
 use document::{Document, Loader};
@@ -59,6 +60,7 @@ pub fn fetch_phase(
     now_millis: i64,
     settings: &Settings,
 ) -> Result<Vec<Hit>> {
+    let _lookups = TermLookups::begin(shard);
     // A scroll would skip the missing hits. So would an older coordinating node, which brings no budget.
     let timeout = source.timeout.filter(|_| source.scroll.is_none() && budget::limits().is_some());
     let load = |top_docs: &[TopDoc]| {

@@ -28,6 +28,7 @@ use crate::query::scoring::FormulaQuery;
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use crate::term_lookups::term_info;
+use crate::term_queries::TermQuery;
 use at_least::AtLeast;
 use column::{AmongTexts, InColumn};
 use matcher::{Any, Every, Found, Matcher, Not, Same, scan};
@@ -39,10 +40,11 @@ use std::ops::Bound;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::{BLOCK, CacheLookup, CachedMatches, NumberColumn, SegmentView};
+use tandem_index::inverted::InvertedIndex;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermQuery, TermSetQuery, Weight};
-use tantivy::schema::Type;
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermSetQuery, Weight};
+use tantivy::schema::{Field, Type};
 use tantivy::{SegmentReader, Term};
 
 /// The minimum segment size for the filter cache. Smaller segments are too fast to search for caching to pay off.
@@ -120,6 +122,11 @@ impl<'s> SegmentContext<'s> {
     /// Returns the segment with this ordinal.
     pub(crate) fn at(shard: &'s ShardSearcher, ord: u32) -> Self {
         SegmentContext { shard, segment: shard.searcher.segment_reader(ord), view: &shard.views()[ord as usize], ord }
+    }
+
+    /// Returns the terms and postings of a field.
+    pub(crate) fn inverted_index(&self, field: Field) -> Result<Arc<InvertedIndex>> {
+        self.view.inverted_index(self.segment, field).map_err(index_error)
     }
 
     fn column_of(&self, term: &Term) -> Result<Option<Arc<NumberColumn>>> {
@@ -366,11 +373,11 @@ impl Filter {
                 }
                 match term_info(leaf, term)? {
                     Some(info) if info.doc_freq == documents => same(true),
-                    Some(info) => Ok(Box::new(Postings::open(leaf.segment, term.field(), info)?)),
+                    Some(info) => Ok(Box::new(Postings::open(leaf, term.field(), info)?)),
                     None => same(false),
                 }
             }
-            Filter::Terms(terms) => Ok(Box::new(postings::of_any(terms, leaf.segment)?)),
+            Filter::Terms(terms) => Ok(Box::new(postings::of_any(terms, leaf)?)),
             Filter::Numbers(path, bounds) => Ok(column::between(leaf.view.numbers(leaf.segment, path)?, *bounds, documents)),
             Filter::Ranges(ColumnRanges { ranges, inner }) => {
                 let columns = ranges.iter().map(|(path, _)| leaf.view.numbers(leaf.segment, path)).collect::<Result<Vec<_>>>()?;

@@ -3,10 +3,11 @@
 use super::matcher::Matcher;
 use super::{Filter, SegmentContext};
 use crate::query::positional::{ExactPhrase, PositionalQuery, Verifier};
+use crate::term_queries::PhraseQuery;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::{BLOCK, BlockBits, first_bits, set_bits};
-use tantivy::query::{PhraseQuery, Query as IndexQuery};
+use tantivy::query::Query as IndexQuery;
 use tantivy::{DocId, Term};
 
 /// Each request for an earlier block skips through the postings from their start. After this many, the blocks are verified in order.
@@ -128,7 +129,9 @@ mod tests {
         let shard = shard(&mut Random(3), 4_000);
         let leaf = SegmentContext::all(&shard).max_by_key(|leaf| leaf.segment.max_doc()).unwrap();
         let field = shard.schema.tantivy().get_field("text").unwrap();
-        let query = PhraseQuery::new(["fox", "dog", "owl"].map(|word| Term::from_field_text(field, word)).to_vec());
+        let query = PhraseQuery::new_with_offset(
+            ["fox", "dog", "owl"].map(|word| Term::from_field_text(field, word)).into_iter().enumerate().collect(),
+        );
         let mut matches = Filter::of(&shard, &query).unwrap().open(leaf, Order::Any).unwrap();
         let expected = [0, 1].map(|block| matches.block(block).unwrap());
         assert_ne!(expected, [BlockBits::default(); 2]);

@@ -2,15 +2,15 @@
 
 use super::matcher::{Found, Matcher, NO_BLOCK, block_of, count};
 use super::{Filter, SegmentContext};
-use crate::index_error;
 use crate::term_lookups::term_info;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, BlockBits, set_bits};
+use tandem_index::inverted::InvertedIndex;
 use tantivy::postings::{BlockSegmentPostings, TermInfo};
 use tantivy::schema::{Field, IndexRecordOption};
-use tantivy::{DocId, InvertedIndexReader, SegmentReader, Term};
+use tantivy::{DocId, Term};
 
 /// The number of documents in a full block of postings. Only the last block can be partial.
 const POSTINGS: usize = 128;
@@ -26,7 +26,7 @@ const RARE: u32 = 64;
 const DOCUMENTS_PER_MERGED_TERM: usize = 1 << 16;
 
 pub(super) struct Postings {
-    index: Arc<InvertedIndexReader>,
+    index: Arc<InvertedIndex>,
     term: TermInfo,
     cursor: BlockSegmentPostings,
     /// Documents before this one have been skipped.
@@ -38,10 +38,10 @@ pub(super) struct Postings {
 }
 
 impl Postings {
-    pub(super) fn open(segment: &SegmentReader, field: Field, term: TermInfo) -> Result<Postings> {
-        let index = segment.inverted_index(field).map_err(index_error)?;
+    pub(super) fn open(leaf: SegmentContext<'_>, field: Field, term: TermInfo) -> Result<Postings> {
+        let index = leaf.inverted_index(field)?;
         let cursor = index.read_block_postings_from_terminfo(&term, IndexRecordOption::Basic)?;
-        let seeks_max = (u64::from(term.doc_freq) * BLOCK as u64 / u64::from(segment.max_doc()) / POSTINGS_PER_SEEK) as u32;
+        let seeks_max = (u64::from(term.doc_freq) * BLOCK as u64 / u64::from(leaf.segment.max_doc()) / POSTINGS_PER_SEEK) as u32;
         Ok(Postings { index, term, cursor, start: 0, gap: 0..0, seeks_max })
     }
 
@@ -89,11 +89,11 @@ impl Postings {
 }
 
 /// Returns the documents that have any of the terms.
-pub(super) fn of_any(terms: &[Term], segment: &SegmentReader) -> Result<Found> {
-    let mut blocks = vec![[0; BLOCK / 64]; (segment.max_doc() as usize).div_ceil(BLOCK)];
+pub(super) fn of_any(terms: &[Term], leaf: SegmentContext<'_>) -> Result<Found> {
+    let mut blocks = vec![[0; BLOCK / 64]; (leaf.segment.max_doc() as usize).div_ceil(BLOCK)];
     let words = blocks.as_flattened_mut();
     for terms in terms.chunk_by(|a, b| a.field() == b.field()) {
-        let index = segment.inverted_index(terms[0].field()).map_err(index_error)?;
+        let index = leaf.inverted_index(terms[0].field())?;
         for term in terms {
             budget::spend(16);
             if let Some(mut postings) = index.read_block_postings(term, IndexRecordOption::Basic)? {
@@ -139,7 +139,7 @@ pub(super) fn merge_rare_terms<'f>(parts: &'f [Filter], leaf: SegmentContext<'_>
     }
     let mut blocks = vec![[0; BLOCK / 64]; (documents as usize).div_ceil(BLOCK)];
     for (_, field, info) in rare {
-        let index = leaf.segment.inverted_index(field).map_err(index_error)?;
+        let index = leaf.inverted_index(field)?;
         set_all(&mut index.read_block_postings_from_terminfo(&info, IndexRecordOption::Basic)?, blocks.as_flattened_mut());
     }
     Ok((Some(Found::new(blocks)), others))

@@ -12,6 +12,7 @@ use crate::term_lookups::read_postings;
 use tandem_analysis::{Model, Similarity, WordStatistics};
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
+use tandem_index::norms::Norms;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::fieldnorm::FieldNormReader;
@@ -204,7 +205,7 @@ impl Weight for CombinedTerm {
 
 struct CombinedScorer {
     postings: Vec<(SegmentPostings, f32)>,
-    lengths: Vec<(FieldNormReader, f32)>,
+    lengths: Vec<(Norms, f32)>,
     model: TermScoring,
     statistics: WordStatistics,
     boost: Score,

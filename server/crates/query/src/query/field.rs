@@ -6,6 +6,7 @@ use super::similarity::{by_similarity, is_constant};
 use super::text::scored;
 use super::transparent::Between;
 use super::{Built, QueryBuilder, QueryContext, boosted, constant, everything, flag_of, nothing, text_of};
+use crate::term_queries::TermQuery;
 use serde_json::Value;
 use std::ops::Bound;
 use tandem_common::{Error, Result, budget, pattern};
@@ -14,7 +15,6 @@ use tandem_mapping::field_types::{
 };
 use tandem_mapping::{FieldType, FieldValue, LeafField};
 use tantivy::Term;
-use tantivy::query::TermQuery;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::tokenizer::TokenizerManager;
 

@@ -3,10 +3,10 @@
 use super::field::FieldTarget;
 use super::transparent::Between;
 use super::{Built, QueryContext, constant};
+use crate::term_queries::TermQuery;
 use std::ops::Bound;
 use tandem_mapping::field_types::{flat_entry, flat_path_bounds};
 use tantivy::Term;
-use tantivy::query::TermQuery;
 use tantivy::schema::{Field, IndexRecordOption};
 
 /// A resolved path in a flat object.

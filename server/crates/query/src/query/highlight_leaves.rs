@@ -4,13 +4,14 @@ use super::automaton::AutomatonQuery;
 use super::bool::BoolQuery;
 use super::positional::PositionalQuery;
 use super::{Between, Boosted, Constant, DisMax, FieldScored, Fitting, Query, QueryContext, Rescored, WITHOUT_K1_PLUS_1};
+use crate::term_queries::PhraseQuery;
 use std::collections::HashMap;
 use std::ops::{Bound, RangeBounds as _};
 use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::Result;
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, Occur, PhraseQuery, Query as IndexQuery};
+use tantivy::query::{BooleanQuery, Occur, Query as IndexQuery};
 use tantivy::schema::Field;
 
 /// A leaf of a query that is not negated.

@@ -8,13 +8,14 @@ use super::pattern::{PatternKind, PatternQuery};
 use super::text::{ends_with_token, scored};
 use super::to_json::{object, of_field};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, nothing, text_of, unsupported};
+use crate::term_queries::TermQuery;
 use serde_json::Value;
 use tandem_common::Result;
 use tandem_common::json::Node;
 use tandem_mapping::field_types::TYPED_LENGTH_MAX;
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, Occur, TermQuery};
+use tantivy::query::{BooleanQuery, Occur};
 use tantivy::schema::IndexRecordOption;
 
 #[derive(Clone, Debug)]

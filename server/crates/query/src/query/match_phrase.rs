@@ -10,12 +10,12 @@ use super::synonym::synonym_query;
 use super::text::scored;
 use super::to_json::{object, of_field, zero_terms};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, nothing, unsupported};
+use crate::term_queries::PhraseQuery;
 use serde_json::Value;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
 use tandem_mapping::{FieldType, IndexOptions, LeafField};
 use tantivy::Term;
-use tantivy::query::PhraseQuery;
 
 #[derive(Clone, Debug)]
 pub(super) struct MatchPhraseQuery {

@@ -97,6 +97,7 @@ use super::expansions::Expansions;
 use super::failure::Failure;
 use super::resolved::{Lookup, Resolved};
 use super::source::SearchSource;
+use crate::term_queries::TermQuery;
 use catalogue::PARSERS;
 use original_json::OriginalJson;
 use serde::Deserialize;
@@ -114,7 +115,7 @@ use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::{DerivedFields, FieldType};
 use tandem_script::Script;
 use tantivy::Term;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermQuery, TermSetQuery};
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermSetQuery};
 use tantivy::schema::IndexRecordOption;
 
 /// The maximum number of terms that one fuzzy term or one phrase expands to.

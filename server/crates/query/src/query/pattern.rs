@@ -12,10 +12,11 @@ use super::to_json::{object, of_field};
 use super::transparent::{Between, Fitting};
 use super::{Built, Common, Query, QueryBuilder, QueryContext, constant, everything, flag, nothing, single_field, text, unsupported};
 use crate::expansions::ExpansionKey;
+use crate::filter::SegmentContext;
 use crate::index_error;
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::ops::Bound;
+use std::ops::{Bound, ControlFlow, RangeBounds};
 use std::sync::Arc;
 use tandem_common::json::Node;
 use tandem_common::{Error, Result};
@@ -23,6 +24,7 @@ use tandem_mapping::field_types::flat_entry;
 use tandem_mapping::{FieldType, LeafField};
 use tantivy::Term;
 use tantivy::schema::Field;
+use tantivy_fst::automaton::AlwaysMatch;
 
 #[derive(Clone, Debug)]
 pub(super) struct PatternQuery {
@@ -253,25 +255,25 @@ pub(super) fn terms_between(context: &QueryContext<'_>, field: Field, range: &Be
 
 fn read_terms_between(context: &QueryContext<'_>, field: Field, range: &Between, limit: usize) -> Result<Vec<Term>> {
     let mut texts = BTreeSet::new();
-    for segment in context.shard.searcher.segment_readers() {
-        let index = segment.inverted_index(field).map_err(index_error)?;
-        let from = match &range.lower {
-            Bound::Included(term) => index.terms().range().ge(term.serialized_value_bytes()),
-            Bound::Excluded(term) => index.terms().range().gt(term.serialized_value_bytes()),
-            Bound::Unbounded => index.terms().range(),
-        };
-        let mut stream = match &range.upper {
-            Bound::Included(term) => from.le(term.serialized_value_bytes()).into_stream()?,
-            Bound::Excluded(term) => from.lt(term.serialized_value_bytes()).into_stream()?,
-            Bound::Unbounded => from.into_stream()?,
-        };
+    let bounds = (range.lower.as_ref().map(Term::serialized_value_bytes), range.upper.as_ref().map(Term::serialized_value_bytes));
+    let from = match bounds.0 {
+        Bound::Included(first) | Bound::Excluded(first) => first,
+        Bound::Unbounded => &[],
+    };
+    let is_within = |bounds: (Bound<&[u8]>, Bound<&[u8]>), term: &[u8]| RangeBounds::<[u8]>::contains(&bounds, term);
+    for leaf in SegmentContext::all(context.shard) {
+        let index = leaf.inverted_index(field)?;
         let mut found = 0;
-        while found < limit && stream.advance() {
-            if context.shard.shows_term(segment, &index, stream.value()) {
-                texts.insert(String::from_utf8_lossy(stream.key()).into_owned());
+        index.search(&AlwaysMatch, from, &mut |term, info| {
+            if found == limit || !is_within((Bound::Unbounded, bounds.1), term) {
+                return Ok(ControlFlow::Break(()));
+            }
+            if is_within(bounds, term) && context.shard.shows_term(leaf.segment, &index, info) {
+                texts.insert(String::from_utf8_lossy(term).into_owned());
                 found += 1;
             }
-        }
+            Ok(ControlFlow::Continue(()))
+        })?;
     }
     Ok(texts.iter().take(limit).map(|text| Term::from_field_text(field, text)).collect())
 }

@@ -9,8 +9,8 @@ use super::transparent::Boosted;
 use super::{Built, QueryContext, constant};
 use std::sync::Arc;
 use tandem_analysis::{Model, Similarity, WordStatistics};
+use tandem_index::norms::Norms;
 use tandem_mapping::{FieldType, LeafField};
-use tantivy::fieldnorm::FieldNormReader;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::schema::Field;
 use tantivy::{DocId, DocSet, Score, SegmentReader, Term};
@@ -98,8 +98,8 @@ fn damping(length: Score) -> Score {
 }
 
 /// Returns the norms of a field, or a length of 1 for every document if it has none.
-pub(crate) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<FieldNormReader> {
-    Ok(reader.fieldnorms_readers().get_field(field)?.unwrap_or_else(|| FieldNormReader::constant(reader.max_doc(), 1)))
+pub(crate) fn norms(reader: &SegmentReader, field: Field) -> tantivy::Result<Norms> {
+    Ok(Norms::open(reader, field)?)
 }
 
 #[derive(Clone, Debug)]
@@ -159,7 +159,7 @@ impl Weight for RescoredWeight {
 
 struct RescoredScorer {
     inner: Box<dyn Scorer>,
-    lengths: FieldNormReader,
+    lengths: Norms,
     average_length: Score,
     /// The limit of the BM25 score as the term frequency grows.
     rarity: Score,

@@ -219,6 +219,7 @@ pub(crate) fn build_boosted(context: &QueryContext<'_>, query: Option<&Query>, i
 /// # Errors
 /// The query does not fit the mapping.
 pub fn count(shard: &ShardSearcher, query: Option<&Query>, now_millis: i64) -> Result<u64> {
+    let _lookups = TermLookups::begin(shard);
     let settings = Settings::new();
     let context = QueryContext::new(shard, &settings, now_millis);
     let filter = Selection::new(&context, &SearchSource::default(), query)?.filter(shard)?;

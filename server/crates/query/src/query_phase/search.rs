@@ -10,6 +10,7 @@ use crate::query::{QueryContext, matching};
 use crate::sort::key_reader::KeyReader;
 use crate::sort::keys::index_error;
 use crate::sort::search_after::keys_after;
+use crate::term_queries::PhraseQuery;
 use crate::top_docs::collect::{Best, Candidate, SegmentCollector};
 use crate::top_docs::constant::same_score;
 use crate::top_docs::constant_clauses::ConstantClauses;
@@ -21,7 +22,7 @@ use crate::top_docs::sorted::Sorting;
 use crate::{SearchSource, SortSpec, TrackTotalHits};
 use tandem_common::Result;
 use tandem_index::columns::seq_no_of;
-use tantivy::query::{EnableScoring, PhraseQuery, Weight};
+use tantivy::query::{EnableScoring, Weight};
 use tantivy::{DocSet, Score, TERMINATED};
 
 /// One in this many blocks is sampled to estimate how often a phrase matches.

@@ -2,6 +2,7 @@
 
 use super::doc_values::{DocValues, is_mapped};
 use super::random::RandomScores;
+use crate::term_lookups::inverted_index;
 use crate::{SourceFilter, index_error};
 use bytes::Bytes;
 use std::collections::HashMap;
@@ -110,7 +111,7 @@ impl SegmentDocument {
 }
 
 fn read_postings(segment: &SegmentReader, term: &Term) -> Result<SegmentPostings> {
-    let index = segment.inverted_index(term.field()).map_err(index_error)?;
+    let index = inverted_index(segment, term.field()).map_err(index_error)?;
     Ok(index.read_postings(term, IndexRecordOption::WithFreqs)?.unwrap_or_else(SegmentPostings::empty))
 }
 

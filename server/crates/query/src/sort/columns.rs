@@ -9,9 +9,9 @@ use std::ops::{Bound, Range};
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::NumberColumn;
+use tandem_index::columns::TextColumn;
 use tandem_mapping::FieldValue;
 use tandem_mapping::field_types::{flat_path_bounds, number_of_query, query_unsigned};
-use tantivy::columnar::StrColumn;
 use tantivy::columnar::column_values::CompactHit;
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, DocSet, InvertedIndexReader, SegmentReader, TERMINATED};
@@ -52,7 +52,7 @@ pub(crate) struct Entries {
 }
 
 impl Entries {
-    pub(crate) fn find(texts: Option<&StrColumn>, path: &str) -> Result<Entries> {
+    pub(crate) fn find(texts: Option<&TextColumn>, path: &str) -> Result<Entries> {
         let (first, last) = flat_path_bounds(path);
         let position = |text: &str| spot_of(texts, text).map(|(OrdinalLookup::At(ord) | OrdinalLookup::Before(ord))| ord);
         let positions = if texts.is_some() { position(&first)?..position(&last)? } else { 0..0 };
@@ -65,7 +65,7 @@ impl Entries {
 }
 
 /// Looks a string up in the dictionary of a column.
-pub(crate) fn spot_of(texts: Option<&StrColumn>, text: &str) -> Result<OrdinalLookup> {
+pub(crate) fn spot_of(texts: Option<&TextColumn>, text: &str) -> Result<OrdinalLookup> {
     let Some(texts) = texts else { return Ok(OrdinalLookup::Before(0)) };
     let dictionary = texts.dictionary();
     if let Some(ord) = dictionary.term_ord(text.as_bytes())? {

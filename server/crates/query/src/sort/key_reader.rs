@@ -14,10 +14,11 @@ use std::cmp::Ordering;
 use std::net::Ipv6Addr;
 use std::sync::Arc;
 use tandem_common::budget;
+use tandem_index::columns::TextColumn;
 use tandem_index::columns::{BLOCK, BlockBits, BlockValues, NumberColumn, set_bits};
 use tandem_index::field_data::FieldData;
 use tandem_mapping::field_types::{round_to_float, split_flat_entry};
-use tantivy::columnar::{Cardinality, StrColumn};
+use tantivy::columnar::Cardinality;
 use tantivy::{DocId, Score};
 
 /// Reads the keys of one sort field in one segment.
@@ -26,7 +27,7 @@ pub(crate) enum KeyReader {
     Number(Numbers),
     /// Keyword doc values. For a flat object subfield, `entries` selects its term ordinals, and the path prefix is stripped from values.
     Text {
-        texts: Option<(Arc<NumberColumn>, StrColumn)>,
+        texts: Option<(Arc<NumberColumn>, TextColumn)>,
         mode: SortMode,
         missing: MissingText,
         entries: Option<Entries>,

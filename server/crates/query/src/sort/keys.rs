@@ -20,10 +20,10 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 use tandem_common::{Error, Result};
 use tandem_index::columns::NumberColumn;
+use tandem_index::columns::TextColumn;
 use tandem_index::schema::entries_name;
 use tandem_mapping::field_types::{Rounding, flat_entry, number_of_query, parse_ip};
 use tandem_mapping::{FieldType, LeafField};
-use tantivy::columnar::StrColumn;
 use tantivy::schema::Field;
 use tantivy::{DocId, Score, SegmentReader};
 
@@ -269,7 +269,7 @@ impl<'s> SortKey<'s> {
         }
     }
 
-    fn text_reader(&self, texts: Option<(Arc<NumberColumn>, StrColumn)>, entries: Option<Entries>) -> Result<KeyReader> {
+    fn text_reader(&self, texts: Option<(Arc<NumberColumn>, TextColumn)>, entries: Option<Entries>) -> Result<KeyReader> {
         let dictionary = texts.as_ref().map(|(_, texts)| texts);
         let missing = self.missing_text(|text| match &entries {
             Some(entries) => spot_of(dictionary, &flat_entry(&entries.path, text)),

@@ -28,6 +28,7 @@ pub use results::{Correction, CorrectionEntry, Suggested, Suggestion, reduce_sug
 
 use super::SearchSource;
 use super::query::QueryContext;
+use crate::term_lookups::TermLookups;
 use request::Suggester;
 use std::sync::Arc;
 use tandem_analysis::{Analyzer, Token, TokenKind};
@@ -41,6 +42,7 @@ use tandem_mapping::{FieldType, LeafField};
 /// # Errors
 /// A request that does not fit the mapping, or an index that cannot be read.
 pub fn suggest(shard: &ShardSearcher, source: &SearchSource, now_millis: i64, settings: &Settings) -> Result<Vec<Suggested>> {
+    let _lookups = TermLookups::begin(shard);
     let run = |request: &SuggestRequest| {
         budget::spend(64);
         let input = Input::new(shard, request)?;

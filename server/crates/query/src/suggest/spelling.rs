@@ -9,9 +9,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::json::ObjectField;
 use tandem_common::{Error, Result, budget};
+use tandem_index::inverted::InvertedIndex;
 use tandem_index::searcher::ShardSearcher;
+use tantivy::Term;
 use tantivy::schema::Field;
-use tantivy::{InvertedIndexReader, Term};
 
 /// The maximum number of tokens that one suggester corrects.
 pub(super) const TOKENS_MAX: usize = 1_024;
@@ -116,7 +117,7 @@ fn read_frequency(field: ObjectField<'_>, name: &str) -> Result<f32> {
 pub(super) struct Dictionary {
     shard: ShardSearcher,
     field: Option<Field>,
-    segments: Vec<Arc<InvertedIndexReader>>,
+    segments: Vec<Arc<InvertedIndex>>,
     has_frequencies: bool,
     documents: u64,
 }
@@ -126,7 +127,11 @@ impl Dictionary {
         let leaf = shard.schema.mapping().field(name).filter(|(_, leaf)| leaf.field_type.is_text() || leaf.field_type.is_keyword());
         let field = leaf.and_then(|(number, _)| shard.schema.leaf_field(number));
         let recorded = field.and_then(|field| shard.schema.tantivy().get_field_entry(field).field_type().get_index_record_option());
-        let readers = shard.searcher.segment_readers().iter().filter_map(|segment| Some(segment.inverted_index(recorded.and(field)?)));
+        let readers = shard
+            .searcher
+            .segment_readers()
+            .iter()
+            .filter_map(|segment| Some(shard.view(segment).inverted_index(segment, recorded.and(field)?)));
         let segments = readers.collect::<tantivy::Result<_>>().map_err(index_error)?;
         Ok(Dictionary {
             shard: shard.clone(),
@@ -145,9 +150,7 @@ impl Dictionary {
     /// Returns the number of distinct terms. For several segments it is unknown, and OpenSearch takes the number of documents.
     pub(super) fn distinct_terms(&self) -> u64 {
         let ([only], Some(field)) = (self.segments.as_slice(), self.field) else { return self.documents };
-        self.shard
-            .visible_postings(field)
-            .map_or(self.documents, |visible| visible.map_or(only.terms().num_terms() as u64, |sums| sums.terms))
+        self.shard.visible_postings(field).map_or(self.documents, |visible| visible.map_or(only.num_terms() as u64, |sums| sums.terms))
     }
 
     /// Converts a threshold to a number of documents. A value below 1 is a fraction of all documents.

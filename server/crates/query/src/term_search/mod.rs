@@ -26,9 +26,10 @@ use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use tandem_index::columns::SegmentView;
+use tandem_index::inverted::InvertedIndex;
+use tantivy::SegmentReader;
 use tantivy::postings::TermInfo;
 use tantivy::schema::Field;
-use tantivy::{InvertedIndexReader, SegmentReader};
 use tantivy_fst::Automaton;
 
 /// A dictionary of at most this many terms is decoded faster than a Levenshtein automaton is built.
@@ -71,19 +72,19 @@ impl Demand {
 pub(crate) struct SegmentTerms<'s> {
     view: &'s SegmentView,
     field: Field,
-    pub(crate) index: Arc<InvertedIndexReader>,
+    pub(crate) index: Arc<InvertedIndex>,
 }
 
 impl<'s> SegmentTerms<'s> {
     pub(crate) fn open(segment: &SegmentReader, view: &'s SegmentView, field: Field) -> tantivy::Result<Self> {
-        Ok(SegmentTerms { view, field, index: segment.inverted_index(field)? })
+        Ok(SegmentTerms { view, field, index: view.inverted_index(segment, field)? })
     }
 
     /// Whether there is a list, for a caller that otherwise reads all terms by its own means.
     pub(crate) fn request_list(&self) -> io::Result<bool> {
         let has_list = self.list()?.is_some();
         if !has_list {
-            self.demand().lock().steps += self.index.terms().num_terms() / 2;
+            self.demand().lock().steps += self.index.num_terms() / 2;
         }
         Ok(has_list)
     }
@@ -101,10 +102,10 @@ impl<'s> SegmentTerms<'s> {
             return Ok(Some(list));
         }
         let demand = self.demand();
-        if !demand.lock().begin_attempt(self.index.terms().num_terms()) {
+        if !demand.lock().begin_attempt(self.index.num_terms()) {
             return Ok(None);
         }
-        let Some(list) = TermList::decode(self.index.terms())?.map(Arc::new) else { return Ok(None) };
+        let Some(list) = TermList::decode(self.index.all_terms()?)?.map(Arc::new) else { return Ok(None) };
         self.view.derived.keep(key, &list, list.bytes());
         *demand.lock() = Demand { steps: 0, attempts: ATTEMPTS_PER_ROUND };
         Ok(Some(list))
@@ -113,12 +114,7 @@ impl<'s> SegmentTerms<'s> {
     /// Visits the terms of the FST that an automaton accepts, in order.
     fn walk<A: Automaton<State: Clone>>(&self, automaton: &A, visit: &mut TermVisitor<'_>) -> io::Result<()> {
         let counting = StepCounter { automaton, steps: Cell::new(0) };
-        let mut stream = self.index.terms().search(&counting).into_stream()?;
-        while stream.advance() {
-            if visit(stream.key(), stream.value())?.is_break() {
-                break;
-            }
-        }
+        self.index.search(&counting, &[], visit)?;
         self.demand().lock().steps += counting.steps.get();
         Ok(())
     }

@@ -49,7 +49,7 @@ fn the_list_and_the_fst_find_all_terms_of_a_pattern() {
     let words = random_words(1, 2_500);
     let shard = shard_with(&words);
     let terms = segment_terms(&shard);
-    let list = TermList::decode(terms.index.terms()).unwrap().unwrap();
+    let list = TermList::decode(terms.index.all_terms().unwrap()).unwrap().unwrap();
     let patterns = ".* .*ab.* .*aa .*\u{e1}.*\u{1f600} ab.* a.c.* [bd].*e ... .bc .*(ab|cde).* .*a(b|())c.* .*ab?c .*[0-9]a.* .*ab.*&.*c";
     for (syntax, case_insensitive) in patterns.split(' ').flat_map(|syntax| [(syntax, false), (syntax, true)]) {
         let automaton = TermAutomaton::regexp(syntax, RegexpOptions { case_insensitive, ..RegexpOptions::default() }).unwrap();
@@ -67,7 +67,7 @@ fn the_list_and_the_fst_find_all_terms_within_an_edit_distance() {
     let words = random_words(2, 1_200);
     let shard = shard_with(&words);
     let terms = segment_terms(&shard);
-    let list = TermList::decode(terms.index.terms()).unwrap().unwrap();
+    let list = TermList::decode(terms.index.all_terms().unwrap()).unwrap().unwrap();
     for (number, word) in random_words(3, 50).into_iter().enumerate() {
         let edits = [2, 1, 2, 0, 2][number % 5];
         let fuzzy = FuzzyTerm { word, edits, prefix_length: [0, 0, 1, 2][number % 4], transpositions: !number.is_multiple_of(3) };

@@ -12,6 +12,7 @@ mod terms;
 pub(crate) use statistics::{sum_doc_freq, tf_idf};
 pub(crate) use terms::{DocumentTerms, has_terms};
 
+use crate::term_lookups::TermLookups;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use statistics::FieldStatistics;
@@ -86,6 +87,7 @@ pub fn term_vectors(
     seq_no: Option<SeqNo>,
     options: &TermVectorOptions,
 ) -> Result<Map<String, Value>> {
+    let _lookups = TermLookups::begin(shard);
     budget::Step::new("computing the term vectors of a document").run(|| of_fields(shard, source, seq_no, options))
 }
 

@@ -61,8 +61,8 @@ impl FieldStatistics<'_> {
         if let Some(visible) = self.shard.visible_postings(self.field)? {
             tokens += visible.occurrences;
         } else {
-            for segment in self.shard.searcher.segment_readers() {
-                tokens += segment.inverted_index(self.field).map_err(index_error)?.total_num_tokens();
+            for (segment, view) in self.shard.searcher.segment_readers().iter().zip(self.shard.views()) {
+                tokens += view.inverted_index(segment, self.field).map_err(index_error)?.total_num_tokens();
             }
         }
         let sum_ttf = if self.leaf.field_type.is_text() { tokens } else { postings };

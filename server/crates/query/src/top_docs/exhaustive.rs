@@ -8,12 +8,13 @@ use crate::deadline::Deadline;
 use crate::filter::{Filter, NO_BLOCK, Order, SegmentContext};
 use crate::query::matching;
 use crate::sort::keys::index_error;
+use crate::term_queries::{PhraseQuery, TermQuery};
 use crate::threads::Searching;
 use std::ops::Range;
 use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, NumberColumn, seq_no_of, set_bits};
 use tandem_index::searcher::ShardSearcher;
-use tantivy::query::{BooleanQuery, EnableScoring, Occur, PhraseQuery, Query as IndexQuery, TermQuery, Weight};
+use tantivy::query::{BooleanQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, DocSet, Score, SeekDangerResult, u64_to_i64};
 

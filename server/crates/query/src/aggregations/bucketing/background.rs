@@ -6,7 +6,6 @@ use crate::aggregations::filter::Filter;
 use crate::aggregations::keys::Keys;
 use crate::filter::SegmentContext;
 use crate::query::{Query, QueryContext};
-use crate::sort::keys::index_error;
 use foldhash::fast::RandomState;
 use std::collections::HashMap;
 use tandem_common::Result;
@@ -116,7 +115,7 @@ impl<'s> Background<'s> {
 
     fn look_up(&mut self, field: Field, words: &[(u64, String)]) -> Result<()> {
         for leaf in SegmentContext::all(self.context.shard) {
-            let index = leaf.segment.inverted_index(field).map_err(index_error)?;
+            let index = leaf.inverted_index(field)?;
             if let Some(filter) = &mut self.filter {
                 filter.open_all(leaf)?;
             }

@@ -9,8 +9,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
 use tandem_index::columns::NumberColumn;
+use tandem_index::columns::TextColumn;
 use tandem_mapping::field_types::DateRounding;
-use tantivy::columnar::{Cardinality, StrColumn, TermOrdHit};
+use tantivy::columnar::{Cardinality, TermOrdHit};
 use tantivy::{DocId, i64_to_u64, u64_to_i64};
 
 /// A source whose keys have the order of its raw doc values.
@@ -41,7 +42,7 @@ pub(super) struct PageBounds {
     sources: Vec<OrderedSource>,
     has_all_sources: bool,
     /// Their columns in this segment, up to the first that is missing. A multi-valued one is the last.
-    columns: Vec<(Arc<NumberColumn>, Option<StrColumn>)>,
+    columns: Vec<(Arc<NumberColumn>, Option<TextColumn>)>,
     /// `after`, and the last key of the page.
     bounds: [Bound; 2],
     read: Read<u64>,
@@ -52,7 +53,7 @@ fn parts_of(key: Option<&Key>) -> Vec<Key> {
 }
 
 impl OrderedSource {
-    fn ties(&self, key: &Key, texts: Option<&StrColumn>) -> Result<Option<Range<u64>>> {
+    fn ties(&self, key: &Key, texts: Option<&TextColumn>) -> Result<Option<Range<u64>>> {
         Ok(match (&self.keys, key, texts) {
             (RawKeys::Text, Key::Text(text), Some(texts)) => Some(match texts.dictionary().term_ord_or_next(text)? {
                 TermOrdHit::Exact(ord) => ord..ord + 1,

@@ -23,9 +23,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
 use tandem_index::columns::NumberColumn;
+use tandem_index::columns::TextColumn;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocId;
-use tantivy::columnar::StrColumn;
 
 /// Estimated memory per term while the lists are merged.
 const TEXT_BYTES: usize = 160;
@@ -65,7 +65,7 @@ pub(super) fn collector<'s>(field: ValuesField, keep: usize, building: &Collecto
 
 /// A segment's doc counts by term ordinal.
 struct Counted {
-    column: StrColumn,
+    column: TextColumn,
     ords: Arc<NumberColumn>,
     /// The segment's ordinal.
     ord: usize,

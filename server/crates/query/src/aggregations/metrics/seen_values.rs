@@ -7,8 +7,8 @@ use crate::filter::SegmentContext;
 use std::sync::Arc;
 use tandem_common::hash::{mix64, murmur3};
 use tandem_common::{Result, budget};
+use tandem_index::columns::TextColumn;
 use tandem_index::columns::{NumberColumn, set_bits};
-use tantivy::columnar::StrColumn;
 
 /// The size of the bit sets of all buckets.
 const WORDS_MAX: usize = 2 << 20;
@@ -143,7 +143,7 @@ impl<'s> SeenValues<'s> {
 }
 
 /// Returns the hashes of the terms with these ascending ordinals.
-fn hashes(texts: &StrColumn, ords: impl Iterator<Item = u64>) -> Result<Vec<u64>> {
+fn hashes(texts: &TextColumn, ords: impl Iterator<Item = u64>) -> Result<Vec<u64>> {
     let mut hashes = Vec::with_capacity(ords.size_hint().0);
     each_term(texts, ords, &mut |_, term| hashes.push(murmur3(term)))?;
     Ok(hashes)

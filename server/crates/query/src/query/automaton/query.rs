@@ -102,7 +102,7 @@ impl AutomatonQuery {
     pub(crate) fn has_fast_infix_search(&self, segment: &SegmentReader) -> tantivy::Result<bool> {
         let view = self.shard.view(segment);
         let terms = SegmentTerms::open(segment, &view, self.field)?;
-        let has_many_terms = terms.index.terms().num_terms() > COLUMN_TERMS_MAX.max(segment.max_doc() as usize / POSTINGS_PER_TERM_TEST);
+        let has_many_terms = terms.index.num_terms() > COLUMN_TERMS_MAX.max(segment.max_doc() as usize / POSTINGS_PER_TERM_TEST);
         Ok(self.automaton.infix_syntax.is_some() && has_many_terms && terms.request_list()?)
     }
 

@@ -1,6 +1,7 @@
 //! The levels of a segment: its root documents, and the nested documents of each path.
 
 use crate::sort::keys::index_error;
+use crate::term_lookups;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::Result;
@@ -48,7 +49,7 @@ pub(crate) fn around(reader: &SegmentReader, nested_path: Field, scope: Option<&
 /// The documents that have a term.
 pub(crate) fn bits_of(reader: &SegmentReader, term: &Term) -> tantivy::Result<Bits> {
     let mut bits = Bits::new(reader.max_doc(), false);
-    if let Some(mut postings) = reader.inverted_index(term.field())?.read_postings(term, IndexRecordOption::Basic)? {
+    if let Some(mut postings) = term_lookups::inverted_index(reader, term.field())?.read_postings(term, IndexRecordOption::Basic)? {
         while postings.doc() != TERMINATED {
             bits.set(postings.doc(), true);
             postings.advance();

@@ -1,7 +1,6 @@
 //! Counts how often terms occur at consecutive positions in a document.
 
 use crate::filter::SegmentContext;
-use crate::index_error;
 use crate::term_lookups::term_info;
 use tandem_common::{Result, budget};
 use tantivy::postings::{Postings, SegmentPostings};
@@ -30,7 +29,7 @@ impl ExactPhrase {
         let mut opened = Vec::with_capacity(terms.len());
         for (info, field, distance) in infos {
             budget::tick();
-            let index = leaf.segment.inverted_index(field).map_err(index_error)?;
+            let index = leaf.inverted_index(field)?;
             opened.push((index.read_postings_from_terminfo(&info, IndexRecordOption::WithFreqsAndPositions)?, distance));
         }
         Ok(ExactPhrase { terms: opened, ..Self::default() })

@@ -13,10 +13,10 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 use tandem_common::{Result, budget};
+use tandem_index::norms::Norms;
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::LeafField;
 use tantivy::fastfield::AliveBitSet;
-use tantivy::fieldnorm::FieldNormReader;
 use tantivy::query::{EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::schema::Field;
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Term};
@@ -214,7 +214,7 @@ struct PositionalScorer {
     spans: Vec<Span>,
     weights: Option<TermWeights>,
     least_length: i64,
-    norms: FieldNormReader,
+    norms: Norms,
     visible: Option<AliveBitSet>,
     boost: Score,
 }

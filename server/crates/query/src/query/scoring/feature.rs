@@ -7,6 +7,7 @@ use crate::explain::{Explain, Explainer, Explanation, score_only};
 use crate::filter::SegmentContext;
 use crate::query::positional::Verifier;
 use crate::query::{Between, Built};
+use crate::term_queries::TermQuery;
 use std::fmt::Debug;
 use std::ops::{Bound, Range};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use tandem_common::{Result, budget};
 use tandem_index::columns::{BLOCK, NumberColumn};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::postings::{Postings, SegmentPostings};
-use tantivy::query::{EnableScoring, Query as IndexQuery, Scorer, TermQuery, Weight};
+use tantivy::query::{EnableScoring, Query as IndexQuery, Scorer, Weight};
 use tantivy::schema::{Field, IndexRecordOption, Type};
 use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Term};
 
@@ -55,7 +56,7 @@ impl Feature {
                 shard.view(segment).numbers(segment, shard.schema.tantivy().get_field_name(*field))?.map(Source::Column)
             }
             Feature::Positions(term) => {
-                let index = segment.inverted_index(term.field()).map_err(crate::index_error)?;
+                let index = shard.view(segment).inverted_index(segment, term.field()).map_err(crate::index_error)?;
                 let postings = index.read_postings(term, IndexRecordOption::WithFreqsAndPositions)?;
                 postings.map(|postings| Source::Positions(Box::new(postings), Vec::new()))
             }

@@ -7,7 +7,7 @@ use super::WINDOW;
 use crate::filter::SegmentContext;
 use std::sync::Arc;
 use tandem_common::budget;
-use tantivy::fieldnorm::FieldNormReader;
+use tandem_index::norms::Norms;
 use tantivy::postings::BlockSegmentPostings;
 use tantivy::schema::Field;
 use tantivy::{DocId, Score};
@@ -33,12 +33,7 @@ pub(super) struct Impacts(Vec<WindowImpacts>);
 
 impl Impacts {
     /// Reads all of `postings`, and caches the result.
-    pub(super) fn compute(
-        leaf: SegmentContext<'_>,
-        key: ImpactsKey,
-        mut postings: BlockSegmentPostings,
-        norms: &FieldNormReader,
-    ) -> Arc<Self> {
+    pub(super) fn compute(leaf: SegmentContext<'_>, key: ImpactsKey, mut postings: BlockSegmentPostings, norms: &Norms) -> Arc<Self> {
         let empty = WindowImpacts { frequencies: [0; CLASSES], norms: [u8::MAX; CLASSES] };
         let mut windows = vec![empty; (leaf.segment.max_doc() as usize).div_ceil(WINDOW)];
         while !postings.docs().is_empty() {

@@ -8,6 +8,7 @@ use crate::query::combined_fields::CombinedTerm;
 use crate::query::positional::PositionalQuery;
 use crate::query::scoring::{FeatureQuery, FormulaQuery, has_formula};
 use crate::query::{Boosted, DisMax, FieldScored, Rescored, TermScoring};
+use crate::term_queries::{PhraseQuery, TermQuery};
 use crate::top_docs::constant::same_score;
 use std::rc::Rc;
 use tandem_analysis::Model;
@@ -15,7 +16,7 @@ use tandem_common::{Result, budget};
 use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::FieldType;
 use tantivy::fieldnorm::FieldNormReader;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, PhraseQuery, Query as IndexQuery, TermQuery, Weight};
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
 use tantivy::schema::{Field, IndexRecordOption};
 use tantivy::{DocId, Score, SegmentReader, Term};
 
@@ -215,10 +216,10 @@ impl<'q> ScorePlan<'q> {
             Some(Rescored { inner, model: TermScoring::Model(model), .. }) => (&**inner, *model),
             _ => (query, LIBRARY_MODEL),
         };
-        if let Some(term) = query.downcast_ref::<TermQuery>().map(TermQuery::term) {
+        if let Some(term) = query.downcast_ref::<TermQuery>().map(|query| query.term()) {
             return Ok(self.bm25(std::slice::from_ref(term), model, scope)?.map(|bm25| Clause::Term(term, bm25)));
         }
-        let Some(terms) = query.downcast_ref::<PhraseQuery>().map(PhraseQuery::phrase_terms) else { return Ok(None) };
+        let Some(terms) = query.downcast_ref::<PhraseQuery>().map(|query| query.phrase_terms()) else { return Ok(None) };
         Ok(self.bm25(&terms, model, scope)?.map(|bm25| Clause::ExactPhrase(terms, bm25)))
     }
 

@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 use tandem_common::Result;
-use tantivy::fieldnorm::FieldNormReader;
+use tandem_index::norms::Norms;
 use tantivy::postings::BlockSegmentPostings;
 use tantivy::schema::IndexRecordOption;
 use tantivy::{DocId, Score, TERMINATED, Term};
@@ -47,7 +47,7 @@ pub(super) struct TermScorer {
     postings: BlockSegmentPostings,
     /// There is no posting between the documents that have been asked for and this one.
     next_doc: DocId,
-    norms: FieldNormReader,
+    norms: Norms,
     bm25: Bm25,
     impacts: Option<Arc<Impacts>>,
 }
@@ -57,7 +57,7 @@ impl TermScorer {
     pub(super) fn open(leaf: SegmentContext<'_>, term: &Term, bm25: &Bm25, matches: u32) -> Result<Option<Box<dyn ClauseScorer>>> {
         let Some(info) = term_info(leaf, term)? else { return Ok(None) };
         let field = term.field();
-        let index = leaf.segment.inverted_index(field).map_err(index_error)?;
+        let index = leaf.inverted_index(field)?;
         let postings = index.read_block_postings_from_terminfo(&info, IndexRecordOption::WithFreqs)?;
         let norms = norms(leaf.segment, field).map_err(index_error)?;
         let mut impacts = None;
