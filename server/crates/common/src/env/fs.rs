@@ -136,6 +136,36 @@ impl File {
         std::os::unix::fs::FileExt::read_exact_at(&self.inner, buffer, offset).map_err(with_path(&self.path, "read"))
     }
 
+    /// Like [`Self::read_exact_at`], but from the disk itself: the bytes neither come from the page cache nor displace anything there.
+    /// `offset` must be a multiple of 4,096, and no other thread may use this handle. A file system that cannot do this is read as usual.
+    pub fn read_uncached_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        disk::check_read(&self.path, offset, buffer.len()).map_err(with_path(&self.path, "read"))?;
+        if !super::simulation::is_active() && self.read_directly(buffer, offset).is_ok() {
+            return Ok(());
+        }
+        // This also gives the error if the bytes are unreadable.
+        self.read_exact_at(buffer, offset)
+    }
+
+    fn read_directly(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        const ALIGNMENT: usize = 4_096;
+        let flags = rustix::fs::fcntl_getfl(&self.inner)?;
+        rustix::fs::fcntl_setfl(&self.inner, flags | rustix::fs::OFlags::DIRECT)?;
+
+        let length = buffer.len().next_multiple_of(ALIGNMENT);
+        let mut memory = vec![0; length + ALIGNMENT];
+        let start = memory.as_ptr().addr().next_multiple_of(ALIGNMENT) - memory.as_ptr().addr();
+        let aligned = &mut memory[start..start + length];
+        let read = std::os::unix::fs::FileExt::read_at(&self.inner, aligned, offset);
+        rustix::fs::fcntl_setfl(&self.inner, flags)?;
+
+        if read? < buffer.len() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        buffer.copy_from_slice(&aligned[..buffer.len()]);
+        Ok(())
+    }
+
     /// Reads at most `buffer.len()` bytes at `offset`.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         disk::check_read(&self.path, offset, buffer.len()).map_err(with_path(&self.path, "read"))?;

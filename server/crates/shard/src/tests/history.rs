@@ -241,3 +241,22 @@ async fn an_operation_says_whether_its_document_is_new_and_a_copy_relies_on_it()
     assert!(!primary.operations(SeqNo(1), usize::MAX).await.unwrap()[0].fresh, "the log keeps it");
     assert!(primary.operations(SeqNo(0), usize::MAX).await.unwrap()[0].fresh);
 }
+
+#[tokio::test]
+async fn a_backlog_is_read_once_after_a_restart() {
+    let store = TestStore::new().with("index.refresh_interval", "-1");
+    let shard = store.primary().await;
+    shard.add_lease("follower", SeqNo(0), "ccr").await.unwrap();
+    shard.all((0..400).map(|id| index(&id.to_string(), &"x".repeat(20_000))).collect()).await;
+    shard.flush().await.unwrap();
+    drop(shard);
+    let shard = store.reopen(2).await;
+
+    let disk = tandem_common::env::disk::TestDisk::install(store.path()).unwrap();
+    let mut from = SeqNo(0);
+    while let Some(last) = shard.operations(from, 256 << 10).await.unwrap().pop() {
+        from = last.seq_no.next();
+    }
+    let read = disk.take_bytes_read();
+    assert!(from == SeqNo(400) && read < 2 * 400 * 20_000, "{read} bytes up to {from}");
+}

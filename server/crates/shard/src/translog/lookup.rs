@@ -1,9 +1,9 @@
 //! Reads operations by sequence number, from the in-memory tail or from the file that holds them.
 
-use super::Translog;
 use super::checkpoint::GenerationRange;
 use super::reader::{FrameReader, Next, Position};
 use super::record::Entry;
+use super::{POSITION_SPACING, Translog};
 use crate::operation::LoggedOperation;
 use std::sync::Arc;
 use tandem_common::{Error, Result, SeqNo};
@@ -41,20 +41,21 @@ impl Translog {
                     }
                 }
                 Source::File(range, position) => {
-                    let read = self.read_file(&range, position, (next, to), &mut |operation: LoggedOperation| {
-                        if !found.is_empty() && bytes + operation.bytes() > bytes_max {
-                            return false;
+                    let mut is_full = false;
+                    let read = self.read_file(&range, position, (next, to), bytes_max - bytes, &mut |operation: LoggedOperation| {
+                        is_full = !found.is_empty() && bytes + operation.bytes() > bytes_max;
+                        if !is_full {
+                            bytes += operation.bytes();
+                            found.push(Arc::new(operation));
                         }
-                        bytes += operation.bytes();
-                        found.push(Arc::new(operation));
-                        bytes < bytes_max
+                        !is_full && bytes < bytes_max
                     });
                     if let Err(error) = read {
                         // The file may have been dropped between looking it up and opening it.
                         let lowest = self.lowest();
                         return Err(if next < lowest { Error::HistoryNotAvailable { from: next.0, lowest: lowest.0 } } else { error });
                     }
-                    if bytes >= bytes_max {
+                    if is_full || bytes >= bytes_max {
                         break;
                     }
                 }
@@ -105,32 +106,52 @@ impl Translog {
         Ok(Source::File(generation.range, generation.position_before(seq_no)))
     }
 
+    /// Passes operations of one file to `take` until that returns false. About `bytes_wanted` are expected.
+    ///
+    /// Opening does not read older files, so their positions are unknown. They are noted on the way, or every batch of a follower that
+    /// catches up would read its file from the start.
     fn read_file(
         &self,
         range: &GenerationRange,
         position: Option<Position>,
         (from, to): (SeqNo, SeqNo),
+        bytes_wanted: usize,
         take: &mut dyn FnMut(LoggedOperation) -> bool,
     ) -> Result<()> {
         let mut reader = FrameReader::open(&self.folder, range)?;
         reader.limit(range.length);
+        reader.read_in_chunks_of(bytes_wanted.saturating_add(POSITION_SPACING as usize));
         if let Some(position) = position {
             reader.seek(position);
         }
+
+        let mut passed = Vec::new();
+        let mut noted_offset = reader.position().offset;
         loop {
-            match reader.next()? {
-                Next::End => return Ok(()),
+            let position = reader.position();
+            let operation = match reader.next()? {
+                Next::End => break,
                 Next::Broken(detail) => return Err(reader.corrupt(detail)),
-                Next::Entry(Entry::Mark(_)) => {}
-                Next::Entry(Entry::Operation(operation)) => {
-                    if operation.seq_no > to {
-                        return Ok(());
-                    }
-                    if operation.seq_no >= from && !take(operation) {
-                        return Ok(());
-                    }
-                }
+                Next::Entry(Entry::Mark(_)) => continue,
+                Next::Entry(Entry::Operation(operation)) => operation,
+            };
+            if position.offset >= noted_offset + POSITION_SPACING {
+                passed.push((operation.seq_no, position));
+                noted_offset = position.offset;
+            }
+            if operation.seq_no > to || (operation.seq_no >= from && !take(operation)) {
+                break;
             }
         }
+        self.note_positions(range, passed);
+        Ok(())
+    }
+
+    /// Adds the positions that lie beyond the known ones. The writer notes those of the newest file, and a truncation changes `range`.
+    fn note_positions(&self, range: &GenerationRange, passed: Vec<(SeqNo, Position)>) {
+        let mut queue = self.queue.lock();
+        let Some(generation) = queue.generations.iter_mut().rev().skip(1).find(|generation| generation.range == *range) else { return };
+        let last = generation.positions.last().map(|(seq_no, _)| *seq_no);
+        generation.positions.extend(passed.into_iter().filter(|(seq_no, _)| Some(*seq_no) > last));
     }
 }

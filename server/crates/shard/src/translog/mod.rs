@@ -43,6 +43,9 @@ const TAIL_BYTES_MAX: usize = 16 << 20;
 /// Opening rereads fully flushed files to restore tombstones, but only within this many bytes of the end of the translog.
 const REREAD_BYTES_MAX: u64 = 64 << 20;
 
+/// A position at which a read can start is kept at least this often, so that a read never scans further.
+const POSITION_SPACING: u64 = 64 << 10;
+
 /// The translog of one shard copy.
 pub(crate) struct Translog {
     folder: PathBuf,
@@ -251,7 +254,7 @@ impl Translog {
                     if operation.seq_no != expected {
                         return Err(reader.corrupt(&format!("expected operation [{expected}], found [{}]", operation.seq_no)));
                     }
-                    if generation.positions.last().is_none_or(|(_, last)| position.offset >= last.offset + (64 << 10)) {
+                    if generation.positions.last().is_none_or(|(_, last)| position.offset >= last.offset + POSITION_SPACING) {
                         generation.positions.push((operation.seq_no, position));
                     }
                     expected = expected.next();

@@ -33,6 +33,7 @@ pub(super) struct FrameReader {
     at: Position,
     end: u64,
     buffer: Bytes,
+    chunk_bytes: usize,
 }
 
 impl FrameReader {
@@ -54,7 +55,7 @@ impl FrameReader {
             return Err(corrupt(&path, 0, "the header is that of another file"));
         }
         let at = Position { offset: FILE_HEADER as u64, chain };
-        Ok(FrameReader { file, generation: range.generation, at, end, buffer: Bytes::new() })
+        Ok(FrameReader { file, generation: range.generation, at, end, buffer: Bytes::new(), chunk_bytes: CHUNK_BYTES })
     }
 
     /// Continues from a position that was read or written before.
@@ -66,6 +67,11 @@ impl FrameReader {
     /// Reads no further than `end`.
     pub(super) fn limit(&mut self, end: u64) {
         self.end = self.end.min(end);
+    }
+
+    /// Reads smaller pieces than usual, for a caller that needs only about this many bytes.
+    pub(super) fn read_in_chunks_of(&mut self, bytes: usize) {
+        self.chunk_bytes = bytes.min(CHUNK_BYTES);
     }
 
     /// Where the next frame starts.
@@ -87,7 +93,7 @@ impl FrameReader {
         if left < needed {
             return Ok(false);
         }
-        let mut bytes = vec![0; needed.max(CHUNK_BYTES).min(left)];
+        let mut bytes = vec![0; needed.max(self.chunk_bytes).min(left)];
         self.file.read_exact_at(&mut bytes, self.at.offset)?;
         self.buffer = bytes.into();
         Ok(true)

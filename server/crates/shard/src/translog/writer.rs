@@ -10,9 +10,6 @@ use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Error, Result, SeqNo, planted};
 
-/// A file position is indexed at least this often, so that a read never scans further.
-const INDEX_STEP_BYTES: u64 = 64 << 10;
-
 /// The first preallocation of a file. It happens at the first write, so an empty index takes no space.
 const ROOM_BYTES_MIN: u64 = 64 << 10;
 
@@ -132,7 +129,7 @@ impl LogWriter {
         let mut positions = Vec::new();
         for operation in operations {
             let offset = self.end.offset + self.buffer.len() as u64;
-            if self.noted == 0 || offset >= self.noted + INDEX_STEP_BYTES {
+            if self.noted == 0 || offset >= self.noted + super::POSITION_SPACING {
                 positions.push((operation.seq_no, Position { offset, chain: self.end.chain }));
                 self.noted = offset;
             }

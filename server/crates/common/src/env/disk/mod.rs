@@ -189,6 +189,7 @@ struct State {
     failed_syncs: Vec<FileId>,
     /// A file and an offset in it.
     bad_sector: Option<(PathBuf, u64)>,
+    bytes_read: u64,
 }
 
 impl TestDisk {
@@ -233,6 +234,11 @@ impl TestDisk {
         self.inner.state.lock().bad_sector = Some((path.to_owned(), offset));
     }
 
+    /// Returns how many bytes were asked of open files since the last call. A mapped block counts once, when it is verified.
+    pub fn take_bytes_read(&self) -> u64 {
+        std::mem::take(&mut self.inner.state.lock().bytes_read)
+    }
+
     /// Returns the calls that were made to fail.
     pub fn refused(&self) -> Vec<Kind> {
         self.inner.state.lock().refused.clone()
@@ -266,10 +272,13 @@ pub(super) fn of(path: &Path) -> Option<Arc<Inner>> {
     DISKS.lock().iter().find(|disk| path.starts_with(&disk.root)).cloned()
 }
 
-/// Fails a read that touches the bad sector of a test disk.
+/// Counts a read of a test disk, and fails one that touches its bad sector.
 pub(super) fn check_read(path: &Path, offset: u64, length: usize) -> io::Result<()> {
-    match of(path).and_then(|disk| disk.state.lock().bad_sector.clone()) {
-        Some((file, at)) if file == path && (offset..offset + length as u64).contains(&at) => Err(Failure::Device.error()),
+    let Some(disk) = of(path) else { return Ok(()) };
+    let mut state = disk.state.lock();
+    state.bytes_read += length as u64;
+    match &state.bad_sector {
+        Some((file, at)) if file == path && (offset..offset + length as u64).contains(at) => Err(Failure::Device.error()),
         _ => Ok(()),
     }
 }
