@@ -21,7 +21,7 @@ use tandem_common::tasks::CancellationToken;
 use tandem_common::{
     Action, AllocationId, Context, Error, HistoryId, IndexUuid, PrimaryTerm, Result, SessionId, ShardId, Tasks, log, planted,
 };
-use tandem_shard::{IndexShard, OpenShard};
+use tandem_shard::{IncomingFiles, IndexShard, OpenShard};
 use tandem_state::alter::final_name;
 use tandem_state::command::{Command, ShardFailed, ShardStarted};
 use tandem_state::{ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexState, UnassignedReason};
@@ -319,7 +319,7 @@ fn new_slot(desired: &Desired) -> Slot {
         is_outdated: false,
         is_cut_back: false,
         created: clock::now(),
-        scrubbed: None,
+        scrubbed_millis: None,
     }
 }
 
@@ -660,7 +660,10 @@ async fn open_store(indices: &IndicesService, key: &ShardKey, desired: &Desired)
         return recovery::peer::recover(&indices.cluster, &replica).await;
     }
     let leftover = indices.shard_folder(key);
-    blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&leftover)?)).await?;
+    // A copy of files goes on from what had arrived before a restart.
+    let copies_files = matches!(index.origin, IndexOrigin::Leader { .. } | IndexOrigin::Snapshot(_));
+    let clear = move || if copies_files { IncomingFiles::clear_store(&leftover) } else { Ok(fs::remove_folder(&leftover)?) };
+    blocking::run_in(Lane::Stores, clear).await?;
     let progress = indices.recovery_progress(key).unwrap_or_default();
     match &index.origin {
         IndexOrigin::Snapshot(source) if !desired.forced_empty => {

@@ -8,9 +8,8 @@ use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{SCRUB_BYTES_PER_SECOND, SCRUB_INTERVAL};
 use tandem_common::throttle::{Pacing, Throttle};
 use tandem_common::{Settings, Tasks, log};
-use tandem_shard::IndexShard;
 
-/// How long after its opening a copy is scrubbed for the first time, unless the interval is shorter.
+/// How long after its opening a copy is left alone, unless the interval is shorter.
 const FIRST_DELAY: Duration = Duration::from_secs(60);
 /// How often the copies are checked for a scrub that is due.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -25,32 +24,38 @@ pub fn start(indices: &Arc<IndicesService>, tasks: &Tasks, settings: &Arc<Settin
         loop {
             clock::sleep(POLL_INTERVAL).await;
             for key in due(&indices, SCRUB_INTERVAL.get(&current())) {
-                let Some(shard) = SCRUB_INTERVAL.get(&current()).and_then(|_| begin(&indices, &key)) else { continue };
-                match shard.scrub(&throttle).await {
-                    Ok(()) => log::debug!(shard = %shard.shard_id(), "scrub completed"),
-                    Err(_) if shard.is_closed() || shard.failure().is_some() => {}
-                    Err(error) => log::warn!(shard = %shard.shard_id(), %error, "scrub failed"),
-                }
+                let Some(interval) = SCRUB_INTERVAL.get(&current()) else { break };
+                scrub(&indices, &key, interval, &throttle).await;
             }
         }
     });
 }
 
-/// Returns the active copies whose scrub is due.
+/// Returns the active copies whose scrub may be due. A copy that has just opened knows from its own record whether it is.
 fn due(indices: &IndicesService, interval: Option<Duration>) -> Vec<ShardKey> {
-    let (Some(interval), now) = (interval, clock::now()) else { return Vec::new() };
-    let is_due = |slot: &Slot| match slot.scrubbed {
-        Some(last) => now.saturating_duration_since(last) >= interval,
-        None => now.saturating_duration_since(slot.created) >= interval.min(FIRST_DELAY),
+    let Some(interval) = interval else { return Vec::new() };
+    let is_due = |slot: &Slot| match slot.scrubbed_millis {
+        Some(last) => u128::from(clock::wall_millis().abs_diff(last)) >= interval.as_millis(),
+        None => clock::now().saturating_duration_since(slot.created) >= interval.min(FIRST_DELAY),
     };
     indices.slots.lock().iter().filter(|(_, slot)| slot.active.is_some() && is_due(slot)).map(|(key, _)| key.clone()).collect()
 }
 
-/// Notes that the scrub of a copy begins, and returns the copy if it is still open.
-fn begin(indices: &IndicesService, key: &ShardKey) -> Option<Arc<IndexShard>> {
-    let mut slots = indices.slots.lock();
-    let slot = slots.get_mut(key)?;
-    let shard = slot.shard.clone()?;
-    slot.scrubbed = Some(clock::now());
-    Some(shard)
+/// Scrubs a copy if it is still open, and notes when its last scrub began.
+async fn scrub(indices: &IndicesService, key: &ShardKey, interval: Duration, throttle: &Throttle) {
+    let Some(shard) = indices.slots.lock().get(key).and_then(|slot| slot.shard.clone()) else { return };
+    let began_millis = match shard.scrub(interval, throttle).await {
+        Ok(began_millis) => {
+            log::debug!(shard = %shard.shard_id(), "scrub completed");
+            began_millis
+        }
+        Err(_) if shard.is_closed() || shard.failure().is_some() => return,
+        Err(error) => {
+            log::warn!(shard = %shard.shard_id(), %error, "scrub failed");
+            clock::wall_millis()
+        }
+    };
+    if let Some(slot) = indices.slots.lock().get_mut(key) {
+        slot.scrubbed_millis = Some(began_millis);
+    }
 }

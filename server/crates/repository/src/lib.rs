@@ -21,7 +21,7 @@ mod transfer;
 
 pub use cipher::Cipher;
 pub use store::AwsSigner;
-pub use transfer::Progress;
+pub use transfer::{Download, Progress};
 
 use options::Options;
 use parking_lot::Mutex;

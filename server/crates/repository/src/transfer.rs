@@ -10,14 +10,12 @@ use futures::future::BoxFuture;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::Arc;
-use tandem_common::blocking;
+use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
-use tandem_common::env::fs::File;
 use tandem_common::ids::random_text_id;
 use tandem_common::{Error, Result};
-use tandem_shard::{CommitFile, CommitLease};
+use tandem_shard::{CommitFile, CommitLease, IncomingFile};
 use tandem_state::snapshots::{FileCount, ShardOutcome, ShardSnapshotStats};
 
 /// How many files of one shard are copied at once.
@@ -27,6 +25,16 @@ pub(crate) const READ_BYTES: u64 = 128 * CHUNK_BYTES;
 
 /// The statistics of a running copy into a repository.
 pub type Progress = Mutex<ShardSnapshotStats>;
+
+/// A file that is to be copied out of a repository.
+pub struct Download {
+    /// Its object.
+    pub stored: StoredFile,
+    /// Where it is written and verified.
+    pub target: Arc<IncomingFile>,
+    /// How many bytes the target has already.
+    pub offset: u64,
+}
 
 /// One file of a pinned commit, read at the repository's rate.
 struct Upload<'a> {
@@ -139,33 +147,21 @@ impl Repository {
         Ok(())
     }
 
-    /// Copies the files of a shard into `folder`, and reports the progress. The caller verifies their checksums.
-    pub async fn fetch_shard(
-        &self,
-        record: &ShardRecord,
-        cipher: Option<&Cipher>,
-        folder: &Path,
-        arrived: &(dyn Fn(FileCount) + Sync),
-    ) -> Result<()> {
-        let downloads: Vec<_> = record.files.iter().map(|file| self.fetch_file(file, cipher, folder, arrived)).collect();
+    /// Copies files out of the repository, and reports the progress.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`] with the key of an object that does not match its checksum.
+    pub async fn fetch_files(&self, files: &[Download], cipher: Option<&Cipher>, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
+        let downloads: Vec<_> = files.iter().map(|file| self.fetch_file(file, cipher, arrived)).collect();
         stream::iter(downloads).buffer_unordered(FILES_IN_FLIGHT).try_collect().await
     }
 
-    async fn fetch_file(
-        &self,
-        file: &StoredFile,
-        cipher: Option<&Cipher>,
-        folder: &Path,
-        arrived: &(dyn Fn(FileCount) + Sync),
-    ) -> Result<()> {
+    async fn fetch_file(&self, download: &Download, cipher: Option<&Cipher>, arrived: &(dyn Fn(FileCount) + Sync)) -> Result<()> {
+        let file = &download.stored;
         layout::check_key(&file.key)?;
-        if file.name.is_empty() || file.name.contains(['/', '\\']) || file.name.starts_with('.') {
-            return Err(Error::Corrupt { reason: format!("the snapshot names a file [{}] that cannot be written", file.name) });
-        }
-        let path = folder.join(&file.name);
-        let target = Arc::new(blocking::run(move || Ok(File::create(&path)?)).await?);
         let count = |bytes: u64| arrived(FileCount { files: 0, bytes });
-        let mut offset = 0;
+        // Only whole chunks can be decrypted.
+        let mut offset = download.offset / CHUNK_BYTES * CHUNK_BYTES;
         while offset < file.length {
             let length = READ_BYTES.min(file.length - offset);
             let stored = stored_length(cipher, length);
@@ -173,15 +169,22 @@ impl Repository {
             if bytes.len() as u64 != stored {
                 return Err(Error::Corrupt { reason: format!("[{}] is cut short after [{offset}] bytes", file.key) });
             }
-            self.restore_throttle.admit_in_steps(length, &count).await;
-            let target = Arc::clone(&target);
-            let encrypted = cipher.map(|cipher| (cipher.clone(), file.clone()));
-            blocking::run(move || {
-                let plaintext = match encrypted {
-                    Some((cipher, file)) => Bytes::from(cipher.decrypt_chunks(&file.key, file.length, offset, &bytes)?),
+            self.restore_throttle.admit_in_steps(length - download.offset.saturating_sub(offset), &count).await;
+
+            let target = Arc::clone(&download.target);
+            let cipher = cipher.cloned();
+            let object = file.clone();
+            blocking::run_in(Lane::Stores, move || {
+                let plaintext = match cipher {
+                    Some(cipher) => Bytes::from(cipher.decrypt_chunks(&object.key, object.length, offset, &bytes)?),
                     None => bytes,
                 };
-                Ok(target.write_all_at(&plaintext, offset)?)
+                target.write(offset, &plaintext).map_err(|error| match error {
+                    Error::Corrupt { reason } => {
+                        Error::Corrupt { reason: format!("[{}] is damaged, or belongs elsewhere: {reason}", object.key) }
+                    }
+                    other => other,
+                })
             })
             .await?;
             offset += length;

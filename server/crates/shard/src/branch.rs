@@ -6,10 +6,9 @@
 use super::delta::Tombstone;
 use super::engine::CommitPayload;
 use super::seqno::Lineage;
-use super::store::block_checksums;
 use super::store::directory::FilesLease;
-use super::store::files::META;
 use super::store::open::{OpenedStore, index_folder, log_folder, tombstones_file};
+use super::store::scrub;
 use super::translog::Translog;
 use super::{IndexShard, OpenShard};
 use std::path::Path;
@@ -42,8 +41,7 @@ impl BranchPoint {
     pub async fn pin(source: Arc<IndexShard>) -> Result<BranchPoint> {
         let kept_from = source.inner.keep_history_from(SeqNo(source.inner.durable.load(Ordering::Acquire)).next());
         source.flush().await?;
-        let files = source.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
-        let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
+        let files = source.inner.lease_files().await?;
         let payload = CommitPayload::of_meta(files.commit.meta())?;
         let tombstones = Tombstone::all(&source.inner.sequencer.lock().versions, payload.checkpoint);
         Ok(BranchPoint { source, files, payload, tombstones, _kept_from: kept_from })
@@ -91,7 +89,7 @@ impl BranchPoint {
 
     /// Opens the commit as a store that goes on under `history`. Blocking.
     fn adopt(&self, open: OpenShard, history: HistoryId) -> Result<Arc<IndexShard>> {
-        self.link(&open.path)?;
+        self.files.link_into(&index_folder(&open.path))?;
         let mut lineage = self.lineage();
         lineage.fork(history, self.checkpoint());
         Ok(OpenedStore::adopt(&open, self.checkpoint(), &lineage, || Ok(()))?.assemble(open))
@@ -100,7 +98,8 @@ impl BranchPoint {
     /// Writes a store of the commit, its tombstones, and a translog up to `until`, which is replayed when the store opens. Blocking.
     fn write_store(&self, path: &Path, until: SeqNo, history: HistoryId, primary_term: PrimaryTerm) -> Result<()> {
         self.source.inner.check()?;
-        self.link(path)?;
+        self.files.link_into(&index_folder(path))?;
+        scrub::postpone(path);
         if !self.tombstones.is_empty() {
             checked_file::write(&tombstones_file(path), &(self.checkpoint(), &self.tombstones))?;
         }
@@ -123,17 +122,6 @@ impl BranchPoint {
         log.set_global_checkpoint(until);
         log.finish()?;
         Ok(fs::sync_folder(path)?)
-    }
-
-    /// Links the files of the commit into the store at `path`, durably.
-    fn link(&self, path: &Path) -> Result<()> {
-        let (from, to) = (index_folder(&self.source.inner.path), index_folder(path));
-        fs::create_folders(&to)?;
-        for name in &self.files.commit.files {
-            fs::hard_link(&from.join(name), &to.join(name))?;
-            block_checksums::link(&from.join(name), &to.join(name));
-        }
-        Ok(fs::write_durably(&to.join(META), &self.files.commit.sealed_meta())?)
     }
 
     /// Returns the lineage up to the commit. The stored one is that of the whole translog at the time.

@@ -49,6 +49,7 @@ pub use seqno::{Fork, Lineage, RetentionLease, TermStart};
 pub use stats::{ContextCounter, ContextStats, HeldStats, SearchTotals, SegmentStats, ShardStats, Total};
 pub use store::commit_stats::CommitStats;
 pub use store::files::{CommitFile, CommitLease, CopiedCommit};
+pub use store::incoming::{IncomingFile, IncomingFiles};
 pub use store::open::{has_store, stored_segments};
 use tandem_index::searcher::{self, ShardSearcher};
 

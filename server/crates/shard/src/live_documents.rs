@@ -4,7 +4,6 @@ use crate::IndexShard;
 use crate::delta::{DocumentChunk, document_at};
 use tandem_common::{Error, Result, SeqNo, blocking};
 use tandem_index::searcher::ShardSearcher;
-use tantivy::DocAddress;
 
 impl IndexShard {
     /// Returns the documents that the operations `from..=last` wrote and that are still live, in that order: about `count_max` of them,
@@ -31,7 +30,7 @@ impl IndexShard {
     #[tandem_common::boxed]
     pub async fn count_documents(&self) -> Result<u64> {
         let searcher = self.searcher();
-        blocking::run(move || count(&searcher)).await
+        blocking::run(move || searcher.count_live()).await
     }
 
     /// Returns the ids and versions of the deletes up to `last` that still have a tombstone, sorted by id.
@@ -47,29 +46,8 @@ impl IndexShard {
     /// # Errors
     /// The index cannot be read.
     pub fn highest_version(&self) -> Result<i64> {
-        let searcher = self.searcher();
-        searcher.searcher.segment_readers().iter().try_fold(0, |highest: i64, segment| {
-            Ok(highest.max(segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?.max_value()))
-        })
+        self.searcher().highest_version()
     }
-}
-
-fn failed(error: impl std::fmt::Display) -> Error {
-    Error::internal(format!("cannot read the index: {error}"))
-}
-
-fn count(searcher: &ShardSearcher) -> Result<u64> {
-    let mut count = 0;
-    for segment in searcher.searcher.segment_readers() {
-        // Nested documents have no version of their own.
-        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
-        count += if versions.get_cardinality().is_full() {
-            u64::from(segment.num_docs())
-        } else {
-            segment.doc_ids_alive().filter(|doc| versions.first(*doc).is_some()).count() as u64
-        };
-    }
-    Ok(count)
 }
 
 fn page(searcher: &ShardSearcher, from: SeqNo, last: SeqNo, count_max: usize, bytes_max: usize) -> Result<DocumentChunk> {
@@ -77,7 +55,10 @@ fn page(searcher: &ShardSearcher, from: SeqNo, last: SeqNo, count_max: usize, by
     let (mut found, mut start, mut width) = (Vec::new(), from.0, i64::try_from(count_max.max(1)).unwrap_or(i64::MAX));
     while start <= last.0 && found.len() < count_max {
         let end = last.0.min(start.saturating_add(width - 1));
-        collect(searcher, start, end, &mut found)?;
+        searcher.visit_live(SeqNo(start)..=SeqNo(end), |seq_no, address| {
+            found.push((seq_no, address));
+            Ok(())
+        })?;
         (start, width) = (end + 1, width.saturating_mul(2));
     }
     found.sort_unstable();
@@ -95,21 +76,4 @@ fn page(searcher: &ShardSearcher, from: SeqNo, last: SeqNo, count_max: usize, by
         chunk.documents.push(document);
     }
     Ok(chunk)
-}
-
-fn collect(searcher: &ShardSearcher, start: i64, end: i64, found: &mut Vec<(SeqNo, DocAddress)>) -> Result<()> {
-    let mut within = Vec::new();
-    for (ordinal, segment) in (0..).zip(searcher.searcher.segment_readers()) {
-        let seq_nos = segment.fast_fields().i64(searcher.name(searcher.schema.seq_no())).map_err(failed)?;
-        if seq_nos.max_value() < start || seq_nos.min_value() > end {
-            continue;
-        }
-        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
-        within.clear();
-        seq_nos.get_docids_for_value_range(start..=end, 0..segment.max_doc(), &mut within);
-        // Nested documents have no version of their own.
-        let live = within.iter().filter(|doc| !segment.is_deleted(**doc) && versions.first(**doc).is_some());
-        found.extend(live.filter_map(|doc| Some((SeqNo(seq_nos.first(*doc)?), DocAddress::new(ordinal, *doc)))));
-    }
-    Ok(())
 }

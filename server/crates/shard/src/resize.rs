@@ -5,14 +5,15 @@
 //! operations, because the documents were already validated when they were first written.
 
 use super::delta::{DeltaDocument, document_at};
+use super::engine::CommitPayload;
 use super::operation::{LoggedKind, LoggedOperation};
-use super::store::open::index_folder;
-use super::{CopiedCommit, IndexShard, OpenShard};
+use super::store::open::{OpenedStore, index_folder};
+use super::{IndexShard, OpenShard};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::env::{clock, fs};
+use tandem_common::env::clock;
 use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
 use tandem_index::searcher::ShardSearcher;
 use tantivy::DocAddress;
@@ -83,23 +84,14 @@ impl IndexShard {
     /// The error of a failed shard; a file cannot be linked, as on another file system.
     #[tandem_common::boxed]
     pub async fn link_store(&self, open: OpenShard) -> Result<Arc<IndexShard>> {
-        let lease = self.acquire_commit().await?;
-        let (from, to) = (index_folder(&self.inner.path), index_folder(&open.path));
-        let commit = blocking::run_in(Lane::Stores, move || -> Result<CopiedCommit> {
-            fs::create_folders(&to)?;
-            for file in &lease.files {
-                if file.name == super::store::files::META {
-                    // A later flush may have replaced it on disk.
-                    let length = usize::try_from(file.length).unwrap_or(usize::MAX);
-                    fs::write_durably(&to.join(&file.name), &lease.read(&file.name, 0, length)?)?;
-                } else {
-                    fs::hard_link(&from.join(&file.name), &to.join(&file.name))?;
-                }
-            }
-            Ok(lease.describe())
+        self.flush().await?;
+        let files = self.inner.lease_files().await?;
+        blocking::run_in(Lane::Stores, move || {
+            let payload = CommitPayload::of_meta(files.commit.meta())?;
+            files.link_into(&index_folder(&open.path))?;
+            Ok(OpenedStore::adopt(&open, payload.checkpoint, &payload.lineage, || Ok(()))?.assemble(open))
         })
-        .await?;
-        IndexShard::create_from_files(open, commit).await
+        .await
     }
 
     /// Forks the history of a store that was created from another index's files, in preparation for [`Self::keep_only`] and

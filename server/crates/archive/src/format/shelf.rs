@@ -137,7 +137,7 @@ impl Shelf {
         Ok((mark, catalogue))
     }
 
-    /// Reads the record of a base. `Repository::fetch_shard` copies its files.
+    /// Reads the record of a base. `Repository::fetch_files` copies its files.
     pub async fn base(&self, base: &StoredBase) -> Result<ShardRecord> {
         self.read(base.record.clone()).await
     }

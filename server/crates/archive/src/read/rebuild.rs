@@ -6,16 +6,15 @@ use crate::format::pack::read_span;
 use crate::format::{Base, SpanLocation, StoredBase, damaged};
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::blocking::{self, Lane};
-use tandem_common::env::{clock, fs};
+use tandem_common::blocking;
+use tandem_common::env::clock;
 use tandem_common::{Backoff, Error, PrimaryTerm, Result, SeqNo, join_all, log, retry};
 use tandem_indices::ShardKey;
 use tandem_indices::recovery::progress::RecoveryProgress;
 use tandem_indices::recovery::restore::copy_commit;
-use tandem_repository::layout::StoredFile;
 use tandem_shard::{IndexShard, LoggedOperation, OpenShard};
 use tokio::sync::OnceCell;
 
@@ -73,16 +72,7 @@ impl Logs {
         if record.checkpoint != base.checkpoint || record.lineage.history != *way.log.base_history() {
             return Err(damaged(&base.record, "is not the base that its restore point names"));
         }
-        let (folder, files) = (open.path.join("index"), record.files.clone());
-        let commit = copy_commit(&self.shelf.repository, record, self.cipher.as_ref(), &open.path, progress).await?;
-        match IndexShard::create_from_files(open, commit).await {
-            // That error names the copy, which is about to be removed.
-            Err(error @ Error::Corrupt { .. }) => {
-                let wrong = blocking::run_in(Lane::Stores, move || Ok(files.into_iter().find(|file| differs(&folder, file)))).await?;
-                Err(wrong.map_or(error, |file| damaged(&file.key, "is damaged, or belongs elsewhere")))
-            }
-            opened => opened,
-        }
+        copy_commit(&self.shelf.repository, record, self.cipher.as_ref(), open, progress).await
     }
 
     #[tandem_common::boxed]
@@ -176,9 +166,4 @@ async fn append(shard: &IndexShard, operations: &[LoggedOperation], progress: &R
     retry(Backoff::new(PAUSE_FIRST, PAUSE_MAX, Duration::ZERO), || shard.append_replicated(operations.to_vec(), deadline), is_full).await?;
     progress.add_operations(operations.len() as u64);
     Ok(())
-}
-
-/// Whether the copy of a file in `folder` has another checksum than its record. Blocking.
-fn differs(folder: &Path, file: &StoredFile) -> bool {
-    fs::contents(&folder.join(&file.name)).is_ok_and(|contents| crc32fast::hash(&contents) != file.crc32)
 }

@@ -17,7 +17,8 @@ use tandem_indices::ShardKey;
 const REPLAY_MAX: u64 = 200_000;
 /// A shard with fewer operations above its base is not worth a new one for that reason.
 const REPLAY_OF_SHARD_MIN: u64 = 20_000;
-/// A base reads its whole shard. For each operation that it spares a restore, it may read this many bytes.
+/// A base stores what was merged since the last one, which can be much of its shard. So it must spare a restore one operation for each
+/// this many bytes of the shard.
 const BYTES_PER_OPERATION: u64 = 10 << 10;
 /// A shard that has changed gets a base after an hour for each gigabyte, within these bounds.
 const AGE_HOURS: (u64, u64) = (1, 12);

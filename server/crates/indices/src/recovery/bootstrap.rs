@@ -1,6 +1,6 @@
 //! Bootstraps a follower shard: takes a retention lease on the leader, copies the files of a pinned commit, and opens the shard.
 
-use super::copy::Copying;
+use super::copy::{Copying, EarlierAttempts};
 use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
 use std::sync::Arc;
@@ -74,8 +74,9 @@ pub async fn copy(
 ) -> Result<Arc<IndexShard>> {
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
     let (began, mut damaged) = (clock::now(), 0);
+    let earlier = EarlierAttempts::default();
     loop {
-        let error = match attempt(cluster, remotes, source, open, (progress, pace)).await {
+        let error = match attempt(cluster, remotes, source, open, (progress, pace), &earlier).await {
             Ok(shard) => return Ok(shard),
             Err(error) => error,
         };
@@ -127,6 +128,7 @@ async fn attempt(
     source: &Source<'_>,
     open: &(dyn Fn() -> Result<OpenShard> + Sync),
     (progress, pace): (&RecoveryProgress, &RecoveryThrottle),
+    earlier: &EarlierAttempts,
 ) -> Result<Arc<IndexShard>> {
     let state = cluster.state();
     let remote = remotes.get(&state, source.alias)?;
@@ -137,7 +139,7 @@ async fn attempt(
         role: source.role(&state),
     };
     let calls = remote.calls().await?;
-    let copying = Copying { calls: &calls, shard, open, progress, pace, feature_level: state.feature_level };
+    let copying = Copying { earlier, calls: &calls, shard, open, progress, pace, feature_level: state.feature_level };
     progress.comes_from_leader();
     let copied = copying.run(lease_id(&state, source.follower, source.shard), lease_source(&state), false).await;
     remote.noted(&calls, copied).await

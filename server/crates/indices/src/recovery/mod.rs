@@ -4,7 +4,7 @@
 //!   or by files. [`source`] is the primary's side. [`restore`] copies from a repository, and [`resize`] from another index.
 //! - *Types to know*: [`progress::RecoveryProgress`].
 //! - **Invariants**: a copy serves nothing before it is complete. Files are identified by length and checksum, never by name alone.
-//! - *How it fails*: transient errors are retried, starting from an empty folder.
+//! - *How it fails*: transient errors are retried, and a copy of files goes on from what has arrived.
 //! - *How it is tested*: with real clusters in `cluster-tests`.
 
 pub mod bootstrap;

@@ -8,7 +8,7 @@
 //! ```
 
 use super::by_delta;
-use super::copy::Copying;
+use super::copy::{Copying, EarlierAttempts};
 use super::pace::RecoveryThrottle;
 use super::progress::RecoveryProgress;
 use crate::delay::Limits;
@@ -16,12 +16,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::ClusterService;
-use tandem_common::env::{clock, fs};
+use tandem_common::env::clock;
 use tandem_common::json::to_bytes;
 use tandem_common::{AllocationId, Backoff, Error, Result, blocking, log};
 use tandem_proto::history::ShardRef;
 use tandem_proto::shard as wire;
-use tandem_shard::{IndexShard, OpenShard};
+use tandem_shard::{IndexShard, OpenShard, has_store};
 use tandem_state::{IndexMetadata, IndexOrigin};
 
 /// The timeout for the primary to return a recovery plan.
@@ -86,8 +86,9 @@ pub async fn recover(cluster: &ClusterService, replica: &Replica<'_>) -> Result<
     let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
     let mut failed = 0;
     let mut own = open_own(replica).await?;
+    let earlier = EarlierAttempts::default();
     loop {
-        let error = match attempt(cluster, replica, &mut own).await {
+        let error = match attempt(cluster, replica, &mut own, &earlier).await {
             Ok(shard) => return Ok(shard),
             Err(error) => error,
         };
@@ -104,7 +105,8 @@ pub async fn recover(cluster: &ClusterService, replica: &Replica<'_>) -> Result<
 async fn open_own(replica: &Replica<'_>) -> Result<Option<ExistingStore>> {
     let open = (replica.open)()?;
     let folder = open.path.clone();
-    if !blocking::run(move || Ok(fs::exists(&folder))).await? {
+    // The folder may hold only the files of an interrupted recovery. If that cannot be told, the opening says why.
+    if !blocking::run(move || Ok(has_store(&folder).unwrap_or(true))).await? {
         return Ok(None);
     }
     match IndexShard::open(open).await {
@@ -132,7 +134,12 @@ fn predates_restore(replica: &Replica<'_>, store: &IndexShard) -> bool {
         && index.shards.get(replica.shard as usize).is_some_and(|shard| shard.history != store.history().history)
 }
 
-async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Option<ExistingStore>) -> Result<Arc<IndexShard>> {
+async fn attempt(
+    cluster: &ClusterService,
+    replica: &Replica<'_>,
+    own: &mut Option<ExistingStore>,
+    earlier: &EarlierAttempts,
+) -> Result<Arc<IndexShard>> {
     let state = cluster.state();
     let primary = state.primary(&replica.index.uuid, replica.shard);
     let node = primary.filter(|copy| copy.is_started()).and_then(|copy| copy.node.as_ref()).and_then(|node| state.nodes.get(node));
@@ -176,9 +183,8 @@ async fn attempt(cluster: &ClusterService, replica: &Replica<'_>, own: &mut Opti
         left.shard.close().await?;
         *own = None;
     }
-    let folder = (replica.open)()?.path;
-    blocking::run(move || Ok(fs::remove_folder(&folder)?)).await?;
     let copying = Copying {
+        earlier,
         calls: &calls,
         shard,
         open: replica.open,

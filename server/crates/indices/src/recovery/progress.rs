@@ -19,12 +19,18 @@ pub struct RecoveryProgress {
 pub struct RecoveryCounters {
     /// Bytes to copy, as far as is known.
     pub bytes_total: u64,
-    /// Bytes copied.
+    /// Bytes copied, or reused.
     pub bytes_recovered: u64,
+    /// Bytes that an earlier attempt had left.
+    #[serde(default)]
+    pub bytes_reused: u64,
     /// Files to copy.
     pub files_total: u64,
-    /// Files copied.
+    /// Files copied, or reused.
     pub files_recovered: u64,
+    /// Files that an earlier attempt had completed.
+    #[serde(default)]
+    pub files_reused: u64,
     /// Operations that the primary sent before the copy had started.
     pub operations: u64,
     /// How long reads have waited for the rate limit, in milliseconds.
@@ -46,7 +52,7 @@ impl RecoveryCounters {
     /// Returns the average rate in bytes per second; 0 before any time has passed.
     pub fn bytes_per_second(&self) -> u64 {
         let end = if self.end_time == 0 { clock::wall_millis() } else { self.end_time };
-        rate(self.bytes_recovered, end.saturating_sub(self.start_time))
+        rate(self.bytes_recovered.saturating_sub(self.bytes_reused), end.saturating_sub(self.start_time))
     }
 
     /// Returns the estimated remaining time at that rate; `None` until data has arrived.
@@ -105,6 +111,16 @@ impl RecoveryProgress {
         let mut numbers = self.inner.lock();
         numbers.bytes_recovered += bytes;
         numbers.bytes_total = numbers.bytes_total.max(numbers.bytes_recovered);
+    }
+
+    /// Adds what an earlier attempt has left of a file of `length` bytes.
+    pub fn add_reused(&self, bytes: u64, length: u64) {
+        let mut numbers = self.inner.lock();
+        let files = u64::from(bytes == length);
+        numbers.bytes_recovered += bytes;
+        numbers.bytes_reused += bytes;
+        numbers.files_recovered += files;
+        numbers.files_reused += files;
     }
 
     /// Adds a wait for the rate limit.

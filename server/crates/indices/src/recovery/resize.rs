@@ -3,7 +3,7 @@
 //! The files of a source shard are linked if its primary is on this node, and copied otherwise. The target can therefore be on any node. If
 //! a node dies, the recovery restarts from the new primaries.
 
-use super::copy::{CALL_LIMIT, Copying};
+use super::copy::{CALL_LIMIT, Copying, EarlierAttempts};
 use super::progress::RecoveryProgress;
 use crate::{IndicesService, ShardKey};
 use std::ops::Range;
@@ -104,16 +104,18 @@ impl Filling<'_> {
     async fn fetch(&self, number: u32, open: Open<'_>) -> Result<Arc<IndexShard>> {
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_MAX, RETRY_SPREAD);
         let mut failures = 0;
+        let mut earlier = EarlierAttempts::default();
         loop {
-            remove(&open()?.path).await?;
             let local = self.indices.active_primary(&(self.source.uuid.clone(), number));
             // If linking fails, the files are copied, which also works across file systems.
             let fetched = match local {
                 Ok((primary, _)) if failures == 0 => {
+                    earlier = EarlierAttempts::default();
+                    remove(&open()?.path).await?;
                     self.progress.begin(0, 0);
                     primary.link_store(open()?).await
                 }
-                _ => self.copy(number, open).await,
+                _ => self.copy(number, open, &earlier).await,
             };
             let error = match fetched {
                 Ok(store) => return Ok(store),
@@ -128,7 +130,7 @@ impl Filling<'_> {
         }
     }
 
-    async fn copy(&self, number: u32, open: Open<'_>) -> Result<Arc<IndexShard>> {
+    async fn copy(&self, number: u32, open: Open<'_>, earlier: &EarlierAttempts) -> Result<Arc<IndexShard>> {
         let (cluster, source) = (&self.indices.cluster, self.source);
         let state = cluster.state();
         let primary = state.primary(&source.uuid, number).filter(|copy| copy.is_started());
@@ -139,6 +141,7 @@ impl Filling<'_> {
         let shard = wire::ShardRef { index: source.name.clone(), index_uuid: source.uuid.to_string(), shard: number, ..Default::default() };
         let lease_id = format!("resize/{}/{}", self.target.uuid, self.shard);
         let copying = Copying {
+            earlier,
             calls: &calls,
             shard: shard.clone(),
             open,

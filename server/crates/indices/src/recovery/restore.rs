@@ -4,14 +4,14 @@
 use super::progress::RecoveryProgress;
 use crate::IndicesService;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use tandem_common::blocking::{self, Lane};
 use tandem_common::env::{clock, fs};
-use tandem_common::{Error, Result, blocking, log};
+use tandem_common::{Error, Result, log};
 use tandem_repository::layout::ShardRecord;
-use tandem_repository::{Cipher, Repository};
-use tandem_shard::{CommitFile, CopiedCommit, IndexShard, OpenShard};
+use tandem_repository::{Cipher, Download, Repository};
+use tandem_shard::{CommitFile, CopiedCommit, IncomingFiles, IndexShard, OpenShard};
 use tandem_state::archive_restores::Replay;
 use tandem_state::snapshots::{FileCount, SnapshotSource};
 use tandem_state::{ClusterState, ShardMetadata};
@@ -84,33 +84,49 @@ async fn attempt(
         progress.end();
         return Ok(shard);
     }
-    let Some(record) = repository.shard_record(&source.record, open.shard.shard).await? else {
+    let Some(mut record) = repository.shard_record(&source.record, open.shard.shard).await? else {
         return IndexShard::create(open, history).await;
     };
-    let mut commit = copy_commit(&repository, record, None, &open.path, progress).await?;
-    commit.lineage.fork(history.clone(), commit.checkpoint);
-    commit.history = history;
-    let shard = IndexShard::create_from_files(open, commit).await?;
+    record.lineage.fork(history, record.checkpoint);
+    let shard = copy_commit(&repository, record, None, open, progress).await?;
     progress.end();
     Ok(shard)
 }
 
-/// Copies the files of a commit into the empty folder of a shard copy. [`IndexShard::create_from_files`] verifies and opens them.
+/// Copies and verifies the files of a commit, and opens them as a store. Files that the folder of `open` has already are not fetched.
 #[tandem_common::boxed]
 pub async fn copy_commit(
     repository: &Repository,
     record: ShardRecord,
     cipher: Option<&Cipher>,
-    path: &Path,
+    open: OpenShard,
     progress: &RecoveryProgress,
-) -> Result<CopiedCommit> {
-    let folder = path.join("index");
-    let fresh = folder.clone();
-    blocking::run(move || Ok(fs::create_folders(&fresh)?)).await?;
-    progress.begin(record.files.len() as u64, record.files.iter().fold(0, |sum, file| file.length.saturating_add(sum)));
+) -> Result<Arc<IndexShard>> {
+    let ShardRecord { files: stored, checkpoint, op_term, lineage } = record;
+    let files: Vec<CommitFile> =
+        stored.iter().map(|file| CommitFile { name: file.name.clone(), length: file.length, crc32: file.crc32 }).collect();
+    progress.begin(files.len() as u64, files.iter().fold(0, |sum, file| file.length.saturating_add(sum)));
+
+    let received = IncomingFiles::default();
+    let incoming = blocking::run_in(Lane::Stores, {
+        let received = received.clone();
+        let path = open.path.clone();
+        let files = files.clone();
+        move || received.expect(&path, &files)
+    })
+    .await?;
+    let mut missing = Vec::new();
+    for (stored, file) in stored.into_iter().zip(incoming) {
+        let owned = Arc::clone(&file);
+        let offset = blocking::run_in(Lane::Stores, move || owned.arrived()).await?;
+        progress.add_reused(offset, stored.length);
+        if offset < stored.length {
+            missing.push(Download { stored, target: file, offset });
+        }
+    }
+
     let arrived = |count: FileCount| if count.files == 0 { progress.add_bytes(count.bytes) } else { progress.add_file() };
-    repository.fetch_shard(&record, cipher, &folder, &arrived).await?;
-    let ShardRecord { files, checkpoint, op_term, lineage } = record;
-    let files = files.into_iter().map(|file| CommitFile { name: file.name, length: file.length, crc32: file.crc32 }).collect();
-    Ok(CopiedCommit { files, checkpoint, op_term, history: lineage.history.clone(), lineage })
+    repository.fetch_files(&missing, cipher, &arrived).await?;
+    let commit = CopiedCommit { files, checkpoint, op_term, history: lineage.history.clone(), lineage };
+    IndexShard::create_from_files(open, commit, received).await
 }

@@ -143,14 +143,14 @@ impl RecoveryJson {
         let stop_millis = (numbers.end_time > 0).then_some(numbers.end_time);
         let size = RecoveredBytesJson {
             total_in_bytes: numbers.bytes_total,
-            reused_in_bytes: 0,
-            recovered_in_bytes: numbers.bytes_recovered,
+            reused_in_bytes: numbers.bytes_reused,
+            recovered_in_bytes: numbers.bytes_recovered - numbers.bytes_reused,
             percent: percent_text(numbers.bytes_recovered, numbers.bytes_total),
         };
         let files = RecoveredFilesJson {
             total: numbers.files_total,
-            reused: 0,
-            recovered: numbers.files_recovered,
+            reused: numbers.files_reused,
+            recovered: numbers.files_recovered - numbers.files_reused,
             percent: percent_text(numbers.files_recovered, numbers.files_total),
             details: detailed.then(Vec::new),
         };

@@ -1,10 +1,16 @@
 //! A digest of a shard's documents. It depends only on the documents, not on how their segments were merged.
 
-use super::source::{document_at, visit_live};
+use super::source::not_whole;
 use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
+use tandem_common::hash::murmur3_128;
 use tandem_common::{Result, SeqNo, budget};
-use tandem_index::searcher::ShardSearcher;
+use tandem_index::doc_store::StoredScan;
+use tandem_index::searcher::{Found, ShardSearcher};
+use tantivy::DocAddress;
+
+/// A step ends after the block of documents in which it has read this much.
+const STEP_BYTES: u64 = 1 << 20;
 
 /// The number of live documents, and a hash over the id, sequence number, op term, version and source of each. Stable across releases.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,36 +21,140 @@ pub struct Digest {
     pub sum: u128,
 }
 
-/// 128-bit FNV-1a, which is simple enough to stay fixed forever. It does not resist deliberate collisions.
-#[derive(Clone, Copy)]
-struct Hash(u128);
-
-impl Hash {
-    const BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
-    const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
-
-    fn add(self, bytes: &[u8]) -> Hash {
-        let length = (bytes.len() as u64).to_le_bytes();
-        Hash(length.iter().chain(bytes).fold(self.0, |hash, byte| (hash ^ u128::from(*byte)).wrapping_mul(Self::PRIME)))
+impl Digest {
+    /// Returns the digest of the documents that are not in `part`, which must be a subset.
+    #[must_use]
+    pub fn without(self, part: Digest) -> Digest {
+        Digest { documents: self.documents.saturating_sub(part.documents), sum: self.sum.wrapping_sub(part.sum) }
     }
 }
 
-/// The digest of the live documents whose last operation lies in `range`. Blocking: it reads each of them.
-///
-/// # Errors
-/// The index cannot be read.
-pub fn digest(searcher: &ShardSearcher, range: RangeInclusive<SeqNo>) -> Result<Digest> {
-    let mut digest = Digest::default();
-    visit_live(searcher, |seq_no, address| {
-        if range.contains(&seq_no) {
-            budget::checkpoint();
-            let document = document_at(searcher, seq_no, address)?;
-            let numbers = [document.seq_no.0.to_le_bytes(), document.op_term.0.to_le_bytes(), document.version.to_le_bytes()];
-            let hash = Hash(Hash::BASIS).add(document.id.as_bytes()).add(numbers.as_flattened()).add(&document.source);
-            digest.documents += 1;
-            digest.sum = digest.sum.wrapping_add(hash.0);
+/// The hash of a document. Neither resists deliberate collisions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DigestMethod {
+    /// 128-bit FNV-1a, the only one that a cluster below feature level 13 knows. It multiplies once per byte.
+    Fnv,
+    /// 128-bit MurmurHash3.
+    Murmur,
+}
+
+impl DigestMethod {
+    fn hash(self, id: &[u8], found: &Found, source: &[u8]) -> u128 {
+        let numbers = [found.seq_no.0.to_le_bytes(), found.op_term.0.to_le_bytes(), found.version.to_le_bytes()];
+        let numbers = numbers.as_flattened();
+        match self {
+            Self::Fnv => [id, numbers, source].into_iter().fold(FNV_BASIS, fnv),
+            Self::Murmur => {
+                let mut parts = [0; 56];
+                parts[..16].copy_from_slice(&murmur(id).to_le_bytes());
+                parts[16..40].copy_from_slice(numbers);
+                parts[40..].copy_from_slice(&murmur(source).to_le_bytes());
+                murmur(&parts)
+            }
         }
-        Ok(())
-    })?;
-    Ok(digest)
+    }
+}
+
+const FNV_BASIS: u128 = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
+const FNV_PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
+
+fn fnv(hash: u128, bytes: &[u8]) -> u128 {
+    let length = (bytes.len() as u64).to_le_bytes();
+    length.iter().chain(bytes).fold(hash, |hash, byte| (hash ^ u128::from(*byte)).wrapping_mul(FNV_PRIME))
+}
+
+fn murmur(bytes: &[u8]) -> u128 {
+    let (high, low) = murmur3_128(bytes);
+    u128::from(high) << 64 | u128::from(low)
+}
+
+/// Computes the digest of the live documents whose last operation lies in a range. It works in steps, so that its caller can throttle it.
+pub struct DigestScan {
+    searcher: ShardSearcher,
+    range: RangeInclusive<SeqNo>,
+    method: DigestMethod,
+    /// The first document of each block of documents.
+    blocks: Vec<DocAddress>,
+    blocks_done: usize,
+    stored: StoredScan,
+    digest: Digest,
+}
+
+impl DigestScan {
+    /// Begins a scan. It reads nothing yet.
+    pub fn new(searcher: ShardSearcher, range: RangeInclusive<SeqNo>, method: DigestMethod) -> Self {
+        // A follower keeps its pin alive with an empty range.
+        let blocks = if range.is_empty() { Vec::new() } else { searcher.blocks().collect() };
+        Self { searcher, range, method, blocks, blocks_done: 0, stored: StoredScan::default(), digest: Digest::default() }
+    }
+
+    /// Returns the digest of the documents read so far.
+    pub fn digest(&self) -> Digest {
+        self.digest
+    }
+
+    /// Whether every document has been read.
+    pub fn is_done(&self) -> bool {
+        self.blocks_done == self.blocks.len()
+    }
+
+    /// Returns the part of the shard that has been read, from 0 to 1.
+    pub fn fraction_done(&self) -> f64 {
+        if self.is_done() { 1.0 } else { self.blocks_done as f64 / self.blocks.len() as f64 }
+    }
+
+    /// Reads the next documents, and returns about how many bytes of files that took. Blocking.
+    ///
+    /// # Errors
+    /// The index cannot be read.
+    pub fn step(&mut self) -> Result<u64> {
+        let Self { searcher, range, method, stored, digest, .. } = self;
+        stored.bytes_read = 0;
+        while let Some(first) = self.blocks.get(self.blocks_done).filter(|_| stored.bytes_read < STEP_BYTES) {
+            budget::checkpoint();
+            searcher.visit_live_in(*first, range, |seq_no, address| {
+                let document = searcher.stored_in_order(address, stored)?;
+                let id = document.text(searcher.schema.id()).ok_or_else(|| not_whole(seq_no))?;
+                let source = document.bytes(searcher.schema.source()).unwrap_or_default();
+                digest.documents += 1;
+                digest.sum = digest.sum.wrapping_add(method.hash(id.as_bytes(), &searcher.found_at(address)?, source));
+                Ok(())
+            })?;
+            self.blocks_done += 1;
+        }
+        Ok(stored.bytes_read)
+    }
+}
+
+/// Returns the digest of all documents.
+#[cfg(test)]
+pub(crate) fn of_all(searcher: &ShardSearcher) -> Digest {
+    let mut scan = DigestScan::new(searcher.clone(), super::ALL_OPERATIONS, DigestMethod::Murmur);
+    while !scan.is_done() {
+        scan.step().unwrap();
+    }
+    scan.digest()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tandem_common::PrimaryTerm;
+
+    #[test]
+    fn every_part_of_a_document_changes_its_hash() {
+        let found = Found { address: DocAddress::new(0, 0), seq_no: SeqNo(1), op_term: PrimaryTerm(1), version: 1 };
+        for method in [DigestMethod::Fnv, DigestMethod::Murmur] {
+            let hashes = std::collections::BTreeSet::from([
+                method.hash(b"a", &found, b"{}"),
+                method.hash(b"b", &found, b"{}"),
+                method.hash(b"a", &found, b"{ }"),
+                method.hash(b"{}", &found, b"a"),
+                method.hash(b"a", &Found { seq_no: SeqNo(2), ..found }, b"{}"),
+                method.hash(b"a", &Found { op_term: PrimaryTerm(2), ..found }, b"{}"),
+                method.hash(b"a", &Found { version: 2, ..found }, b"{}"),
+            ]);
+            assert_eq!(hashes.len(), 7);
+        }
+    }
 }

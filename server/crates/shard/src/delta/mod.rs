@@ -22,12 +22,18 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub use digest::{Digest, digest};
+pub use digest::{Digest, DigestMethod, DigestScan};
 pub use messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
 pub use seq_no_set::SeqNoSet;
 pub use source::DeltaSource;
 pub(crate) use source::document_at;
 pub use target::{DeltaOptions, DeltaReport, PreparedGeneration};
+
+use std::ops::RangeInclusive;
+use tandem_common::SeqNo;
+
+/// Every sequence number.
+pub const ALL_OPERATIONS: RangeInclusive<SeqNo> = SeqNo(i64::MIN)..=SeqNo(i64::MAX);
 
 /// The approximate size of one response from the source.
 const ANSWER_BYTES: usize = 1 << 20;

@@ -1,14 +1,14 @@
 //! The source side of a delta resync: a pinned searcher, and the requests that the target makes of it.
 
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, DeltaRequest, DocumentChunk, LiveChunk, Tombstone, TombstoneChunk};
-use super::{ADDRESS_WINDOW, ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
+use super::{ADDRESS_WINDOW, ALL_OPERATIONS, ANSWER_BYTES, DOCUMENTS_ABOVE_MAX, SeqNoSet};
 use crate::{IndexShard, Inner};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::{Error, PrimaryTerm, Result, SeqNo, budget};
-use tandem_index::searcher::ShardSearcher;
+use tandem_common::{Error, Result, SeqNo, budget};
+use tandem_index::searcher::{Found, ShardSearcher};
 use tantivy::DocAddress;
 
 /// A pinned state of a shard. Dropping it releases the pin; the lease stays.
@@ -22,10 +22,6 @@ pub struct DeltaSource {
     tombstones: Vec<Tombstone>,
     /// Keeps the history that the target will copy, and that its lease does not cover.
     _kept_from: Option<Arc<SeqNo>>,
-}
-
-fn failed(error: impl std::fmt::Display) -> Error {
-    Error::internal(format!("cannot read the index: {error}"))
 }
 
 /// Takes the next page of an ordered list: at least one item, and at most about one message.
@@ -83,10 +79,8 @@ impl DeltaSource {
     fn addresses_from(&self, first: SeqNo) -> Result<Vec<(SeqNo, DocAddress)>> {
         let last = self.above.iter_from(first).take(ADDRESS_WINDOW).last().unwrap_or(first);
         let mut addresses = Vec::new();
-        visit_live(&self.searcher, |seq_no, address| {
-            if (first..=last).contains(&seq_no) {
-                addresses.push((seq_no, address));
-            }
+        self.searcher.visit_live(first..=last, |seq_no, address| {
+            addresses.push((seq_no, address));
             Ok(())
         })?;
         addresses.sort_unstable_by_key(|(seq_no, _)| *seq_no);
@@ -139,7 +133,7 @@ impl Inner {
         let mut live = SeqNoSet::default();
         let mut above = SeqNoSet::default();
         let mut window = Vec::new();
-        visit_live(&searcher, |seq_no, address| {
+        searcher.visit_live(ALL_OPERATIONS, |seq_no, address| {
             budget::tick();
             if seq_no <= shared {
                 live.insert(seq_no);
@@ -226,57 +220,27 @@ impl DeltaPeer for Arc<DeltaSource> {
     }
 }
 
-/// Visits the sequence number and address of every live document. Blocks if the pages are not in memory.
-pub(crate) fn visit_live(searcher: &ShardSearcher, mut visit: impl FnMut(SeqNo, DocAddress) -> Result<()>) -> Result<()> {
-    for (ordinal, segment) in (0..).zip(searcher.searcher.segment_readers()) {
-        let seq_nos = segment.fast_fields().i64(searcher.name(searcher.schema.seq_no())).map_err(failed)?;
-        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
-        for doc in segment.doc_ids_alive() {
-            // Nested documents have no version of their own.
-            if versions.first(doc).is_none() {
-                continue;
-            }
-            let seq_no = seq_nos.first(doc).ok_or_else(|| Error::Corrupt { reason: "a document has no sequence number".into() })?;
-            visit(SeqNo(seq_no), DocAddress::new(ordinal, doc))?;
-        }
-    }
-    Ok(())
-}
-
 /// Returns the addresses of the live documents that the given operations wrote.
 pub(crate) fn find_operations(searcher: &ShardSearcher, wanted: &SeqNoSet) -> Result<HashMap<SeqNo, DocAddress>> {
     let mut found = HashMap::new();
     let (Some(lowest), Some(highest)) = (wanted.iter().next(), wanted.iter().last()) else { return Ok(found) };
-    let mut within = Vec::new();
-    for (ordinal, segment) in (0..).zip(searcher.searcher.segment_readers()) {
-        let seq_nos = segment.fast_fields().i64(searcher.name(searcher.schema.seq_no())).map_err(failed)?;
-        let versions = segment.fast_fields().i64(searcher.name(searcher.schema.version())).map_err(failed)?;
-        within.clear();
-        seq_nos.get_docids_for_value_range(lowest.0..=highest.0, 0..segment.max_doc(), &mut within);
-        for doc in &within {
-            // Nested documents have no version of their own.
-            if let Some(seq_no) = seq_nos.first(*doc).map(SeqNo)
-                && wanted.contains(seq_no)
-                && !segment.is_deleted(*doc)
-                && versions.first(*doc).is_some()
-            {
-                found.insert(seq_no, DocAddress::new(ordinal, *doc));
-            }
-        }
-    }
+    searcher.visit_live(lowest..=highest, |seq_no, address| {
+        found.extend(wanted.contains(seq_no).then_some((seq_no, address)));
+        Ok(())
+    })?;
     Ok(found)
 }
 
 /// Reads the whole document at an address.
 pub(crate) fn document_at(searcher: &ShardSearcher, seq_no: SeqNo, address: DocAddress) -> Result<DeltaDocument> {
-    let segment = searcher.searcher.segment_reader(address.segment_ord);
-    let missing = || Error::Corrupt { reason: format!("the document of operation [{seq_no}] is not whole") };
-    let columns = segment.fast_fields();
-    let version = columns.i64(searcher.name(searcher.schema.version())).map_err(failed)?.first(address.doc_id).ok_or_else(missing)?;
-    let op_term = columns.u64(searcher.name(searcher.schema.op_term())).map_err(failed)?.first(address.doc_id).ok_or_else(missing)?;
+    let Found { op_term, version, .. } = searcher.found_at(address)?;
     let document = searcher.stored(address)?;
-    let id = document.text(searcher.schema.id()).map(str::to_owned).ok_or_else(missing)?;
+    let id = document.text(searcher.schema.id()).map(str::to_owned).ok_or_else(|| not_whole(seq_no))?;
     let routing = document.text(searcher.schema.routing()).map(str::to_owned);
     let source = document.into_bytes(searcher.schema.source());
-    Ok(DeltaDocument { id, routing, seq_no, op_term: PrimaryTerm(op_term), version, source })
+    Ok(DeltaDocument { id, routing, seq_no, op_term, version, source })
+}
+
+pub(super) fn not_whole(seq_no: SeqNo) -> Error {
+    Error::Corrupt { reason: format!("the document of operation [{seq_no}] is not whole") }
 }

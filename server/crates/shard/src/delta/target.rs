@@ -10,8 +10,8 @@
 use super::messages::{DeltaBegin, DeltaDocument, DeltaPeer, Tombstone};
 use super::rebuild::Rebuild;
 use super::saved::{Reason, SavedFile};
-use super::source::{document_at, find_operations, visit_live};
-use super::{FETCH_DOCUMENTS, SeqNoSet};
+use super::source::{document_at, find_operations};
+use super::{ALL_OPERATIONS, FETCH_DOCUMENTS, SeqNoSet};
 use crate::engine::{CommitPayload, Engine, Record};
 use crate::replicate::copied_log;
 use crate::store::directory::FilesLease;
@@ -132,8 +132,7 @@ impl Work {
         }
         let number = generation::present(&base)? + 1;
         let store = generation::store(&base, number);
-        let (from, to) = (index_folder(&inner.path), index_folder(&store));
-        fs::create_folders(&to)?;
+        let to = index_folder(&store);
         let present = ShardSearcher::clone(&inner.searcher.load());
         let replacement = present.schema.replacement_for(&mapping, &inner.analysis);
         let rebuild = replacement.is_some().then(Rebuild::new);
@@ -142,10 +141,7 @@ impl Work {
             let payload = CommitPayload::new(SeqNo::NONE, mapping.version, begin.lineage.clone());
             Engine::create(&to, &inner.shard, schema, &inner.analysis, &payload)?
         } else {
-            for name in &files.commit.files {
-                fs::hard_link(&from.join(name), &to.join(name))?;
-            }
-            fs::write_durably(&to.join("meta.json"), &files.commit.sealed_meta())?;
+            files.link_into(&to)?;
             Engine::open(&to, &inner.shard, &mapping, &inner.analysis)?.0
         };
         engine.limit_segments_by(inner.buffer.writers());
@@ -181,7 +177,7 @@ impl Work {
     fn scan_local_state(&mut self, inner: &Inner) -> Result<()> {
         let shared = self.begin.shared;
         let (live, above) = (&mut self.live, &mut self.above);
-        visit_live(&self.present, |seq_no, address| {
+        self.present.visit_live(ALL_OPERATIONS, |seq_no, address| {
             if seq_no <= shared {
                 live.insert(seq_no)
             } else {
@@ -307,11 +303,7 @@ impl Work {
         let DeltaBegin { shared, checkpoint, lineage, mapping_version, live_shared, live_above, operation_id_max } = self.begin;
         let payload = CommitPayload::new(checkpoint, self.engine.mapping_version().max(mapping_version), lineage.clone());
         let searcher = self.engine.adopt(CommitPayload { operation_id_max, ..payload })?;
-        let mut documents = 0;
-        visit_live(&searcher, |_, _| {
-            documents += 1;
-            Ok(())
-        })?;
+        let documents = searcher.count_live()?;
         if documents != live_shared + live_above {
             return Err(inconsistent_response(format!("the result has [{documents}] documents, not [{live_shared}] and [{live_above}]")));
         }
@@ -369,6 +361,11 @@ impl Inner {
 }
 
 impl IndexShard {
+    /// Whether the documents of this copy are indexed as `mapping` would index them, so that a resync need not index them again.
+    pub fn fits(&self, mapping: &Arc<Mapping>) -> bool {
+        self.inner.searcher.load().schema.replacement_for(mapping, &self.inner.analysis).is_none()
+    }
+
     /// Returns the request that describes this copy to the resync source. The copy rejects writes until it is activated again.
     ///
     /// # Errors
@@ -410,8 +407,7 @@ impl IndexShard {
             let reason = format!("{} needs mapping version [{}], not [{}]", inner.shard, begin.mapping_version, order.mapping.version);
             return Err(Error::IllegalState { reason });
         }
-        let files = inner.with_engine(|_, engine| Ok(engine.lease())).await?;
-        let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
+        let files = inner.lease_files().await?;
         let owned = inner.clone();
         let work = blocking::run_in(Lane::Stores, move || {
             let mut work = Work::open(&owned, begin, order, &files)?;

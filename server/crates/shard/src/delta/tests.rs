@@ -42,7 +42,7 @@ async fn follow(follower: &IndexShard, leader: &IndexShard) {
 
 async fn digest(shard: &IndexShard) -> Digest {
     shard.refresh().await.unwrap();
-    super::digest(&shard.searcher(), SeqNo(0)..=SeqNo(i64::MAX)).unwrap()
+    digest::of_all(&shard.searcher())
 }
 
 /// Returns a leader with updates and deletes in several segments, and a follower with the same documents in different segments.
@@ -143,7 +143,7 @@ async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
     let switched = old.switch_generation(&prepared, here.open_shard()).await.unwrap();
     let pinned_digest = pinned.searcher_digest();
     assert_eq!(digest(&switched).await, pinned_digest);
-    assert_eq!(super::digest(&searcher, SeqNo(0)..=SeqNo(i64::MAX)).unwrap(), before, "and a searcher that is held sees what it saw");
+    assert_eq!(digest::of_all(&searcher), before, "and a searcher that is held sees what it saw");
     assert_eq!(switched.history().lineage, pinned.begin().lineage);
 
     let first = fork.0 + 1;
@@ -175,7 +175,7 @@ async fn an_old_leader_becomes_equal_to_the_new_one_by_delta_resync() {
 
 impl DeltaSource {
     fn searcher_digest(&self) -> Digest {
-        super::digest(self.pinned(), SeqNo(0)..=SeqNo(i64::MAX)).unwrap()
+        digest::of_all(self.pinned())
     }
 }
 

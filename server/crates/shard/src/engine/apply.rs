@@ -156,7 +156,8 @@ impl Engine {
         let schema = self.schema.clone();
         if !removal.is_empty() {
             let root = schema.nested().map(|nested| nested.root);
-            let query = removal.into_query(schema.id(), root, schema.tantivy().get_field_name(schema.seq_no()), &mut self.ages);
+            let query =
+                removal.into_query(schema.id(), root, schema.tantivy().get_field_name(schema.seq_no()), &self.views, &mut self.ages);
             self.writer()?.delete_query(query).map_err(failed)?;
         }
         if let Some(open) = open {

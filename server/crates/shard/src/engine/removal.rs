@@ -6,12 +6,13 @@
 use crate::delta::SeqNoSet;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use tandem_common::SeqNo;
+use tandem_index::columns::{BLOCK, NumberColumn, SegmentView, SegmentViews, set_bits};
 use tantivy::index::SegmentId;
 use tantivy::query::{ConstScorer, EmptyScorer, EnableScoring, Explanation, Query, Scorer, Weight};
 use tantivy::schema::{Field, IndexRecordOption};
-use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Term};
+use tantivy::{DocId, DocSet, Score, SegmentReader, TERMINATED, TantivyError, Term, u64_to_i64};
 
 /// More segments than an index normally has.
 const SEGMENTS_MANY: usize = 256;
@@ -33,10 +34,17 @@ impl Removal {
     }
 
     /// Converts the removal to a delete query on all segments that exist now. `seq_no` is the name of the sequence number column.
-    pub(super) fn into_query(self, id: Field, root: Option<Field>, seq_no: &str, ages: &mut Ages) -> Box<dyn Query> {
+    pub(super) fn into_query(
+        self,
+        id: Field,
+        root: Option<Field>,
+        seq_no: &str,
+        views: &Arc<SegmentViews>,
+        ages: &mut Ages,
+    ) -> Box<dyn Query> {
         ages.removals += 1;
-        let (number, of_segments) = (ages.removals, Arc::clone(&ages.of_segments));
-        Box::new(Removed(Arc::new(Content { removal: self, id, root, seq_no: seq_no.to_owned(), number, of_segments })))
+        let (number, of_segments, views) = (ages.removals, Arc::clone(&ages.of_segments), Arc::downgrade(views));
+        Box::new(Removed(Arc::new(Content { removal: self, id, root, seq_no: seq_no.to_owned(), views, number, of_segments })))
     }
 }
 
@@ -70,6 +78,7 @@ struct Content {
     id: Field,
     root: Option<Field>,
     seq_no: String,
+    views: Weak<SegmentViews>,
     number: u64,
     of_segments: Arc<Mutex<BTreeMap<SegmentId, u64>>>,
 }
@@ -79,22 +88,26 @@ struct Removed(Arc<Content>);
 
 impl Content {
     fn documents(&self, segment: &SegmentReader) -> tantivy::Result<Vec<DocId>> {
+        let view = self.views.upgrade().unwrap_or_default().of_one(segment);
+        let seq_nos = || {
+            let column = view.numbers_named(segment, &self.seq_no).map_err(|error| TantivyError::InternalError(error.to_string()))?;
+            column.ok_or_else(|| TantivyError::InternalError("a segment has no sequence numbers".to_owned()))
+        };
         let mut documents = Vec::new();
         let Removal { ids, roots, operations } = &self.removal;
         if let Some(root) = self.root {
-            with_terms(segment, root, ids, &mut documents)?;
-            with_terms(segment, root, roots, &mut documents)?;
+            with_terms(segment, &view, root, ids, &mut documents)?;
+            with_terms(segment, &view, root, roots, &mut documents)?;
         }
         if !documents.is_empty() {
             // Before format 11 this field also took the values of a leaf named `_root`. A nested document has no sequence number.
-            let seq_nos = segment.fast_fields().i64(&self.seq_no)?;
-            documents.retain(|doc| seq_nos.first(*doc).is_none());
+            let seq_nos = seq_nos()?;
+            documents.retain(|doc| seq_nos.count(*doc) == 0);
+            seq_nos.check_store()?;
         }
-        with_terms(segment, self.id, ids, &mut documents)?;
+        with_terms(segment, &view, self.id, ids, &mut documents)?;
         if !operations.is_empty() {
-            let seq_nos = segment.fast_fields().i64(&self.seq_no)?;
-            let has_left = |doc: &DocId| seq_nos.first(*doc).is_some_and(|seq_no| operations.contains(SeqNo(seq_no)));
-            documents.extend((0..segment.max_doc()).filter(has_left));
+            with_operations(&*seq_nos()?, segment.max_doc(), operations, &mut documents)?;
         }
         documents.sort_unstable();
         documents.dedup();
@@ -102,11 +115,17 @@ impl Content {
     }
 }
 
-fn with_terms(segment: &SegmentReader, field: Field, texts: &BTreeSet<String>, documents: &mut Vec<DocId>) -> tantivy::Result<()> {
+fn with_terms(
+    segment: &SegmentReader,
+    view: &SegmentView,
+    field: Field,
+    texts: &BTreeSet<String>,
+    documents: &mut Vec<DocId>,
+) -> tantivy::Result<()> {
     if texts.is_empty() {
         return Ok(());
     }
-    let index = segment.inverted_index(field)?;
+    let index = view.inverted_index(segment, field)?;
     for text in texts {
         let Some(mut postings) = index.read_postings(&Term::from_field_text(field, text), IndexRecordOption::Basic)? else { continue };
         while postings.doc() != TERMINATED {
@@ -115,6 +134,20 @@ fn with_terms(segment: &SegmentReader, field: Field, texts: &BTreeSet<String>, d
         }
     }
     Ok(())
+}
+
+/// Adds the documents that `operations` wrote. It does not read a block whose bounds exclude all of them.
+fn with_operations(seq_nos: &NumberColumn, max_doc: DocId, operations: &SeqNoSet, documents: &mut Vec<DocId>) -> tantivy::Result<()> {
+    let may_have_any = |(least, most): (u64, u64)| {
+        operations.iter_from(SeqNo(u64_to_i64(least).max(0))).next().is_some_and(|next| next.0 <= u64_to_i64(most))
+    };
+    let mut values = [0; BLOCK];
+    for block in (0..(max_doc as usize).div_ceil(BLOCK)).filter(|block| seq_nos.document_bounds(*block).0.is_some_and(may_have_any)) {
+        let numbered = seq_nos.read_documents(block, &mut values);
+        let removed = set_bits(&numbered).filter(|at| operations.contains(SeqNo(u64_to_i64(values[*at]))));
+        documents.extend(removed.map(|at| (block * BLOCK + at) as DocId));
+    }
+    Ok(seq_nos.check_store()?)
 }
 
 impl Query for Removed {
@@ -184,14 +217,14 @@ mod tests {
         let mut ages = Ages::default();
         let mut add = |writer: &mut IndexWriter<IndexDocument>, removal: Removal, entries: &[(&str, i64)]| {
             if entries.is_empty() {
-                writer.delete_query(removal.into_query(id, Some(root), "_seq_no", &mut ages)).unwrap();
+                writer.delete_query(removal.into_query(id, Some(root), "_seq_no", &Arc::default(), &mut ages)).unwrap();
                 return;
             }
             let mut open = OpenSegment::begin(writer.new_segment()).unwrap();
             for (name, number) in entries {
                 open.add(name, documents(name, *number)).unwrap();
             }
-            writer.delete_query(removal.into_query(id, Some(root), "_seq_no", &mut ages)).unwrap();
+            writer.delete_query(removal.into_query(id, Some(root), "_seq_no", &Arc::default(), &mut ages)).unwrap();
             ages.begin(open.id());
             let stamp = writer.run(std::iter::empty()).unwrap();
             writer.add_segment(open.finish(stamp).unwrap()).unwrap();

@@ -1,11 +1,12 @@
 //! Checksums for the blocks of a large segment file, so that a read verifies only the blocks that it touches.
 //!
-//! They are kept beside the file, in `crc.<name>`. That is a cache and no part of a commit: it is never synced or copied, and a release that
-//! does not know it deletes it. Where it is missing or does not fit, the whole file is verified against its footer, and the cache is
-//! written anew. So a file is read whole after a copy, and after it was found damaged.
+//! They are kept beside the file, in `crc.<name>`. That is a cache and no part of a commit: it is never copied, and a release that does not
+//! know it deletes it. It is synced and linked with its file, and a copy computes it while the bytes arrive. Where it is missing or does not
+//! fit, as after the file was found damaged, the whole file is verified against its footer, and the cache is written anew.
 
-use super::checksum::Verification;
+use super::checksum;
 use super::damage::Damage;
+use bytes::Bytes;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -13,11 +14,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tandem_common::env::fs::{self, File};
 use tandem_common::{Result, checked_file, log};
-use tantivy::HasLen;
-use tantivy::directory::{FileHandle, OwnedBytes};
-
-/// The bytes that one checksum covers. A terabyte of segments takes 160 MB of memory.
-pub(crate) const BLOCK_BYTES: usize = 32 << 10;
+pub(crate) use tandem_index::verified::BLOCK_BYTES;
+use tandem_index::verified::BlockVerifier;
 
 /// A file of up to this many blocks has no block checksums, and is verified whole when its store opens.
 const SMALL_FILE_BLOCKS: usize = 2;
@@ -41,10 +39,18 @@ pub(super) fn discard(segment_file: &Path) {
 }
 
 /// Gives a hard link of a segment file the stored checksums of its source, if there are any.
-pub(crate) fn link(source: &Path, link: &Path) {
+pub(super) fn link(source: &Path, link: &Path) {
     match fs::hard_link(&cache_path(source), &cache_path(link)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => log::debug!(%error, "block checksums were not linked"),
         _ => {}
+    }
+}
+
+/// Makes the stored checksums of a segment file durable, if there are any, so that a power cut does not cost a read of the whole file.
+pub(super) fn sync(segment_file: &Path) -> io::Result<()> {
+    match File::open_read(&cache_path(segment_file)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        opened => opened?.sync_data(),
     }
 }
 
@@ -69,6 +75,21 @@ impl BlockHasher {
         }
     }
 
+    /// Returns the number of bytes so far.
+    pub(super) fn length(&self) -> u64 {
+        self.length as u64
+    }
+
+    /// Returns the CRC-32 of all bytes so far.
+    pub(super) fn crc32(&self) -> u32 {
+        let mut whole = crc32fast::Hasher::new();
+        for checksum in &self.checksums {
+            whole.combine(&crc32fast::Hasher::new_with_initial_len(*checksum, BLOCK_BYTES as u64));
+        }
+        whole.combine(&self.open);
+        whole.finalize()
+    }
+
     /// Stores the checksums beside the file at `path`. Returns `None` for a small file.
     pub(super) fn store(mut self, path: &Path) -> Option<BlockChecksums> {
         if !self.length.is_multiple_of(BLOCK_BYTES) {
@@ -78,6 +99,10 @@ impl BlockHasher {
             return None;
         }
         let bytes: Vec<u8> = self.checksums.iter().flat_map(|checksum| checksum.to_le_bytes()).collect();
+        // A branch may share older checksums by a hard link, so they are not overwritten in place.
+        if fs::exists(&cache_path(path)) {
+            discard(path);
+        }
         if let Err(error) = File::create(&cache_path(path)).and_then(|mut file| file.write_all(&checked_file::seal(&bytes))) {
             log::debug!(%error, "block checksums were not stored");
         }
@@ -90,7 +115,7 @@ pub(super) struct BlockChecksums {
     path: PathBuf,
     length: usize,
     checksums: Arc<[u32]>,
-    verified: Box<[AtomicBool]>,
+    verified: Arc<[AtomicBool]>,
 }
 
 impl BlockChecksums {
@@ -108,9 +133,8 @@ impl BlockChecksums {
             return Ok(Some(stored));
         }
         let mut hasher = BlockHasher::default();
-        Verification::begin(file)?.finish(|bytes| hasher.update(bytes))?;
-        // A branch may share the old checksums by a hard link, so they are not overwritten in place.
-        discard(path);
+        checksum::read_in_parts(&file, |bytes| hasher.update(bytes))?;
+        checksum::match_footer(&file, hasher.crc32())?;
         Ok(hasher.store(path))
     }
 
@@ -122,13 +146,28 @@ impl BlockChecksums {
         let checksums: Arc<[u32]> = bytes.as_chunks().0.iter().copied().map(u32::from_le_bytes).collect();
         let stored = (checksums.len() == blocks).then(|| Self::new(file.path(), length, checksums))?;
         // The footer has the checksum of the whole file, so these are not the checksums of an earlier file of the same name.
-        stored.blocks_of(&Verification::footer_range(length)).try_for_each(|block| stored.read_block(file, block, &mut Vec::new())).ok()?;
+        stored.blocks_of(&checksum::footer_range(length)).try_for_each(|block| stored.read_block(file, block, &mut Vec::new())).ok()?;
         Some(stored)
     }
 
     /// Returns the same checksums with no block verified.
     pub(super) fn unverified(&self) -> Self {
         Self::new(&self.path, self.length, Arc::clone(&self.checksums))
+    }
+
+    /// Reads the blocks that hold `range` with `read`, and verifies them even if that was done before. Returns the bytes of `range`.
+    pub(super) fn read_anew(&self, range: Range<usize>, read: impl FnOnce(&mut [u8], u64) -> io::Result<()>) -> Result<Bytes> {
+        let blocks = self.blocks_of(&range);
+        let start = blocks.start * BLOCK_BYTES;
+        let mut bytes = vec![0; self.length.min(blocks.end * BLOCK_BYTES) - start];
+        read(&mut bytes, start as u64)?;
+        blocks.zip(bytes.chunks(BLOCK_BYTES)).try_for_each(|(block, bytes)| self.compare(block, bytes))?;
+        Ok(Bytes::from(bytes).slice(range.start - start..range.end - start))
+    }
+
+    /// Returns the length of the file that these checksums are of.
+    pub(super) fn length(&self) -> usize {
+        self.length
     }
 
     fn blocks_of(&self, bytes: &Range<usize>) -> Range<usize> {
@@ -173,31 +212,24 @@ impl BlockChecksums {
     }
 }
 
-/// A segment file that hands out only verified bytes.
-pub(super) struct ChecksummedFile {
-    pub(super) bytes: OwnedBytes,
+/// The checksums of a file, and the store that fails if they do not match.
+pub(super) struct StoreVerifier {
     pub(super) checksums: Arc<BlockChecksums>,
     pub(super) damage: Arc<Damage>,
 }
 
-impl HasLen for ChecksummedFile {
-    fn len(&self) -> usize {
-        self.bytes.len()
+impl BlockVerifier for StoreVerifier {
+    fn verified(&self) -> Arc<[AtomicBool]> {
+        Arc::clone(&self.checksums.verified)
     }
-}
 
-impl FileHandle for ChecksummedFile {
-    fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
-        match self.checksums.verify(&self.bytes, &range) {
-            Ok(()) => Ok(self.bytes.slice(range)),
-            Err(error) => Err(io::Error::other(self.damage.report(&self.checksums.path, error))),
-        }
+    fn verify(&self, mapped: &[u8], range: Range<usize>) -> io::Result<()> {
+        let verified = self.checksums.verify(mapped, &range);
+        verified.map_err(|error| io::Error::other(self.damage.report(&self.checksums.path, error)))
     }
-}
 
-impl std::fmt::Debug for ChecksummedFile {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "ChecksummedFile({})", self.checksums.path.display())
+    fn check_store(&self) -> io::Result<()> {
+        self.damage.unless_found(Ok(())).map_err(io::Error::other)
     }
 }
 
@@ -218,6 +250,7 @@ mod tests {
             for piece in [1_000, BLOCK_BYTES, length] {
                 let mut hasher = BlockHasher::default();
                 bytes.chunks(piece).for_each(|piece| hasher.update(piece));
+                assert_eq!(hasher.crc32(), crc32fast::hash(&bytes));
                 let found = hasher.store(&folder.path().join("a.store")).unwrap().checksums;
                 assert_eq!(*found, *bytes.chunks(BLOCK_BYTES).map(crc32fast::hash).collect::<Vec<_>>());
             }

@@ -46,87 +46,58 @@ fn split_footer(bytes: &[u8]) -> Option<(Footer, &[u8])> {
     Some((serde_json::from_slice(footer).ok()?, body))
 }
 
-/// Returns the CRC-32 of the first `length` bytes of a file. Avoids mmap, where a bad sector raises SIGBUS instead of an error.
-pub(super) fn crc32(file: &File, length: u64) -> io::Result<u32> {
-    let mut hasher = crc32fast::Hasher::new();
-    let mut buffer = Vec::new();
-    for offset in (0..length).step_by(READ_BYTES) {
-        buffer.resize((length - offset).min(READ_BYTES as u64) as usize, 0);
-        file.read_exact_at(&mut buffer, offset)?;
-        hasher.update(&buffer);
-    }
+/// Returns the CRC-32 that a whole file has if its data match its footer. Reads only the footer.
+///
+/// # Errors
+/// The footer cannot be read.
+pub(super) fn promised_crc32(file: &File) -> Result<u32> {
+    let (footer, start) = footer_of(file)?.ok_or_else(|| damaged(file.path(), "the footer cannot be read"))?;
+    let mut bytes = vec![0; (file.len()? - start) as usize];
+    file.read_exact_at(&mut bytes, start)?;
+    let mut hasher = crc32fast::Hasher::new_with_initial(footer.crc);
+    hasher.update(&bytes);
     Ok(hasher.finalize())
 }
 
 /// Returns the footer for data with this checksum.
 #[cfg(test)]
-pub(super) fn footer(crc: u32) -> Vec<u8> {
+pub(crate) fn footer(crc: u32) -> Vec<u8> {
     let text = serde_json::json!({"version": tantivy::version(), "crc": crc}).to_string();
     [text.as_bytes(), &(text.len() as u32).to_le_bytes(), &FOOTER_MAGIC.to_le_bytes()].concat()
 }
 
 /// Verifies the content of the file at `path`.
 pub(super) fn verify(path: &Path, bytes: &[u8]) -> Result<()> {
-    let is_intact = split_footer(bytes).is_some_and(|(footer, data)| footer.crc == crc32fast::hash(data));
+    let mut is_intact = split_footer(bytes).is_some_and(|(footer, data)| footer.crc == crc32fast::hash(data));
+    planted!(IndexChecksumSkipped, path, is_intact = true);
     if is_intact { Ok(()) } else { Err(damaged(path, "the checksum does not match")) }
 }
 
-/// One pass over a file. Its errors name the file.
-pub(super) struct Verification {
-    file: File,
-    expected: u32,
-    footer_start: u64,
-    length: u64,
-    offset: u64,
-    hasher: crc32fast::Hasher,
-    buffer: Vec<u8>,
+/// Returns the bytes of a file of this length among which its footer is.
+pub(super) fn footer_range(length: usize) -> Range<usize> {
+    length.saturating_sub(FOOTER_BYTES_MAX as usize)..length
 }
 
-impl Verification {
-    pub(super) fn begin(file: File) -> Result<Self> {
-        let (footer, footer_start) = footer_of(&file)?.ok_or_else(|| damaged(file.path(), "the footer cannot be read"))?;
-        let length = file.len()?;
-        Ok(Self { file, expected: footer.crc, footer_start, length, offset: 0, hasher: crc32fast::Hasher::new(), buffer: Vec::new() })
+/// Passes a whole file to `each` in parts. Avoids mmap, where a bad sector raises SIGBUS instead of an error.
+pub(super) fn read_in_parts(file: &File, mut each: impl FnMut(&[u8])) -> Result<()> {
+    let length = file.len()?;
+    let mut buffer = Vec::new();
+    for offset in (0..length).step_by(READ_BYTES) {
+        buffer.resize((length - offset).min(READ_BYTES as u64) as usize, 0);
+        file.read_exact_at(&mut buffer, offset)?;
+        each(&buffer);
     }
+    Ok(())
+}
 
-    /// Returns the bytes of a file of this length among which its footer is.
-    pub(super) fn footer_range(length: usize) -> Range<usize> {
-        length.saturating_sub(FOOTER_BYTES_MAX as usize)..length
-    }
-
-    pub(super) fn path(&self) -> &Path {
-        self.file.path()
-    }
-
-    /// Reads and returns the next part of the file, which is empty at the end. The last part fails if the checksum does not match.
-    pub(super) fn step(&mut self) -> Result<&[u8]> {
-        if self.offset == self.length {
-            return Ok(&[]);
-        }
-        let data = (self.footer_start - self.offset).min(READ_BYTES as u64);
-        let is_last = self.offset + data == self.footer_start;
-        let end = if is_last { self.length } else { self.offset + data };
-        self.buffer.resize((end - self.offset) as usize, 0);
-        self.file.read_exact_at(&mut self.buffer, self.offset)?;
-        self.offset = end;
-        let (data, footer) = self.buffer.split_at(data as usize);
-        self.hasher.update(data);
-        let mut is_damaged = is_last && self.hasher.clone().finalize() != self.expected;
-        planted!(IndexChecksumSkipped, self.file.path(), is_damaged = false);
-        if is_damaged {
-            return Err(damaged(self.file.path(), "the checksum does not match"));
-        }
-        self.hasher.update(footer);
-        Ok(&self.buffer)
-    }
-
-    /// Passes the rest of the file to `each` in parts. Returns the CRC-32 of the whole file, including its footer.
-    pub(super) fn finish(mut self, mut each: impl FnMut(&[u8])) -> Result<u32> {
-        while let part @ [_, ..] = self.step()? {
-            each(part);
-        }
-        Ok(self.hasher.finalize())
-    }
+/// Compares the CRC-32 of a whole file with its footer.
+///
+/// # Errors
+/// They do not match, or the footer cannot be read. Both name the file.
+pub(super) fn match_footer(file: &File, crc32: u32) -> Result<()> {
+    let mut is_damaged = promised_crc32(file)? != crc32;
+    planted!(IndexChecksumSkipped, file.path(), is_damaged = false);
+    if is_damaged { Err(damaged(file.path(), "the checksum does not match")) } else { Ok(()) }
 }
 
 #[cfg(test)]
@@ -142,13 +113,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("a.term");
         File::create(&path).unwrap().write_all(bytes).unwrap();
-        assert_eq!(Verification::begin(File::open_read(&path)?)?.finish(|_| ())?, crc32fast::hash(bytes));
-        Ok(())
+        match_footer(&File::open_read(&path)?, crc32fast::hash(bytes))
     }
 
     #[test]
     fn a_file_is_verified_against_its_footer() {
-        verified(&file(&vec![7; 2 * READ_BYTES + 1])).unwrap();
         verified(&file(&vec![7; READ_BYTES])).unwrap();
         verified(&file(b"terms")).unwrap();
         verified(&file(b"")).unwrap();

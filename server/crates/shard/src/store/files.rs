@@ -1,19 +1,19 @@
 //! File-based recovery: pins a durable commit on the source, and creates a store from the copied files on the target.
 
-use super::checksum::{self, Verification};
-use super::directory::{FilesLease, NrtDirectory};
-use super::open::{OpenedStore, index_folder};
+use super::checksum;
+use super::directory::{FilesLease, NrtDirectory, PageCache};
+use super::incoming::IncomingFiles;
+use super::open::OpenedStore;
 use crate::engine::CommitPayload;
 use crate::seqno::Lineage;
-use crate::{IndexShard, OpenShard};
+use crate::{IndexShard, Inner, OpenShard};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use std::path::Path;
 use std::sync::Arc;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock::Instant;
-use tandem_common::env::fs::{self, File};
-use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo, budget};
+use tandem_common::env::fs::File;
+use tandem_common::{Error, HistoryId, PrimaryTerm, Result, SeqNo};
 
 /// The commit point, which references the other files of a commit.
 pub(crate) const META: &str = "meta.json";
@@ -63,10 +63,11 @@ pub struct CopiedCommit {
 }
 
 impl CommitLease {
-    /// Reads a part of one of the files. Blocking.
+    /// Reads and verifies a part of one of the files. Blocking.
     ///
     /// # Errors
     /// [`Error::ResourceNotFound`] for a file that is not in the commit, [`Error::IllegalArgument`] for a read past the end of the file.
+    /// Damage fails the shard.
     pub fn read(&self, name: &str, offset: u64, length: usize) -> Result<Bytes> {
         let file = self.files.iter().find(|file| file.name == name);
         let file = file.ok_or_else(|| Error::ResourceNotFound { reason: format!("no file [{name}] in the commit") })?;
@@ -77,9 +78,8 @@ impl CommitLease {
         if name == META {
             return Ok(self.meta.slice(offset as usize..end as usize));
         }
-        let mut bytes = vec![0; length];
-        File::open_read(&self.directory.root().join(name))?.read_exact_at(&mut bytes, offset)?;
-        Ok(bytes.into())
+        let file = File::open_read(&self.directory.root().join(name))?;
+        self.directory.read_verified(name, &file, offset as usize..end as usize, PageCache::Use)
     }
 
     /// Returns the commit metadata that is sent with the files.
@@ -93,7 +93,7 @@ impl CommitLease {
         }
     }
 
-    /// Verifies the files, so that a damaged one is not passed on.
+    /// Takes the checksums from the footers, so it reads little. [`Self::read`] hands out only bytes that match them.
     fn new(directory: NrtDirectory, files_lease: FilesLease) -> Result<CommitLease> {
         let commit = files_lease.commit.clone();
         let payload = CommitPayload::of_meta(commit.meta())?;
@@ -103,7 +103,7 @@ impl CommitLease {
             let path = directory.root().join(name);
             let file = File::open_read(&path)?;
             let length = file.len()?;
-            let crc32 = Verification::begin(file).and_then(|verification| verification.finish(|_| budget::checkpoint()));
+            let crc32 = checksum::promised_crc32(&file);
             files.push(CommitFile { name: name.clone(), length, crc32: crc32.map_err(|error| directory.damage().report(&path, error))? });
         }
         Ok(CommitLease {
@@ -123,51 +123,24 @@ fn describe_meta(meta: &[u8]) -> CommitFile {
     CommitFile { name: META.to_owned(), length: meta.len() as u64, crc32: crc32fast::hash(meta) }
 }
 
-fn describe_file(file: &File, name: &str) -> Result<CommitFile> {
-    let length = file.len()?;
-    Ok(CommitFile { name: name.to_owned(), length, crc32: checksum::crc32(file, length)? })
-}
-
-/// Verifies the lengths and checksums of the copied files, and syncs them.
-fn verify(root: &Path, files: &[CommitFile]) -> Result<()> {
-    if !files.iter().any(|file| file.name == META) {
-        return Err(Error::Corrupt { reason: format!("the copied commit in [{}] has no [{META}]", root.display()) });
+impl Inner {
+    /// Pins the files of the durable commit.
+    pub(crate) async fn lease_files(self: &Arc<Self>) -> Result<FilesLease> {
+        let files = self.with_engine(|_, engine| Ok(engine.lease())).await?;
+        files.ok_or_else(|| Error::internal("there is no durable commit"))
     }
-    for file in files {
-        if file.name.contains('/') || file.name.starts_with('.') {
-            return Err(Error::illegal_argument(format!("[{}] is no name of a commit's file", file.name)));
-        }
-        let path = root.join(&file.name);
-        let copy = File::open_read(&path)?;
-        let found = describe_file(&copy, &file.name)?;
-        if found != *file {
-            return Err(Error::Corrupt {
-                reason: format!(
-                    "[{}] was copied wrongly: [{}] bytes with checksum [{:08x}], expected [{}] with [{:08x}]",
-                    path.display(),
-                    found.length,
-                    found.crc32,
-                    file.length,
-                    file.crc32
-                ),
-            });
-        }
-        copy.sync_all()?;
-    }
-    Ok(fs::sync_folder(root)?)
 }
 
 impl IndexShard {
     /// Flushes, and pins the files of the resulting commit until the lease is dropped.
     ///
     /// # Errors
-    /// The error of a failed shard. A damaged file fails the shard.
+    /// The error of a failed shard. A damaged footer fails the shard.
     #[tandem_common::boxed]
     pub async fn acquire_commit(&self) -> Result<CommitLease> {
         self.flush().await?;
         let directory = self.inner.directory.clone();
-        let files = self.inner.with_engine(|_, engine| Ok(engine.lease())).await?;
-        let files = files.ok_or_else(|| Error::internal("there is no durable commit"))?;
+        let files = self.inner.lease_files().await?;
         blocking::run_stoppable(Lane::Stores, move || CommitLease::new(directory, files)).await
     }
 
@@ -185,19 +158,18 @@ impl IndexShard {
         if commit.checkpoint < acknowledged { Err(self.inner.closed()) } else { Ok(commit) }
     }
 
-    /// Creates a store from files that were copied into `open.path.join("index")`.
+    /// Creates a store from the files that `incoming` has received for the folder of `open`.
     ///
     /// If `open.path` has a finished [`crate::CopiedLog`], that becomes the translog. As after a restart, its operations above the
     /// commit are applied only once the primary confirms them. Otherwise an empty translog starts right after the commit.
     ///
     /// # Errors
-    /// [`Error::Corrupt`] if a file does not match `commit`; [`Error::IllegalState`] if a store already exists, or if the copied translog
+    /// [`Error::Corrupt`] if a file of `commit` has not arrived; [`Error::IllegalState`] if a store already exists, or if the copied translog
     /// is not contiguous up to the commit; [`Error::HistoryMismatch`] if that translog has a different lineage.
     #[tandem_common::boxed]
-    pub async fn create_from_files(open: OpenShard, commit: CopiedCommit) -> Result<Arc<IndexShard>> {
+    pub async fn create_from_files(open: OpenShard, commit: CopiedCommit, incoming: IncomingFiles) -> Result<Arc<IndexShard>> {
         blocking::run_in(Lane::Stores, move || {
-            let root = index_folder(&open.path);
-            let parts = OpenedStore::adopt(&open, commit.checkpoint, &commit.lineage, || verify(&root, &commit.files))?;
+            let parts = OpenedStore::adopt(&open, commit.checkpoint, &commit.lineage, || incoming.hand_over(&open.path, &commit.files))?;
             Ok(parts.assemble(open))
         })
         .await

@@ -1,7 +1,7 @@
 //! The files of a copy: opening, flushing, compression, checksums, and commits that are pinned for a recovery.
 
 pub(crate) mod block_checksums;
-mod checksum;
+pub(crate) mod checksum;
 pub(crate) mod codec;
 mod commit_point;
 pub(crate) mod commit_stats;
@@ -12,7 +12,8 @@ pub(crate) mod flush;
 pub(crate) mod folder_lock;
 mod force_merge;
 pub(crate) mod generation;
+pub(crate) mod incoming;
 pub(crate) mod known_schema;
 pub(crate) mod norms;
 pub(crate) mod open;
-mod scrub;
+pub(crate) mod scrub;

@@ -4,7 +4,7 @@ use super::directory::segments_of;
 use super::files::META;
 use super::folder_lock::FolderLock;
 use super::generation;
-use super::scrub::Scrub;
+use super::scrub::{self, Position, Scrub};
 use crate::delta::Tombstone;
 use crate::engine::{CommitPayload, Engine, Version, VersionMap};
 use crate::operation::{LoggedKind, LoggedOperation};
@@ -122,6 +122,7 @@ impl OpenedStore {
             return Err(Error::IllegalState { reason: format!("{} has a store in [{}]", open.shard, open.path.display()) });
         }
         verify()?;
+        scrub::postpone(&open.path);
         fs::remove_folder(&log_folder(&open.path))?;
         fs::remove_file_if_exists(&leases_file(&open.path))?;
         if let Some(finished) = copied_log::finished(&open.path)? {
@@ -165,7 +166,7 @@ impl OpenedStore {
         copied_log::discard(&open.path)?;
         let (engine, payload) = Engine::open(&index_folder(&store), &open.shard, &open.mapping, &open.analysis)?;
         if ["true", "checksum"].iter().any(|check| CHECK_ON_STARTUP.text(&open.settings).eq_ignore_ascii_case(check)) {
-            let mut scrub = Scrub::begin(engine.directory());
+            let mut scrub = Scrub::new(engine.directory(), Position::default());
             while scrub.step()? > 0 {}
         }
         let applied = payload.checkpoint;

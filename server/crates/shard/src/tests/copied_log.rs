@@ -33,15 +33,20 @@ async fn copy_log(from: &IndexShard, to: &Path, last: SeqNo) -> CopiedLog {
     log
 }
 
+/// Copies the files, and creates the store.
+async fn create(lease: &CommitLease, open: OpenShard) -> Result<Arc<IndexShard>> {
+    let incoming = copy(lease, open.path.parent().unwrap()).await;
+    IndexShard::create_from_files(open, lease.describe(), incoming).await
+}
+
 #[tokio::test]
 async fn a_rebuilt_copy_has_the_history_that_followers_need_once_promoted() {
     let (here, there) = (TestStore::new().with("index.gc_deletes", "0s"), TestStore::new().with("index.gc_deletes", "0s"));
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
     assert!(history.lowest_retained <= SeqNo(1) && lease.checkpoint == SeqNo(15));
-    copy(&lease, there.path()).await;
     copy_log(&primary, there.path(), lease.checkpoint).await.finish().unwrap();
-    let rebuilt = IndexShard::create_from_files(there.open_shard(), lease.describe()).await.unwrap();
+    let rebuilt = create(&lease, there.open_shard()).await.unwrap();
     rebuilt.flush().await.unwrap();
     assert_eq!((rebuilt.leases(), rebuilt.history().lowest_retained), (primary.leases(), history.lowest_retained));
     assert_eq!(rebuilt.history().global_checkpoint, lease.checkpoint);
@@ -65,9 +70,8 @@ async fn a_rebuilt_copy_has_the_history_that_followers_need_once_promoted() {
 async fn copied_operations_above_the_commit_wait_for_the_primary() {
     let (here, there) = (TestStore::new(), TestStore::new());
     let (primary, lease) = with_history(&here).await;
-    copy(&lease, there.path()).await;
     copy_log(&primary, there.path(), SeqNo(16)).await.finish().unwrap();
-    let rebuilt = IndexShard::create_from_files(there.open_shard(), lease.describe()).await.unwrap();
+    let rebuilt = create(&lease, there.open_shard()).await.unwrap();
     let history = rebuilt.history();
     assert_eq!((history.max_seq_no, history.global_checkpoint), (SeqNo(16), SeqNo(15)));
     rebuilt.refresh().await.unwrap();
@@ -84,7 +88,6 @@ async fn an_incomplete_or_mismatched_copied_log_is_not_used() {
     let (primary, lease) = with_history(&here).await;
     let history = primary.history();
     let operations = primary.operations(SeqNo(0), usize::MAX).await.unwrap();
-    copy(&lease, there.path()).await;
     let path = there.path().join("shard");
     let mut log = CopiedLog::create(&path, &history.lineage, SeqNo(0), Vec::new()).unwrap();
     let gap = log.append(operations[1..].to_vec());
@@ -93,19 +96,19 @@ async fn an_incomplete_or_mismatched_copied_log_is_not_used() {
     assert!(matches!(log.append(falls), Err(Error::HistoryMismatch { seq_no: 1, .. })));
     log.append(operations[..3].to_vec()).unwrap();
     log.finish().unwrap();
-    let short = IndexShard::create_from_files(there.open_shard(), lease.describe()).await;
+    let short = create(&lease, there.open_shard()).await;
     assert!(matches!(short, Err(Error::IllegalState { .. })), "it ends below the commit");
     let mut stranger = history.lineage.clone();
     stranger.history = HistoryId("other".into());
     let mut log = CopiedLog::create(&path, &stranger, SeqNo(0), Vec::new()).unwrap();
     log.append(operations.clone()).unwrap();
     log.finish().unwrap();
-    let other = IndexShard::create_from_files(there.open_shard(), lease.describe()).await;
+    let other = create(&lease, there.open_shard()).await;
     assert!(matches!(other, Err(Error::HistoryMismatch { .. })), "it is another history's");
 
     drop(copy_log(&primary, there.path(), SeqNo(16)).await);
     assert!(matches!(IndexShard::open(there.open_shard()).await, Err(Error::Corrupt { .. })), "there is no store yet");
-    let bare = IndexShard::create_from_files(there.open_shard(), lease.describe()).await.unwrap();
+    let bare = create(&lease, there.open_shard()).await.unwrap();
     assert_eq!((bare.history().lowest_retained, bare.leases()), (SeqNo(16), Vec::new()), "as if there had been no log");
     assert!(!path.join("copied_log").exists());
     let again = CopiedLog::create(&path, &history.lineage, SeqNo(0), Vec::new());
@@ -119,10 +122,9 @@ async fn recovery_with_a_copied_log_is_atomic_at_every_crash_point() {
     let expected = primary.history().lowest_retained;
     let disk = TestDisk::install(there.path()).unwrap();
     let open_at = |folder: &Path| OpenShard { path: folder.join("shard"), ..here.open_shard() };
-    copy(&lease, there.path()).await;
     copy_log(&primary, there.path(), lease.checkpoint).await.finish().unwrap();
     let finished = disk.position();
-    let made = IndexShard::create_from_files(open_at(there.path()), lease.describe()).await.unwrap();
+    let made = create(&lease, open_at(there.path())).await.unwrap();
     drop(made);
     let replay = disk.replay();
     let (mut at, mut stores, mut seen) = (replay.clone(), 0, HashSet::new());
@@ -142,8 +144,7 @@ async fn recovery_with_a_copied_log_is_atomic_at_every_crash_point() {
                 IndexShard::open(open_at(folder.path())).await
             } else if position >= finished {
                 // The copied translog is complete, so a retry of the recovery must use it.
-                copy(&lease, folder.path()).await;
-                IndexShard::create_from_files(open_at(folder.path()), lease.describe()).await
+                create(&lease, open_at(folder.path())).await
             } else {
                 continue;
             };

@@ -12,10 +12,10 @@ use tandem_query::{SearchSource, fetch_phase, query_phase};
 const DOCUMENTS: usize = 1_200;
 
 /// A closed store of one segment, whose terms, postings, positions, doc values and stored fields each take several blocks.
-struct LargeStore(TestStore);
+pub(super) struct LargeStore(pub(super) TestStore);
 
 impl LargeStore {
-    async fn new() -> Self {
+    pub(super) async fn new() -> Self {
         Self::of(DOCUMENTS).await
     }
 
@@ -35,22 +35,22 @@ impl LargeStore {
         store
     }
 
-    fn open_shard(&self) -> OpenShard {
+    pub(super) fn open_shard(&self) -> OpenShard {
         let mapping = json!({"properties": {"text": {"type": "text"}, "tag": {"type": "keyword"}}});
         OpenShard { mapping: Arc::new(Mapping::parse(&mapping, &MappingRules::default()).unwrap()), ..self.0.open_shard() }
     }
 
-    async fn open(&self) -> Result<Arc<IndexShard>> {
+    pub(super) async fn open(&self) -> Result<Arc<IndexShard>> {
         IndexShard::open(self.open_shard()).await
     }
 
-    fn file(&self, extension: &str) -> PathBuf {
+    pub(super) fn file(&self, extension: &str) -> PathBuf {
         let folder = self.0.path().join("shard/index");
         folder.join(fs::list(&folder).unwrap().into_iter().find(|name| name.ends_with(extension) && !name.starts_with("crc.")).unwrap())
     }
 }
 
-fn flip(path: &Path, offset: usize) {
+pub(super) fn flip(path: &Path, offset: usize) {
     File::open(path).unwrap().write_all_at(&[fs::read(path).unwrap()[offset] ^ 4], offset as u64).unwrap();
 }
 
@@ -61,7 +61,7 @@ fn search(shard: &IndexShard, body: &Value) -> Result<String> {
     shard.unless_damaged(hits).map(|hits| serde_json::to_string(&hits).unwrap())
 }
 
-fn names(error: &Error, file: &Path) -> bool {
+pub(super) fn names(error: &Error, file: &Path) -> bool {
     matches!(error, Error::Corrupt { reason } | Error::Io { reason } if reason.contains(file.to_str().unwrap()))
 }
 
@@ -89,7 +89,7 @@ async fn a_damaged_block_gives_an_error_or_is_not_needed_and_the_scrub_finds_it(
                     }
                 }
                 found_by_searches += usize::from(shard.failure().is_some());
-                assert!(names(&shard.scrub(&unthrottled()).await.unwrap_err(), &file));
+                assert!(names(&shard.scrub(Duration::ZERO, &unthrottled()).await.unwrap_err(), &file));
                 assert!(names(&shard.close().await.unwrap_err(), &file), "the shard has failed");
             }
             assert!(names(&store.open().await.err().unwrap(), &file), "a store that was found damaged does not open");
@@ -120,7 +120,9 @@ async fn damage_is_neither_copied_nor_merged() {
     let file = store.file(".store");
     let shard = store.open().await.unwrap();
     flip(&file, 100);
-    assert!(names(&shard.acquire_commit().await.err().unwrap(), &file));
+    let lease = shard.acquire_commit().await.unwrap();
+    assert!(names(&lease.read(file.file_name().unwrap().to_str().unwrap(), 0, 200).unwrap_err(), &file));
+    drop(lease);
     assert!(shard.close().await.is_err());
     flip(&file, 100);
 
@@ -182,6 +184,33 @@ async fn a_branch_opens_without_reading_its_files_and_still_finds_their_damage()
         assert_eq!((branch.max_seq_no(), branch.inner.log.lineage().history), (seq_no, HistoryId(name.into())));
         assert_eq!(branch.searchable("before").await.is_some(), seq_no > pinned);
         assert!(branch.searchable("after").await.is_none());
-        assert!(matches!(branch.scrub(&unthrottled()).await, Err(Error::Corrupt { .. })));
+        assert!(matches!(branch.scrub(Duration::ZERO, &unthrottled()).await, Err(Error::Corrupt { .. })));
     }
+}
+
+#[tokio::test]
+async fn a_scrub_goes_on_after_a_restart_and_then_waits_for_its_interval() {
+    let store = LargeStore::of(4 * DOCUMENTS).await;
+    let (disk, interval) = (TestDisk::install(store.0.path()).unwrap(), Duration::from_secs(3_600));
+    let scrub = async |throttle: Throttle| {
+        let shard = store.open().await.unwrap();
+        disk.take_bytes_read();
+        let record = store.0.path().join("shard/scrub.json");
+        let had_record = fs::exists(&record);
+        let is_interrupted = || !had_record && fs::file_len(&record).is_ok_and(|length| length > 0);
+        tokio::select! {
+            scrubbed = shard.scrub(interval, &throttle) => drop(scrubbed.unwrap()),
+            in_time = tandem_common::wait_until(Duration::from_millis(5), interval, is_interrupted) => assert!(in_time),
+        }
+        let read = disk.take_bytes_read();
+        shard.close().await.unwrap();
+        read
+    };
+    // At this rate the second step ends after the time at which the progress is stored.
+    let size: u64 =
+        [".term", ".idx", ".pos", ".fast", ".store"].map(|extension| fs::file_len(&store.file(extension)).unwrap()).iter().sum();
+    let before = scrub(Throttle::new(Pacing::Burst(Duration::ZERO), || 500_000)).await;
+    let after = scrub(unthrottled()).await;
+    assert!(before > 0 && after > 0 && (before + after).abs_diff(size) < size / 10, "{before} and {after} of {size}");
+    assert_eq!(scrub(unthrottled()).await, 0);
 }

@@ -1,6 +1,5 @@
 //! Tests of a whole shard in a temporary folder.
 
-mod abandoned;
 mod bad_sector;
 mod ceiling;
 mod codecs;
@@ -11,6 +10,8 @@ mod damage;
 mod follower;
 mod history;
 mod idle;
+mod incoming;
+mod lookups;
 mod merges;
 mod model;
 mod nested;

@@ -22,8 +22,8 @@ async fn a_commit_that_is_taken_under_load_holds_each_document_once() {
         for round in 0..25 {
             let there = TestStore::new();
             let lease = leader.acquire_commit().await.unwrap();
-            follower::copy(&lease, there.path()).await;
-            let copied = IndexShard::create_from_files(there.open_shard(), lease.describe()).await.unwrap();
+            let incoming = follower::copy(&lease, there.path()).await;
+            let copied = IndexShard::create_from_files(there.open_shard(), lease.describe(), incoming).await.unwrap();
             let count = lease.checkpoint.0 + 1;
             let expected = (count / 50) * 25 + (count % 50).min(25);
             assert_eq!(copied.stats().docs as i64, expected, "round {round}, checkpoint {}", lease.checkpoint);

@@ -1,7 +1,7 @@
 //! What tantivy calls on an [`NrtDirectory`].
 
 use super::{Inner, NrtDirectory, merge_thread};
-use crate::store::block_checksums::{BlockHasher, ChecksummedFile};
+use crate::store::block_checksums::{BlockHasher, StoreVerifier};
 use crate::store::commit_point::CommitPoint;
 use crate::store::files::META;
 use crate::store::{checksum, norms};
@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tandem_common::env::fs::{self, File};
 use tandem_common::planted;
+use tandem_index::verified::ChecksummedFile;
 use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
     AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
@@ -87,7 +88,10 @@ impl Directory for NrtDirectory {
             checksum::verify(&whole, &bytes).map_err(damaged)?;
         }
         let file: Arc<dyn FileHandle> = match checksums {
-            Some(checksums) => Arc::new(ChecksummedFile { bytes, checksums, damage: Arc::clone(&self.inner.damage) }),
+            Some(checksums) => {
+                let verifier = StoreVerifier { checksums, damage: Arc::clone(&self.inner.damage) };
+                Arc::new(ChecksummedFile::new(bytes, Arc::new(verifier)))
+            }
             None => Arc::new(bytes),
         };
         if path.extension().is_some_and(|extension| extension == "fieldnorm") {

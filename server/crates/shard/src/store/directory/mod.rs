@@ -12,8 +12,10 @@
 mod for_tantivy;
 mod merge_thread;
 mod segment_entry;
+mod verified_reads;
 
 pub(crate) use segment_entry::{SegmentEntry, segments_of};
+pub(super) use verified_reads::PageCache;
 
 use super::block_checksums::{self, BlockChecksums};
 use super::commit_point::CommitPoint;
@@ -93,6 +95,20 @@ pub(crate) struct FilesLease {
     directory: NrtDirectory,
     number: u64,
     pub(crate) commit: Arc<DurableCommit>,
+}
+
+impl FilesLease {
+    /// Makes `folder` a durable copy of the commit, by hard links. The block checksums are linked too, so that opening the copy does not
+    /// read its files. Blocking.
+    pub(crate) fn link_into(&self, folder: &Path) -> Result<()> {
+        fs::create_folders(folder)?;
+        for name in &self.commit.files {
+            let source = self.directory.root().join(name);
+            fs::hard_link(&source, &folder.join(name))?;
+            block_checksums::link(&source, &folder.join(name));
+        }
+        Ok(fs::write_durably(&folder.join(META), &self.commit.sealed_meta())?)
+    }
 }
 
 impl Drop for FilesLease {
@@ -293,7 +309,9 @@ impl NrtDirectory {
         };
         for file in &unsynced {
             planted!(SegmentNotSynced, self.root(), continue);
-            File::open_read(&self.root().join(file))?.sync_data()?;
+            let path = self.root().join(file);
+            File::open_read(&path)?.sync_data()?;
+            block_checksums::sync(&path)?;
         }
         let mut has_new_names = !unsynced.is_empty();
         planted!(SegmentNameNotSynced, self.root(), has_new_names = false);

@@ -509,7 +509,7 @@ impl World {
         let folder = tempfile::tempdir().unwrap();
         let disk = TestDisk::install(folder.path()).unwrap();
         cover(folder.path());
-        copy(&lease, folder.path()).await;
+        let incoming = copy(&lease, folder.path()).await;
         let history = source.history();
         let path = folder.path().join("shard");
         let mut log = CopiedLog::create(&path, &history.lineage, history.lowest_retained, source.leases()).unwrap();
@@ -519,7 +519,7 @@ impl World {
             log.append(operations.into_iter().filter(|operation| operation.seq_no <= end).collect()).unwrap();
         }
         log.finish().map_err(|error| failed("log", error))?;
-        let made = IndexShard::create_from_files(open_at(&self.place, folder.path()), lease.describe()).await;
+        let made = IndexShard::create_from_files(open_at(&self.place, folder.path()), lease.describe(), incoming).await;
         let shard = made.map_err(|error| failed("opening", error))?;
         must!(shard.history().lowest_retained == history.lowest_retained, "a rebuilt copy does not have the whole history");
         source.remove_copy(&self.copies[node].name);

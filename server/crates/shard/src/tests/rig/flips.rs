@@ -51,7 +51,7 @@ pub(crate) async fn flip_every_byte(script: &Script, share: Share) -> Result<Fli
         cover(&here);
         let scrubbed = async {
             let shard = IndexShard::open(rig.open_at(&here)).await?;
-            shard.scrub(&unthrottled()).await.map(|()| shard)
+            shard.scrub(Duration::ZERO, &unthrottled()).await.map(|_| shard)
         };
         match scrubbed.await {
             Err(Error::Corrupt { reason }) => {
