@@ -134,8 +134,11 @@ pub const TEXT_CHUNKING: u32 = 12;
 /// Online reindex: its records, its requests between nodes, and the switch on a follower.
 pub const ALTER: u32 = 12;
 
+/// A former leader that has nothing to drop follows by operations, and its replicas stay in sync.
+pub const RESYNC_IN_PLACE: u32 = 13;
+/// Digests of documents by MurmurHash3.
+pub const FAST_DIGESTS: u32 = 13;
 /// The indices of a restore from the archive start in order, and each serves as soon as it is whole.
 pub const ORDERED_RESTORE: u32 = 13;
-
 /// The overrides of a group's settings stay with the cluster that they were set for.
 pub const OVERRIDES_BY_CLUSTER: u32 = 13;

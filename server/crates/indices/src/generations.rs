@@ -3,14 +3,21 @@
 //! The store is switched first. Then a command records that only this copy has the new state. A crash in between leaves the primary in the
 //! new state and its replicas in the old one. This is safe: the replicas cannot continue from that primary, so they are rebuilt anyway, and
 //! the switch is reported when the delta resync is retried.
+//!
+//! A copy that has nothing to drop needs no new generation. It adopts the leader's history *in place*, and so do its replicas in the next
+//! term.
 
+use super::history::guard::is_lease_of;
+use super::history::leases::PROMOTION;
 use super::reconcile::{fail_copy, open_shard};
 use super::{IndicesService, Role, ShardKey};
+use futures::future::BoxFuture;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tandem_common::{Action, Backoff, Context, Error, PrimaryTerm, Result, SessionId, log, retry};
-use tandem_shard::IndexShard;
-use tandem_shard::delta::PreparedGeneration;
+use tandem_common::{Action, Backoff, Context, Error, PrimaryTerm, Result, SeqNo, SessionId, log, retry};
+use tandem_shard::delta::{DeltaReport, PreparedGeneration};
+use tandem_shard::{IndexShard, Lineage};
 use tandem_state::command::{Command, FinishDelta, PrimaryClaim};
 use tandem_state::{DeltaOutcome, IndexMetadata};
 use tokio::sync::oneshot;
@@ -33,6 +40,16 @@ pub struct Delta {
     pub id: u64,
 }
 
+/// The history of a leader that has every operation of a follower shard.
+pub struct SharedHistory {
+    /// The leader's lineage.
+    pub lineage: Lineage,
+    /// The follower's last operation.
+    pub end: SeqNo,
+    /// The UUID of the leader's cluster.
+    pub leader_cluster: String,
+}
+
 impl IndicesService {
     /// Switches a follower primary to a prepared generation, commits that to the cluster state, and waits until the shard is active again.
     /// No search is rejected: running searches finish on the old generation, and new ones wait.
@@ -50,11 +67,62 @@ impl IndicesService {
         prepared: PreparedGeneration,
     ) -> Result<()> {
         let (by, session) = self.leave_for(&delta.key, &shard)?;
-        let (key, primary_term) = (delta.key.clone(), by.primary_term);
+        let (indices, key, primary_term) = (Arc::clone(self), delta.key.clone(), by.primary_term);
+        let switch = async move { indices.switch(&delta, &shard, &prepared, (by, session)).await };
+        self.run_while_left(context, (key, primary_term, session), Box::pin(switch)).await
+    }
+
+    /// Moves a follower primary that has nothing to drop into its leader's history, commits that to the cluster state, and waits until the
+    /// shard is active again. It reads nothing of the store.
+    ///
+    /// # Errors
+    /// As [`Self::switch_generation`].
+    ///
+    /// # Cancel safety
+    /// As [`Self::switch_generation`].
+    pub async fn resync_in_place(
+        self: &Arc<Self>,
+        context: &Context,
+        delta: Delta,
+        shard: Arc<IndexShard>,
+        shared: SharedHistory,
+    ) -> Result<()> {
+        // These served the leader while it followed this cluster. They would keep the translog until they expire.
+        for lease in shard.leases().iter().filter(|lease| lease.id == PROMOTION || is_lease_of(&lease.id, &shared.leader_cluster)) {
+            match shard.remove_lease(&lease.id).await {
+                Err(Error::RetentionLeaseNotFound { .. }) => {}
+                removed => removed?,
+            }
+        }
+
+        let (by, session) = self.leave_for(&delta.key, &shard)?;
+        let (indices, key, primary_term) = (Arc::clone(self), delta.key.clone(), by.primary_term);
+        let adopt = async move {
+            // No operation is above the end, so no file is written.
+            shard.follow_fork(&shared.lineage, shared.end, PathBuf::new()).await?;
+            let outcome = indices.outcome(&shard, (shared.end, shared.end), &DeltaReport::default());
+            indices.report_delta(&delta, &shard, (outcome, true), by).await
+        };
+        self.run_while_left(context, (key, primary_term, session), Box::pin(adopt)).await
+    }
+
+    /// Runs `work` to its end on a copy that [`Self::leave_for`] has deactivated, and waits until the copy is active in the next term.
+    async fn run_while_left(
+        self: &Arc<Self>,
+        context: &Context,
+        (key, primary_term, session): (ShardKey, PrimaryTerm, SessionId),
+        work: BoxFuture<'static, Result<()>>,
+    ) -> Result<()> {
         let (tell, told) = oneshot::channel();
-        let indices = Arc::clone(self);
+        let (indices, left) = (Arc::clone(self), key.clone());
         self.tasks.spawn("delta-switch", async move {
-            let outcome = indices.switch(&delta, &shard, &prepared, (by, session)).await;
+            // Wake the reconciler, which cancels the streams to the replicas.
+            indices.changed(&left);
+            let outcome = work.await;
+            if let Some(slot) = indices.slots.lock().get_mut(&left).filter(|slot| slot.session == session) {
+                slot.busy = false;
+            }
+            indices.changed(&left);
             // The caller may have been cancelled.
             let _ = tell.send(outcome);
         });
@@ -70,7 +138,7 @@ impl IndicesService {
     pub async fn report_switched(&self, context: &Context, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration) -> Result<()> {
         let primary_term = self.active_primary(&delta.key)?.1;
         let by = self.claim(&delta.key, primary_term)?;
-        self.report_delta(delta, shard, made, by).await?;
+        self.report_generation(delta, shard, made, by).await?;
         self.wait_for_primary_term(context, &delta.key, PrimaryTerm(primary_term.0 + 1)).await
     }
 
@@ -102,14 +170,12 @@ impl IndicesService {
         prepared: &PreparedGeneration,
         (by, session): (PrimaryClaim, SessionId),
     ) -> Result<()> {
-        // Wake the reconciler, which cancels the streams to the replicas.
-        self.changed(&delta.key);
         let primary_term = by.primary_term;
         let switched = match open_shard(self, &delta.key, &delta.index) {
             Ok(open) => shard.switch_generation(prepared, open).await,
             Err(error) => Err(error),
         };
-        let outcome = match switched {
+        match switched {
             Ok(new) => {
                 let placed = match self.slots.lock().get_mut(&delta.key).filter(|slot| slot.session == session) {
                     Some(slot) => {
@@ -120,7 +186,7 @@ impl IndicesService {
                     None => false,
                 };
                 if placed {
-                    self.report_delta(delta, &new, prepared, by).await
+                    self.report_generation(delta, &new, prepared, by).await
                 } else {
                     // The node is shutting down, and has closed only the shards that were in its slots.
                     new.close().await
@@ -136,23 +202,29 @@ impl IndicesService {
                 }
                 Err(error)
             }
-        };
-        if let Some(slot) = self.slots.lock().get_mut(&delta.key).filter(|slot| slot.session == session) {
-            slot.busy = false;
         }
-        self.changed(&delta.key);
-        outcome
     }
 
     /// Records in the cluster state that only this copy has the new state.
-    async fn report_delta(&self, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration, by: PrimaryClaim) -> Result<()> {
+    async fn report_generation(&self, delta: &Delta, shard: &IndexShard, made: &PreparedGeneration, by: PrimaryClaim) -> Result<()> {
+        self.report_delta(delta, shard, (self.outcome(shard, (made.shared, made.checkpoint), &made.report), false), by).await
+    }
+
+    async fn report_delta(
+        &self,
+        delta: &Delta,
+        shard: &IndexShard,
+        (outcome, is_in_place): (DeltaOutcome, bool),
+        by: PrimaryClaim,
+    ) -> Result<()> {
         let finish = FinishDelta {
             follower_index: delta.index.name.clone(),
             uuid: delta.key.0.clone(),
             shard: delta.key.1,
             delta_id: delta.id,
             by,
-            outcome: self.outcome(shard, made),
+            outcome,
+            is_in_place,
         };
         let submit = || async { self.cluster.submit(&Context::background(ACTION), Command::FinishDelta(finish.clone())).await };
         let (shard, mut attempts) = (shard.shard_id().to_string(), 0);
@@ -166,17 +238,16 @@ impl IndicesService {
         };
         retry(Backoff::new(REPORT_FIRST, REPORT_MAX, Duration::ZERO), submit, should_retry).await?;
         let DeltaOutcome { shared, checkpoint, dropped, bytes_moved, .. } = finish.outcome;
-        log::info!(shard, shared, checkpoint, dropped, bytes_moved, "delta resync from the leader completed");
+        log::info!(shard, shared, checkpoint, dropped, bytes_moved, is_in_place, "delta resync from the leader completed");
         Ok(())
     }
 
-    fn outcome(&self, shard: &IndexShard, made: &PreparedGeneration) -> DeltaOutcome {
+    fn outcome(&self, shard: &IndexShard, (shared, checkpoint): (SeqNo, SeqNo), report: &DeltaReport) -> DeltaOutcome {
         let stats = shard.stats();
-        let report = &made.report;
         DeltaOutcome {
             node: self.cluster.local_node().name.clone(),
-            shared: made.shared.0,
-            checkpoint: made.checkpoint.0,
+            shared: shared.0,
+            checkpoint: checkpoint.0,
             dropped: report.dropped,
             brought_back: report.brought_back,
             removed: report.removed,

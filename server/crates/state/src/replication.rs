@@ -128,6 +128,10 @@ pub enum ShardDelta {
         /// Whether it must drop no operation of the shard, because neither a person nor a promotion has asked for it.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_lossless: bool,
+        /// Whether the index had its leader's mapping already, so that a shard with nothing to drop may keep its stores. From feature
+        /// level 13.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        keeps_mapping: bool,
     },
     /// The resync has completed.
     Done(Box<DeltaOutcome>),

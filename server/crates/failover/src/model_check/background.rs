@@ -121,7 +121,8 @@ impl World {
                 let uuid = entry.follower_uuid.clone();
                 let allocation_id = state.primary(&uuid, 0)?.allocation_id.clone()?;
                 let by = PrimaryClaim { allocation_id, primary_term: state.index_by_uuid(&uuid)?.shards[0].primary_term };
-                let finish = FinishDelta { follower_index: name, uuid, shard: 0, delta_id, by, outcome: Default::default() };
+                let finish =
+                    FinishDelta { follower_index: name, uuid, shard: 0, delta_id, by, outcome: Default::default(), is_in_place: false };
                 has_changed |= self.commit_decision(site, &Command::FinishDelta(finish)).is_some();
             }
         }

@@ -2,21 +2,25 @@
 //!
 //! On any error, the prepared generation is discarded and the resync starts over. Until the switch to the new generation, the shard is
 //! unchanged and serves searches.
+//!
+//! To find the difference, both sides read a number of every document. The member of a group that has nothing to drop, as after a
+//! switchover, skips all that and goes on by operations.
 
 use super::auto_resync;
 use super::room::{CheckedSource, Room};
 use super::shard_task::{ACTION, ShardTask};
-use crate::calls::{lease_of, shard_ref};
-use crate::resync::is_lossless;
+use crate::calls::{CALL_LIMIT, lease_of, renew_lease, shard_ref};
+use crate::resync::{ShardPair, ask_leader_to_compare, is_lossless};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_common::{Context, Error, Result, Subject, log};
-use tandem_indices::generations::Delta;
+use tandem_indices::generations::{Delta, SharedHistory};
+use tandem_indices::history::deltas::read_lineage;
 use tandem_indices::history::remote_delta::RemoteDelta;
 use tandem_indices::recovery::leased_log;
 use tandem_shard::IndexShard;
 use tandem_shard::delta::{DeltaOptions, DeltaRequest, PreparedGeneration};
-use tandem_state::ReplicationEntry;
+use tandem_state::{ReplicationEntry, ShardDelta};
 
 /// The timeout for switching to the new generation. It starts before the generation is prepared.
 const SWITCH_LIMIT: Duration = Duration::from_secs(60);
@@ -32,6 +36,10 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     if let Some(made) = shard.applied_delta().await?.filter(|made| made.id == id) {
         return indices.report_switched(&switching(), &delta, &shard, &made).await;
     }
+    if let Some(shared) = shared_history(task, entry, &delta, &shard).await? {
+        return indices.resync_in_place(&switching(), delta, shard, shared).await;
+    }
+
     let turn = task.services.delta_turn(&entry.leader_alias).await?;
     log::info!(index = task.index, shard = task.number, "starting a delta resync from the leader");
     let progress = indices.recovery_progress(&delta.key).unwrap_or_default();
@@ -51,6 +59,35 @@ pub(super) async fn resync(task: &ShardTask, entry: &ReplicationEntry, shard: Ar
     // The mapping may have been updated meanwhile. The store must open with the mapping that parsed its documents.
     let delta = Delta { index: task.metadata(entry)?, ..delta };
     indices.switch_generation(&switching(), delta, shard, prepared).await
+}
+
+/// Returns the leader's history if the shard can go on in it by operations: the leader has every operation of the shard, and now holds a
+/// lease on all later ones.
+#[tandem_common::boxed]
+async fn shared_history(task: &ShardTask, entry: &ReplicationEntry, delta: &Delta, shard: &IndexShard) -> Result<Option<SharedHistory>> {
+    let state = task.services.cluster.state();
+    let keeps_mapping = matches!(entry.deltas.get(&task.number), Some(ShardDelta::Wanted { keeps_mapping: true, .. }));
+    // Only a group retains the operations since its promotion, and the journal of a delay starts from the leader's present state.
+    let is_plain_member = state.group_of_follower(&task.index).is_some() && !state.holds_back(&delta.index);
+    if !keeps_mapping || !is_plain_member || !shard.fits(&delta.index.mapping) {
+        return Ok(None);
+    }
+
+    // A new primary can confirm the end of its translog only when its replicas have it.
+    shard.wait_confirmed(shard.max_seq_no(), CALL_LIMIT).await;
+    let (here, compared) = ask_leader_to_compare(&task.services, &ShardPair::of(entry, task.number)).await?;
+    let end = here.max_seq_no;
+    if compared.shared != Some(end.0) || !(compared.forked || compared.by_operations) {
+        return Ok(None);
+    }
+    if here.global_checkpoint < end {
+        return Err(Error::ShardNotReady { reason: format!("the replicas of {} do not have operation [{end}] yet", shard.shard_id()) });
+    }
+    let lineage = if compared.forked { read_lineage(&compared.lineage)? } else { here.lineage.clone() };
+    match renew_lease(&task.services, &state, entry, &delta.index, task.number, end, Some(&here.lineage)).await {
+        Err(Error::RetentionLeaseNotFound { .. } | Error::HistoryNotAvailable { .. }) => Ok(None),
+        renewed => renewed.map(|_| Some(SharedHistory { lineage, end, leader_cluster: entry.leader_cluster.clone() })),
+    }
 }
 
 async fn prepare(

@@ -235,7 +235,8 @@ mod tests {
             failed_millis: Some(7),
         };
         let mut details = StatusDetails { shards: vec![shard], ..StatusDetails::default() };
-        details.deltas = [(0, ShardDelta::Done(Box::new(outcome))), (1, ShardDelta::Wanted { id: 7, is_lossless: false })].into();
+        details.deltas =
+            [(0, ShardDelta::Done(Box::new(outcome))), (1, ShardDelta::Wanted { id: 7, is_lossless: false, keeps_mapping: false })].into();
         let own =
             shown(&ReplicationStatus { status: FollowerState::Bootstrapping, details: Some(details.clone()) }, false)["tandem"].clone();
         assert_eq!(own["delta"]["state"], "running");

@@ -50,7 +50,7 @@ pub struct FollowAgain {
 }
 
 /// Records that a follower shard has finished its delta resync. Only the primary holds the new state, so the other copies leave the in-sync
-/// set and recover from the primary.
+/// set and recover from the primary, unless the resync was in place.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FinishDelta {
     /// The follower index's name.
@@ -65,6 +65,9 @@ pub struct FinishDelta {
     pub by: PrimaryClaim,
     /// The result of the delta resync.
     pub outcome: DeltaOutcome,
+    /// Whether the primary has only adopted the leader's history, as its replicas will. Only for a resync with `keeps_mapping`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_in_place: bool,
 }
 
 impl FollowAgain {
@@ -92,7 +95,9 @@ impl FollowAgain {
         Arc::make_mut(&mut index.settings).set(LEADER_INDEX.key, leader);
         index.settings_version += 1;
         index.own_filters.clear();
+        let own_mapping = Arc::clone(&index.mapping);
         index.replace_mapping(&self.mapping);
+        let keeps_mapping = state.feature_level >= feature_level::RESYNC_IN_PLACE && index.mapping == own_mapping;
         index.origin =
             IndexOrigin::Leader { alias: self.leader_alias.clone(), index: self.leader_index.clone(), uuid: self.leader_uuid.clone() };
         // Each primary becomes a follower under a new term, which fences operations sequenced under the old term.
@@ -110,7 +115,7 @@ impl FollowAgain {
             follower_uuid: self.follower_uuid.clone(),
             overrides: self.overrides.clone(),
             taken_over: Default::default(),
-            deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id, is_lossless: false })).collect(),
+            deltas: (0..shards).map(|shard| (shard, ShardDelta::Wanted { id: self.delta_id, is_lossless: false, keeps_mapping })).collect(),
             roles: self.roles.clone(),
             leader_policy: self.leader_policy.clone(),
             leader_position: self.leader_position.clone(),
@@ -138,9 +143,19 @@ impl FinishDelta {
         }
         self.by.check(state, &self.uuid, self.shard)?;
         let shard = metadata_of(state, &self.uuid, self.shard)?;
-        shard.in_sync = [self.by.allocation_id.clone()].into();
-        // The store was reopened, so it needs a term committed after the reopening.
+        // A reopened store needs a term committed after the reopening. Replicas learn of another history only in a new term.
         shard.primary_term.0 += 1;
+        if !self.is_in_place {
+            shard.in_sync = [self.by.allocation_id.clone()].into();
+            self.unassign_replicas(state, facts)?;
+        }
+        let done = ShardDelta::Done(Box::new(self.outcome.clone()));
+        Arc::make_mut(entry_of(state, &self.follower_index)?).deltas.insert(self.shard, done);
+        allocate(state, facts, Scope::Shard(&self.uuid, self.shard));
+        Ok(())
+    }
+
+    fn unassign_replicas(&self, state: &mut ClusterState, facts: &Facts) -> Result<()> {
         let copies = copies_of(state, &self.uuid, self.shard)?;
         copies.retain(|copy| !copy.is_target());
         for copy in copies.iter_mut().filter(|copy| copy.allocation_id.as_ref() != Some(&self.by.allocation_id)) {
@@ -151,9 +166,6 @@ impl FinishDelta {
             };
             *copy = ShardRouting::unassigned(false, why);
         }
-        let done = ShardDelta::Done(Box::new(self.outcome.clone()));
-        Arc::make_mut(entry_of(state, &self.follower_index)?).deltas.insert(self.shard, done);
-        allocate(state, facts, Scope::Shard(&self.uuid, self.shard));
         Ok(())
     }
 }
@@ -191,7 +203,13 @@ impl WantedDeltas {
             super::delay::note_resync(state, follower, &self.shards);
         }
         let entry = Arc::make_mut(entry_of(state, follower)?);
-        entry.deltas.extend(self.shards.iter().map(|shard| (*shard, ShardDelta::Wanted { id: self.id, is_lossless: self.is_lossless })));
+        let wanted = ShardDelta::Wanted { id: self.id, is_lossless: self.is_lossless, keeps_mapping: false };
+        entry.deltas.extend(self.shards.iter().map(|shard| (*shard, wanted.clone())));
+        for delta in entry.deltas.values_mut().filter(|_| self.mapping.is_some()) {
+            if let ShardDelta::Wanted { keeps_mapping, .. } = delta {
+                *keeps_mapping = false;
+            }
+        }
         if let (Some(mapping), Some(index)) = (&self.mapping, state.indices.get_mut(follower)) {
             let index = Arc::make_mut(index);
             // The mapping version may go back. Delayed followers of this index tell its old mappings from the new by the settings version.
@@ -274,7 +292,7 @@ mod tests {
     fn finish(state: &ClusterState, shard: u32, delta_id: u64) -> FinishDelta {
         let outcome = DeltaOutcome { dropped: 3, ..DeltaOutcome::default() };
         let uuid = state.indices["f"].uuid.clone();
-        FinishDelta { follower_index: "f".into(), uuid, shard, delta_id, by: claim(state, shard), outcome }
+        FinishDelta { follower_index: "f".into(), uuid, shard, delta_id, by: claim(state, shard), outcome, is_in_place: false }
     }
 
     #[test]
@@ -315,6 +333,38 @@ mod tests {
         assert!(state.copies(&uuid, 1).iter().all(ShardRouting::is_started), "the other shard is as it was");
         assert_eq!(state.replications["f"].deltas[&0], ShardDelta::Done(Box::new(done.outcome)));
         assert_eq!(state.replications["f"].deltas[&1].wanted(), Some(77));
+    }
+
+    #[test]
+    fn only_an_index_that_has_the_leaders_mapping_may_resync_in_place() {
+        let keeps = |state: &ClusterState| matches!(state.replications["f"].deltas[&0], ShardDelta::Wanted { keeps_mapping: true, .. });
+        let followed = |level: u32, has_mapping: bool| {
+            let mut state = two_nodes();
+            let Command::FollowAgain(mut command) = follow_again("f") else { unreachable!() };
+            if has_mapping {
+                command.mapping = Mapping::clone(&state.indices["f"].mapping);
+            }
+            state.feature_level = level;
+            command.apply(&mut state, &mut facts()).unwrap();
+            state
+        };
+        assert_eq!([(13, true), (13, false), (12, true)].map(|(level, has)| keeps(&followed(level, has))), [true, false, false]);
+
+        let mut state = followed(13, true);
+        let deltas = WantedDeltas { id: 9, shards: vec![1], mapping: Some(Mapping::default()), is_lossless: false };
+        FollowFork { follower_index: "f".into(), epoch: 1, deltas }.apply(&mut state).unwrap();
+        assert!(!keeps(&state), "the mapping was replaced for another shard");
+    }
+
+    #[test]
+    fn after_a_resync_in_place_the_replicas_stay_in_sync_under_a_new_term() {
+        let mut state = two_nodes();
+        follow_again("f").apply(&mut state, &mut facts()).unwrap();
+        let (uuid, before) = (state.indices["f"].uuid.clone(), state.clone());
+        Command::FinishDelta(FinishDelta { is_in_place: true, ..finish(&state, 0, 77) }).apply(&mut state, &mut facts()).unwrap();
+        let [was, is] = [&before, &state].map(|state| state.indices["f"].shards[0].clone());
+        assert_eq!((is.in_sync.len(), is.primary_term.0), (2, was.primary_term.0 + 1));
+        assert_eq!(state.copies(&uuid, 0), before.copies(&uuid, 0));
     }
 
     #[test]
