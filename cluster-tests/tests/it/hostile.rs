@@ -72,7 +72,8 @@ async fn ask_everything(address: &str, uuid: &str) {
             RenewLeaseRequest { shard: shard.clone(), lease_id: "stranger".into(), retaining_seq_no: place, ..Default::default() };
         let _ = ask!(client, renew_lease, renewal);
         for other in PLACES {
-            let range = DigestRangeRequest { shard: shard.clone(), pin_id: pinned.pin_id, from_seq_no: place, to_seq_no: other };
+            let range =
+                DigestRangeRequest { shard: shard.clone(), pin_id: pinned.pin_id, from_seq_no: place, to_seq_no: other, by_murmur: true };
             let _ = ask!(client, digest_range, range);
         }
         for lineage in garbage.iter().cloned().chain([begun.lineage.to_vec()]) {

@@ -445,6 +445,9 @@ pub struct PinSearcherResponse {
     pub checkpoint: i64,
     #[prost(string, tag = "3")]
     pub history_id: ::prost::alloc::string::String,
+    /// Whether `by_murmur` may be asked for. From feature level 13.
+    #[prost(bool, tag = "4")]
+    pub knows_murmur: bool,
 }
 /// The searcher is no longer needed.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -468,6 +471,9 @@ pub struct DigestRangeRequest {
     pub from_seq_no: i64,
     #[prost(int64, tag = "4")]
     pub to_seq_no: i64,
+    /// Hash with MurmurHash3 instead of FNV-1a.
+    #[prost(bool, tag = "5")]
+    pub by_murmur: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DigestRangeResponse {

@@ -1,5 +1,6 @@
 //! The replication progress of a follower shard. The shard task writes it and the status API reads it.
 
+use crate::verify::ShardProgress;
 use parking_lot::Mutex;
 use std::time::Duration;
 use tandem_cluster::transport::REMOTE_SILENCE_MAX;
@@ -15,6 +16,8 @@ pub struct FollowProgress {
     held: watch::Sender<Option<SeqNo>>,
     /// The last error and its time; `None` once the leader responds again.
     failure: Mutex<Option<(Error, i64)>>,
+    /// How far the latest comparison with the leader has come.
+    pub(crate) compared: Mutex<ShardProgress>,
 }
 
 /// The statistics of a follower shard.

@@ -11,8 +11,9 @@ use tandem_common::{Error, Result, Tasks, log};
 use tandem_proto::history as wire;
 use tokio::sync::oneshot;
 
-/// How long one digest may take on the leader: it reads every document of the range.
-pub(crate) const DIGEST_LIMIT: Duration = Duration::from_secs(3_600);
+/// How long one digest may take on the leader: it reads every document of the range, throttled. The connection notices a leader that
+/// has gone.
+pub(crate) const DIGEST_LIMIT: Duration = Duration::from_secs(24 * 3_600);
 /// How often the pin is used. The leader drops one that has been idle for five minutes.
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
 /// The timeout for pinning the searcher.
@@ -64,8 +65,8 @@ async fn hold(remote: Arc<RemoteCluster>, shard: wire::ShardRef, sender: oneshot
 async fn keep_alive(remote: &RemoteCluster, shard: &wire::ShardRef, pin_id: u64) -> Infallible {
     loop {
         clock::sleep(KEEP_ALIVE).await;
-        // A leader of 0.10 visits every document even for this range. If the pin is gone, the next real digest says so.
-        let request = wire::DigestRangeRequest { shard: Some(shard.clone()), pin_id, from_seq_no: 1, to_seq_no: 0 };
-        drop(remote.digest_range(request, DIGEST_LIMIT).await);
+        // If the pin is gone, the next real digest says so.
+        let request = wire::DigestRangeRequest { shard: Some(shard.clone()), pin_id, from_seq_no: 1, to_seq_no: 0, by_murmur: false };
+        drop(remote.digest_range(request, KEEP_ALIVE).await);
     }
 }

@@ -28,6 +28,7 @@ use tandem_cluster::ClusterService;
 use tandem_cluster::transport::RemoteClusters;
 use tandem_common::env::{clock, fs, rng};
 use tandem_common::tasks::CancellationToken;
+use tandem_common::throttle::Throttle;
 use tandem_common::{AllocationId, Context, Error, IndexUuid, PrimaryTerm, Result, SessionId, Tasks, blocking, log};
 use tandem_repository::Repositories;
 use tandem_shard::{IndexBuffer, IndexShard, ShardEvents};
@@ -58,6 +59,8 @@ pub struct IndicesService {
     follower_levels: history::follower_levels::FollowerLevels,
     /// Throttles the recoveries onto this node.
     pace: recovery::pace::RecoveryThrottle,
+    /// Throttles the reading of documents for digests.
+    digest_throttle: Throttle,
     /// The indexing buffer shared by all shards of this node.
     buffer: IndexBuffer,
     /// The replication streams from the local primaries to their replicas.
@@ -92,8 +95,8 @@ struct Slot {
     /// Whether the translog has been truncated for the promotion that the cluster state asks for.
     is_cut_back: bool,
     created: clock::Instant,
-    /// When its last scrub began.
-    scrubbed: Option<clock::Instant>,
+    /// When its last scrub began, in epoch milliseconds, once the copy has been asked.
+    scrubbed_millis: Option<i64>,
 }
 
 /// Returns the slots of some indices in the order of their keys, without visiting the others.
@@ -137,6 +140,7 @@ impl IndicesService {
         Arc::new(Self {
             folder,
             pace,
+            digest_throttle: history::digests::throttle(cluster.clone()),
             cluster,
             remotes,
             repositories,

@@ -128,7 +128,7 @@ impl Job {
             remote.check_allowed(&services.settings)?;
         }
         let manager = &services.task_manager;
-        if manager.count_with_progress() >= RUNNING_MAX {
+        if manager.count_with_rate() >= RUNNING_MAX {
             return Err(Error::Rejected { reason: format!("this node already runs [{RUNNING_MAX}] reindex and by-query tasks") });
         }
         let progress =

@@ -180,8 +180,8 @@ impl Progress for SliceProgress {
         self.snapshot(cancelled.map(str::to_owned)).to_fields().into()
     }
 
-    fn rethrottle(&self, rate: Option<f64>) {
-        self.rate.send_replace(rate);
+    fn rate(&self) -> Option<&watch::Sender<Option<f64>>> {
+        Some(&self.rate)
     }
 }
 
@@ -194,7 +194,7 @@ mod tests {
         let progress = SliceProgress::new(Some(100.0), None);
         progress.divide(2);
         assert_eq!(progress.time_for(50), Duration::from_secs(1));
-        progress.rethrottle(Some(f64::MIN_POSITIVE));
+        progress.rate.send_replace(Some(f64::MIN_POSITIVE));
         assert_eq!(progress.time_for(50), PAUSE_MAX);
     }
 
@@ -206,7 +206,7 @@ mod tests {
         let waiting = progress.pause(0, (clock::now(), 1), progress.time_for(1), &cancelled);
         let lifting = async {
             assert!(progress.snapshot(None).slices[0].throttled_until > Duration::from_secs(900));
-            progress.rethrottle(None);
+            progress.rate.send_replace(None);
         };
         futures::future::join(waiting, lifting).await;
         assert_eq!(progress.snapshot(None).slices[0].throttled_until, Duration::ZERO);

@@ -18,6 +18,7 @@ use tandem_common::env::clock::{self, Instant};
 use tandem_common::tasks::CancellationToken;
 use tandem_common::{Context, Result, Subject, Tasks, pattern};
 use tandem_state::PersistentTask;
+use tokio::sync::watch;
 
 /// OpenSearch's reason for a cancellation by a client.
 pub const BY_USER: &str = "by user request";
@@ -53,13 +54,15 @@ pub struct Usage {
     pub running: u64,
 }
 
-/// A long-running task that reports its progress and can be rethrottled.
+/// A long-running task that reports its progress.
 pub trait Progress: std::fmt::Debug + Send + Sync {
     /// Returns the `status` of the task, given the reason for its cancellation.
     fn status(&self, cancelled: Option<&str>) -> Value;
 
-    /// Sets the documents per second; `None` for no limit.
-    fn rethrottle(&self, rate: Option<f64>);
+    /// Returns its limit of documents per second, if it has one that can be changed. The value `None` is no limit.
+    fn rate(&self) -> Option<&watch::Sender<Option<f64>>> {
+        None
+    }
 }
 
 #[derive(Debug)]
@@ -286,15 +289,15 @@ impl TaskManager {
         usage
     }
 
-    /// Counts the running tasks that report their progress.
-    pub fn count_with_progress(&self) -> usize {
-        self.state.lock().running.values().filter(|task| task.progress.is_some()).count()
+    /// Counts the running tasks that can be rethrottled.
+    pub fn count_with_rate(&self) -> usize {
+        self.state.lock().running.values().filter(|task| task.progress.as_ref().is_some_and(|progress| progress.rate().is_some())).count()
     }
 
     /// Rethrottles a task and returns it; `None` if there is no such task or it cannot be throttled.
     pub fn rethrottle(&self, id: u64, rate: Option<f64>) -> Option<TaskInfo> {
         let task = self.state.lock().running.get(&id).cloned()?;
-        task.progress.as_ref()?.rethrottle(rate);
+        task.progress.as_ref()?.rate()?.send_replace(rate);
         Some(task.info())
     }
 

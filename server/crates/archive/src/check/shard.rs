@@ -15,10 +15,11 @@ use tandem_common::env::{clock, fs};
 use tandem_common::units::format_bytes;
 use tandem_common::{Error, HistoryId, IndexUuid, Result, SeqNo, blocking};
 use tandem_following::CcrServices;
+use tandem_index::searcher::ShardSearcher;
 use tandem_indices::ShardKey;
 use tandem_indices::history::digests;
 use tandem_indices::recovery::progress::RecoveryProgress;
-use tandem_shard::delta::Digest;
+use tandem_shard::delta::{ALL_OPERATIONS, Digest, DigestMethod};
 use tandem_shard::{IndexBuffer, IndexShard, OpenShard};
 use tokio::sync::Mutex;
 
@@ -89,13 +90,13 @@ async fn compare(services: &CcrServices, key: &ShardKey, folder: &Path) -> Resul
     let checkpoint = searcher.checkpoint;
     // The mark comes first: while a large shard is read, it may get a base above the checkpoint.
     let (shelf, id, catalogue) = covering(services, key, &history, checkpoint).await?;
-    let live = digests::of_range(searcher, SeqNo(0), SeqNo(i64::MAX)).await?;
+    let live = digest_of(services, searcher).await?;
     let archive_key = Key::parse(&config_of(&services.cluster.state())?.key.0)?;
     let archive_key = shelf.describe().await?.is_encrypted.then_some(archive_key);
     let logs = Logs::read(&shelf, id, &catalogue, &BTreeSet::from([key.clone()]), archive_key).await?;
     let open = parameters(services, &catalogue, key, folder).await?;
     let rebuilt = logs.rebuild(key, Some(checkpoint), open, &RecoveryProgress::default()).await?;
-    let restored = digest_at(&rebuilt, checkpoint).await;
+    let restored = digest_at(services, &rebuilt, checkpoint).await;
     let closed = rebuilt.close().await;
     restored.and_then(|restored| closed.map(|()| Compared { checkpoint, live, restored }))
 }
@@ -146,9 +147,13 @@ async fn parameters(services: &CcrServices, catalogue: &Catalogue, key: &ShardKe
     })
 }
 
-async fn digest_at(shard: &IndexShard, checkpoint: SeqNo) -> Result<Digest> {
+async fn digest_at(services: &CcrServices, shard: &IndexShard, checkpoint: SeqNo) -> Result<Digest> {
     shard.refresh_at(checkpoint, clock::now() + STEP_LIMIT).await?;
-    digests::of_range(shard.searcher(), SeqNo(0), SeqNo(i64::MAX)).await
+    digest_of(services, shard.searcher()).await
+}
+
+async fn digest_of(services: &CcrServices, searcher: ShardSearcher) -> Result<Digest> {
+    digests::of_range(&services.indices, searcher, ALL_OPERATIONS, DigestMethod::Murmur, &|_| {}).await
 }
 
 #[cfg(test)]

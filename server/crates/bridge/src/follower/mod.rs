@@ -33,7 +33,7 @@ pub use progress::{ShardProgress, drain, progress};
 pub(crate) use progress::{known_progress, leader_ends, summary};
 pub(crate) use rules::list;
 pub(crate) use start::{plan_resume, start, start_command};
-pub use tandem_following::verify::{Depth, verify_index as verify};
+pub use tandem_following::verify::{Depth, VerifyOptions, verify_index as verify};
 pub(crate) use task::ShardTask;
 
 use leader::LeaderIndex;

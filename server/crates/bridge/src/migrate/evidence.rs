@@ -83,7 +83,8 @@ async fn verify_once(work: &Work<'_>, name: &str) -> Result<bool> {
     if is_verified {
         return Ok(false);
     }
-    let shards = follower::verify(work.services, &work.context, name, Depth::Counts).await?;
+    let shards =
+        follower::verify(work.services, &work.context, name, &follower::VerifyOptions { depth: Depth::Counts, task: None }).await?;
     if let Some((shard, difference)) = shards.iter().find_map(|shard| Some((shard.shard, shard.difference?))) {
         return Err(failed(format!(
             "[{name}][{shard}] {}; mend what hides it from searches there, then stop and delete the index here to copy it again",

@@ -27,7 +27,7 @@ pub use promote::{GroupPromotion, PromotedGroup};
 pub(crate) use rejoin::{follow_again, try_following};
 pub use serve::answer_take_moment;
 pub(crate) use take::checkpoints;
-pub use verbs::{pause, resume, verify};
+pub use verbs::{pause, resume, verifiable_members};
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

@@ -4,7 +4,6 @@ use super::{require_whole, submit};
 use tandem_common::{Context, Error, Result, log};
 use tandem_following::follower::listing;
 use tandem_following::resync::has_seen_restore;
-use tandem_following::verify::{Depth, VerifiedShard, verify_in_time};
 use tandem_following::{CcrServices, api, lineage};
 use tandem_state::command::groups::{GroupCommand, PauseGroup, ResumeGroup};
 use tandem_state::command::{ResumeReplication, WantedDeltas};
@@ -114,18 +113,12 @@ async fn plan_resume(
     Ok(Some(ResumeReplication { follower_index: member.to_owned(), deltas: WantedDeltas::default(), restored_leader: None }))
 }
 
-/// Compares each member with its leader. Each shard is compared at its own checkpoint: with equal translogs, that proves equality at every
-/// moment. The failure of a member is reported in its own entry.
+/// Returns the members to compare with their leaders. Each shard is compared at its own checkpoint: with equal translogs, that proves
+/// equality at every moment.
 ///
 /// # Errors
 /// The group is unknown, led here, paused, or delayed.
-#[tandem_common::boxed]
-pub async fn verify(
-    services: &CcrServices,
-    context: &Context,
-    name: &str,
-    depth: Depth,
-) -> Result<Vec<(String, Result<Vec<VerifiedShard>>)>> {
+pub fn verifiable_members(services: &CcrServices, context: &Context, name: &str) -> Result<Vec<String>> {
     let state = services.cluster.state();
     let group = state.followed_group(name)?;
     require_whole(services, context, &state, group, context.action.0)?;
@@ -135,9 +128,5 @@ pub async fn verify(
             "replication group [{name}] cannot be verified while it {why}: its indices must reach the leader's current state"
         )));
     }
-    let mut verified = Vec::new();
-    for (member, _) in state.followers_of(group) {
-        verified.push((member.clone(), verify_in_time(services, context, member, depth).await));
-    }
-    Ok(verified)
+    Ok(state.followers_of(group).into_iter().map(|(member, _)| member.clone()).collect())
 }

@@ -3,20 +3,26 @@
 use super::guard::{FILE_CHUNK, Need};
 use super::pins::{KEEP_ALIVE, PinLimits, Pins};
 use super::{HistoryServices, elsewhere, pinned_for, shard_key, shard_of};
-use crate::ShardKey;
+use crate::{IndicesService, ShardKey};
 use bytes::Bytes;
+use std::ops::RangeInclusive;
 use std::time::Duration;
+use tandem_cluster::ClusterService;
 use tandem_common::blocking::{self, Lane};
 use tandem_common::env::clock;
-use tandem_common::{Context, Error, Result, SeqNo};
+use tandem_common::settings::catalogue::VERIFY_BYTES_PER_SECOND;
+use tandem_common::throttle::{Pacing, Throttle};
+use tandem_common::{Context, Error, Result, SeqNo, feature_level};
 use tandem_index::searcher::ShardSearcher;
 use tandem_proto::history as wire;
-use tandem_shard::delta::Digest;
+use tandem_shard::delta::{Digest, DigestMethod, DigestScan};
 
 /// A pinned searcher is released after this long without a request.
 const IDLE_LIMIT: Duration = Duration::from_secs(300);
 /// The maximum number of pinned searchers.
 const PINNED_MAX: usize = 64;
+/// The time that a step takes counts towards the throttle's pause, up to this limit.
+const THROTTLE_BURST: Duration = Duration::from_secs(1);
 
 /// The searchers pinned on this node for comparisons.
 pub type PinnedSearchers = Pins<(ShardKey, ShardSearcher)>;
@@ -25,6 +31,11 @@ pub type PinnedSearchers = Pins<(ShardKey, ShardSearcher)>;
 pub(crate) fn pinned_searchers() -> PinnedSearchers {
     let (many, gone) = ("shards are being compared", "the searcher is no longer kept");
     Pins::new(PinLimits { max: PINNED_MAX, idle: IDLE_LIMIT, many, gone })
+}
+
+/// Creates the throttle that all digests of this node share.
+pub(crate) fn throttle(cluster: ClusterService) -> Throttle {
+    Throttle::new(Pacing::Burst(THROTTLE_BURST), move || u64::try_from(VERIFY_BYTES_PER_SECOND.get(&cluster.state())).unwrap_or(0))
 }
 
 /// Refreshes the shard and pins a searcher that sees every write acknowledged so far.
@@ -41,7 +52,9 @@ pub async fn pin(services: &HistoryServices, context: &Context, request: wire::P
     let searcher = shard.searcher();
     let (checkpoint, history_id) = (searcher.checkpoint.0, shard.history().history.to_string());
     let pin_id = services.indices.searchers().add((shard_key(request.shard.as_ref()), searcher), None)?;
-    Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id })
+    // Any node may pass a request for a digest on, and one of an earlier release would drop the method from it.
+    let knows_murmur = services.indices.cluster.state().feature_level >= feature_level::FAST_DIGESTS;
+    Ok(wire::PinSearcherResponse { pin_id, checkpoint, history_id, knows_murmur })
 }
 
 /// Releases a pinned searcher.
@@ -71,7 +84,8 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
         return calls.digest_range(request, context.remaining()).await;
     }
     let searcher = pinned_for(services.indices.searchers().get(request.pin_id)?, request.shard.as_ref())?;
-    let mut reading = std::pin::pin!(of_range(searcher, SeqNo(request.from_seq_no), SeqNo(request.to_seq_no)));
+    let range = SeqNo(request.from_seq_no)..=SeqNo(request.to_seq_no);
+    let mut reading = std::pin::pin!(of_range(&services.indices, searcher, range, method(request.by_murmur), &|_| {}));
     let digest = loop {
         match clock::timeout(KEEP_ALIVE, &mut reading).await {
             Some(digest) => break digest?,
@@ -82,17 +96,32 @@ pub async fn digest(services: &HistoryServices, context: &Context, request: wire
     Ok(wire::DigestRangeResponse { documents: digest.documents, sum: Bytes::copy_from_slice(&digest.sum.to_le_bytes()) })
 }
 
-/// Returns the digest of the documents with sequence numbers in `from..=to`.
+/// Returns the method that a flag of the protocol stands for.
+pub fn method(by_murmur: bool) -> DigestMethod {
+    if by_murmur { DigestMethod::Murmur } else { DigestMethod::Fnv }
+}
+
+/// Returns the digest of the documents with sequence numbers in `range`, at the pace that the node allows. `progress` is called after
+/// each step.
 ///
 /// # Errors
 /// The index cannot be read.
 #[tandem_common::boxed]
-pub async fn of_range(searcher: ShardSearcher, from: SeqNo, to: SeqNo) -> Result<Digest> {
-    // A follower keeps its pin alive with an empty range.
-    if from > to {
-        return Ok(Digest::default());
+pub async fn of_range(
+    indices: &IndicesService,
+    searcher: ShardSearcher,
+    range: RangeInclusive<SeqNo>,
+    method: DigestMethod,
+    progress: &(dyn Fn(&DigestScan) + Sync),
+) -> Result<Digest> {
+    let mut scan = DigestScan::new(searcher, range, method);
+    while !scan.is_done() {
+        let bytes;
+        (bytes, scan) = blocking::run_stoppable(Lane::Stores, move || Ok((scan.step()?, scan))).await?;
+        progress(&scan);
+        indices.digest_throttle.admit(bytes).await;
     }
-    blocking::run_stoppable(Lane::Stores, move || tandem_shard::delta::digest(&searcher, from..=to)).await
+    Ok(scan.digest())
 }
 
 /// Parses the digest from a response.

@@ -1,46 +1,33 @@
-//! Failover: `_promote` makes followers writable, `_verify` compares a follower with its leader.
+//! Failover: `_promote` makes followers writable.
 
 use super::request::{required_fields_for, unread};
 use super::sections::synchronous_json;
 use crate::framework::routes::Route;
-use crate::framework::typed::{ErrorJson, Json, error_json, non_empty, response};
+use crate::framework::typed::{Json, error_json, non_empty};
 use crate::{App, Call};
 use http::Method;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tandem_api::replication::{LacksJson, PromotedJson, PromotedShardJson, PromotionJson, Reachability};
-use tandem_common::env::clock;
-use tandem_common::{Action, Context, Error, Result};
+use tandem_common::{Action, Result};
 use tandem_failover::readiness;
 use tandem_following::promote::{self, PromoteRequest, Promoted, PromotedShard};
-use tandem_following::verify::{self, Depth, Difference, VerifiedShard};
 use tandem_state::definitions::Lacks;
 
 const PARSER: &str = "PromoteReplicationRequestParser";
 /// The default for `drain_timeout`: how long a promotion waits for the leader's remaining operations.
 pub(super) const DRAIN: Duration = Duration::from_secs(30);
-/// The default `timeout` of `_verify`, which reads every document.
-const VERIFY_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// Returns the routes of this module.
 pub(super) fn routes() -> Vec<Route> {
-    vec![
-        Route::typed(
-            &[Method::POST],
-            "/_plugins/_replication/_promote",
-            Action("indices:admin/plugins/replication/index/promote"),
-            &[&["cluster_manager_timeout", "drain_timeout", "dry_run"]],
-            promote,
-        ),
-        Route::typed(
-            &[Method::GET],
-            "/_plugins/_replication/{index}/_verify",
-            Action("indices:admin/plugins/replication/index/verify"),
-            &[&["timeout", "full"]],
-            verify,
-        ),
-    ]
+    vec![Route::typed(
+        &[Method::POST],
+        "/_plugins/_replication/_promote",
+        Action("indices:admin/plugins/replication/index/promote"),
+        &[&["cluster_manager_timeout", "drain_timeout", "dry_run"]],
+        promote,
+    )]
 }
 
 async fn promote(app: App, call: Call) -> Result<Json<PromotionJson>> {
@@ -121,73 +108,6 @@ fn lacks_json(Lacks { pipelines, scripts, search_pipelines, policies, template_f
     }
 }
 
-async fn verify(app: App, call: Call) -> Result<Json<VerifiedJson>> {
-    let index = call.value("index");
-    let shards = verify::verify(&app.services, &verify_context(&call), index, depth(&call)?).await?;
-    Json::ok(&VerifiedJson::of(index, &shards))
-}
-
-pub(super) fn verify_context(call: &Call) -> Context {
-    let deadline = if call.params.get("timeout").is_some() { call.context.deadline } else { clock::now() + VERIFY_TIMEOUT };
-    Context { deadline, ..call.context.clone() }
-}
-
-pub(super) fn depth(call: &Call) -> Result<Depth> {
-    Ok(if call.params.bool("full", false)? { Depth::Full } else { Depth::Counts })
-}
-
-/// The comparison of a follower with its leader. A member of a group that could not be compared has `error` instead of `shards`.
-#[response]
-pub(super) struct VerifiedJson {
-    follower_index: String,
-    pub(super) equal: bool,
-    shards: Option<Vec<VerifiedShardJson>>,
-    error: Option<ErrorJson>,
-}
-
-#[response]
-struct VerifiedShardJson {
-    shard_id: String,
-    checkpoint: i64,
-    leader_documents: u64,
-    follower_documents: u64,
-    equal: bool,
-    first_difference: Option<DifferenceJson>,
-}
-
-#[response]
-struct DifferenceJson {
-    from_seq_no: i64,
-    to_seq_no: i64,
-    leader_documents: u64,
-    follower_documents: u64,
-}
-
-impl VerifiedJson {
-    pub(super) fn of(index: &str, shards: &[VerifiedShard]) -> Self {
-        let difference = |Difference { from, to, leader_documents, follower_documents }: Difference| DifferenceJson {
-            from_seq_no: from,
-            to_seq_no: to,
-            leader_documents,
-            follower_documents,
-        };
-        let one = |shard: &VerifiedShard| VerifiedShardJson {
-            shard_id: format!("[{index}][{}]", shard.shard),
-            checkpoint: shard.checkpoint,
-            leader_documents: shard.leader_documents,
-            follower_documents: shard.follower_documents,
-            equal: shard.difference.is_none(),
-            first_difference: shard.difference.map(difference),
-        };
-        let equal = shards.iter().all(|shard| shard.difference.is_none());
-        Self { follower_index: index.to_owned(), equal, shards: Some(shards.iter().map(one).collect()), error: None }
-    }
-
-    pub(super) fn failed(index: &str, error: &Error) -> Self {
-        Self { follower_index: index.to_owned(), equal: false, shards: None, error: Some(error_json(error)) }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -201,13 +121,5 @@ mod tests {
         assert_eq!((&body["acknowledged"], &body["promoted"]), (&json!(true), &json!(1)));
         let shard = &body["indices"]["a"]["shards"][0];
         assert_eq!((&shard["missing_operations"], &shard["missing_from_seq_no"]), (&json!(2), &json!(8)));
-    }
-
-    #[test]
-    fn the_first_range_that_differs_is_named() {
-        let difference = Some(Difference { from: 4, to: 9, leader_documents: 2, follower_documents: 1 });
-        let shard = VerifiedShard { shard: 1, checkpoint: 20, leader_documents: 5, follower_documents: 4, difference };
-        let body = json!(VerifiedJson::of("a", &[shard]));
-        assert_eq!((&body["equal"], &body["shards"][0]["first_difference"]["from_seq_no"]), (&json!(false), &json!(4)));
     }
 }

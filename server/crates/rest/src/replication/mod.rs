@@ -27,6 +27,7 @@ mod sections;
 pub(crate) mod state;
 mod stats;
 mod status;
+mod verify;
 
 use crate::framework::routes::Route;
 
@@ -37,6 +38,7 @@ pub(crate) fn routes() -> Vec<Route> {
         status::routes(),
         bulk::routes(),
         failover::routes(),
+        verify::routes(),
         followers::routes(),
         metrics::routes(),
         autofollow::routes(),

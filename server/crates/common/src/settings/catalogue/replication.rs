@@ -1,7 +1,7 @@
 //! Dynamic cluster settings of remote clusters and cross-cluster replication.
 
 use super::int;
-use crate::settings::SettingKind::{Bool, BytesWithin, Int, List, Text, Time, TimeWithin};
+use crate::settings::SettingKind::{Bool, Bytes, BytesWithin, Int, List, Text, Time, TimeWithin};
 use std::time::Duration;
 
 settings! {
@@ -30,6 +30,8 @@ settings! {
     RECOVERY_CHUNK_SIZE: i64 = "plugins.replication.follower.index.recovery.chunk_size", "10mb", BytesWithin("1mb", "1gb");
     /// File chunks in flight for one shard copy.
     CONCURRENT_FILE_CHUNKS: usize = "plugins.replication.follower.index.recovery.max_concurrent_file_chunks", "5", int(1);
+    /// How fast a node reads stored documents to compare them with another copy, as for _verify; 0 for no limit.
+    VERIFY_BYTES_PER_SECOND: i64 = "plugins.replication.verify.max_bytes_per_sec", "64mb", Bytes;
     /// Refuses to start new replications.
     BLOCK_START: bool = "plugins.replication.follower.block.start", "false", Bool;
     /// Indices that a bulk request such as _bulk_start handles concurrently.

@@ -10,7 +10,7 @@ use crate::framework::routes::Route;
 use crate::framework::typed::{AcknowledgedJson, Json, non_empty};
 use crate::{App, Call};
 use http::Method;
-use render::{GroupVerifiedJson, MomentsJson, group_json, group_promotion_json, group_status_json, joined_json};
+use render::{MomentsJson, group_json, group_promotion_json, group_status_json, joined_json};
 use tandem_api::replication::{GroupJson, GroupPlanJson, GroupPromotionJson, GroupStatusJson, GroupsJson, JoinedJson, ResumedJson};
 use tandem_common::{Action, Result};
 use tandem_failover::{group_api, groups, operations, readiness};
@@ -54,13 +54,6 @@ pub(super) fn routes() -> Vec<Route> {
             Action("indices:admin/plugins/replication/index/promote"),
             &[&["cluster_manager_timeout", "drain_timeout", "dry_run"]],
             promote,
-        ),
-        Route::typed(
-            &[Method::GET],
-            "/_plugins/_replication/_group/{name}/_verify",
-            Action("indices:admin/plugins/replication/index/verify"),
-            &[&["timeout", "full"]],
-            verify,
         ),
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_status", STATUS, &[&["verbose"]], status),
         Route::typed(&[Method::GET], "/_plugins/_replication/_group/{name}/_moments", STATUS, &[&["verbose"]], moments),
@@ -141,12 +134,6 @@ async fn promote(app: App, call: Call) -> Result<Json<GroupPromotionJson>> {
     let alias = app.services.cluster.state().group(name)?.rule.leader_alias.clone();
     let missing = readiness::missing_after_promotion(&app.services, &call.context, &alias, Some(name)).await;
     Json::ok(&GroupPromotionJson { promotion: super::failover::into_dry_run(body.promotion, missing), ..body })
-}
-
-async fn verify(app: App, call: Call) -> Result<Json<GroupVerifiedJson>> {
-    let name = call.value("name");
-    let (context, depth) = (super::failover::verify_context(&call), super::failover::depth(&call)?);
-    Json::ok(&GroupVerifiedJson::of(name, &groups::verify(&app.services, &context, name, depth).await?))
 }
 
 async fn status(app: App, call: Call) -> Result<Json<GroupStatusJson>> {

@@ -1,7 +1,7 @@
 //! The responses about groups.
 
 use super::super::autofollow::rule_options_json;
-use super::super::failover::{VerifiedJson, promotion_json};
+use super::super::failover::promotion_json;
 use super::super::lead::{failover_json, lead_json};
 use super::super::operations::peer_json;
 use super::super::retired::retired_json;
@@ -14,13 +14,11 @@ use tandem_api::replication::{
     CommonJson, GroupDefinitionJson, GroupDetailsJson, GroupHeadJson, GroupJson, GroupProgressJson, GroupPromotionJson, GroupRole,
     GroupStatusJson, IndexCutJson, JoinedJson, MomentLabelJson, OwnGroupStatusJson, ShardCutJson, SplitJson, WayBackJson,
 };
-use tandem_common::Result;
 use tandem_common::units::iso_time;
 use tandem_failover::delay::{IndexCut, Plan, ShardCut};
 use tandem_failover::group_api::{GroupStatus, Joined};
 use tandem_failover::groups::PromotedGroup;
 use tandem_following::api::ReplicationStatus;
-use tandem_following::verify::VerifiedShard;
 use tandem_state::ClusterState;
 use tandem_state::groups::{Group, IndexPosition, Moment, Replacement};
 
@@ -174,25 +172,6 @@ fn way_back_json(plan: &Plan) -> WayBackJson {
         indices: plan.cuts.iter().map(|cut| (cut.name.clone(), index(cut))).collect(),
         not_opened: plan.left.clone(),
         warnings: plan.warnings.clone(),
-    }
-}
-
-/// The comparison of a group with its leader. A member that could not be compared is not equal.
-#[response]
-pub(super) struct GroupVerifiedJson {
-    group: String,
-    equal: bool,
-    indices: Named<VerifiedJson>,
-}
-
-impl GroupVerifiedJson {
-    pub(super) fn of(name: &str, members: &[(String, Result<Vec<VerifiedShard>>)]) -> Self {
-        let one = |(index, outcome): &(String, Result<Vec<VerifiedShard>>)| match outcome {
-            Ok(shards) => (index.clone(), VerifiedJson::of(index, shards)),
-            Err(error) => (index.clone(), VerifiedJson::failed(index, error)),
-        };
-        let indices: Named<VerifiedJson> = members.iter().map(one).collect();
-        Self { group: name.to_owned(), equal: indices.values().all(|index| index.equal), indices }
     }
 }
 

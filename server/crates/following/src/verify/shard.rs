@@ -1,26 +1,26 @@
-//! Compares a follower index with its leader, document by document, while both take traffic.
+//! Compares one follower shard with its leader, document by document, while both take traffic.
 //!
-//! Shards are compared one at a time. Replication is paused at the leader's current checkpoint, so that both sides get a searcher over the
-//! same operations. Then replication resumes, and the digests of the two searchers are compared. If they differ, the range of sequence
-//! numbers is bisected until it is small enough to report.
+//! Replication is paused at the leader's current checkpoint, so that both sides get a searcher over the same operations. Then replication
+//! resumes, and the digests of the two searchers are compared. If they differ, the range of sequence numbers is bisected until it is small
+//! enough to report.
 
-use super::CcrServices;
-use super::api::{entry_of, refuse_member};
-use super::calls::shard_ref;
-use super::follow_progress::FollowProgress;
-use super::pinned_searcher::{DIGEST_LIMIT, PinnedSearcher};
-pub use super::reports::{Depth, Difference, VerifiedShard};
+use super::{Difference, ShardProgress, VerifiedShard};
+use crate::CcrServices;
+use crate::api::entry_of;
+use crate::calls::shard_ref;
+use crate::follow_progress::FollowProgress;
+use crate::pinned_searcher::{DIGEST_LIMIT, PinnedSearcher};
 use std::sync::Arc;
 use std::time::Duration;
 use tandem_cluster::transport::RemoteCluster;
 use tandem_common::env::clock::{self, Instant};
-use tandem_common::{Context, Error, PrimaryTerm, Result, SeqNo, poll_until};
+use tandem_common::{Error, PrimaryTerm, Result, SeqNo, poll_until};
 use tandem_index::searcher::ShardSearcher;
+use tandem_indices::IndicesService;
 use tandem_indices::history::digests;
 use tandem_proto::history as wire;
 use tandem_shard::IndexShard;
-use tandem_shard::delta::Digest;
-use tandem_state::ClusterState;
+use tandem_shard::delta::{Digest, DigestScan};
 
 /// The timeout for the follower to reach the leader's checkpoint.
 const LEVEL_LIMIT: Duration = Duration::from_secs(30);
@@ -29,76 +29,11 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 /// Bisection stops at a range of at most this many sequence numbers.
 const NAMED_RANGE: i64 = 16;
 
-/// Compares every shard of a follower index.
-///
-/// # Errors
-/// No replication is in progress, the index is in a group, a shard is not active, the leader does not respond, or the
-/// deadline passes.
-#[tandem_common::boxed]
-pub async fn verify(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
-    refuse_member(&services.cluster.state(), context, index, "_verify")?;
-    verify_in_time(services, context, index, depth).await
-}
-
-/// As [`verify`], also for a member of a group.
-///
-/// # Errors
-/// As [`verify`].
-#[tandem_common::boxed]
-pub async fn verify_in_time(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
-    let late = || Error::Timeout { reason: format!("index [{index}] was not verified: the [timeout] has passed") };
-    if context.remaining().is_zero() {
-        return Err(late());
-    }
-    let outcome = clock::timeout(context.remaining(), verify_index(services, context, index, depth)).await;
-    // A request to another node fails at the same moment, with an error that says less.
-    let outcome = outcome.filter(|outcome| outcome.is_ok() || !context.remaining().is_zero()).unwrap_or_else(|| Err(late()));
-    outcome.map_err(|error| name_pause(&services.cluster.state(), index, error))
-}
-
-/// Adds the pause of a follower to a timeout. A paused follower is not refused at once, because one that is level can be verified.
-fn name_pause(state: &ClusterState, index: &str, error: Error) -> Error {
-    let paused = state.replications.get(index).filter(|entry| entry.is_paused());
-    let (Error::Timeout { reason }, Some(entry)) = (&error, paused) else { return error };
-    let target = state.group_of_follower(index).map_or_else(|| index.to_owned(), |group| format!("_group/{}", group.name));
-    Error::Timeout {
-        reason: format!(
-            "{reason}; its replication is paused ({}); if it is behind its leader, resume it with \
-             [/_plugins/_replication/{target}/_resume] and verify again",
-            entry.reason
-        ),
-    }
-}
-
-/// As [`verify_in_time`], but the deadline does not stop a shard on this node.
-///
-/// # Errors
-/// As [`verify`].
-pub async fn verify_index(services: &CcrServices, context: &Context, index: &str, depth: Depth) -> Result<Vec<VerifiedShard>> {
-    let state = services.cluster.state();
-    let source = services.source_of(entry_of(&state, index)?);
-    let follower = state.index(index)?;
-    let mut verified = Vec::new();
-    for shard in 0..follower.number_of_shards() {
-        let node = state.primary_node(&follower.uuid, shard).filter(|_| state.is_primary_started(&follower.uuid, shard));
-        let inactive = || Error::UnavailableShards { reason: format!("[{index}][{shard}] primary shard is not active") };
-        verified.push(source.verify_shard(services, context, node.ok_or_else(inactive)?, index, shard, depth).await?);
-    }
-    Ok(verified)
-}
-
-tandem_action::requests! {
-    HANDLERS by ask_replication, |services: &CcrServices, context|
-
-    /// Verifies that a follower shard has the same contents as its leader.
-    VerifyShard(index: String, shard: u32) -> VerifiedShard, "Verify" => "Verified" { verify_shard(services, &index, shard).await }
-}
-
 /// Compares a shard whose primary is on this node.
 ///
 /// # Errors
 /// The primary is not on this node, or the leader does not respond.
-async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
+pub(super) async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Result<VerifiedShard> {
     let state = services.cluster.state();
     let entry = entry_of(&state, index)?;
     let key = (entry.follower_uuid.clone(), number);
@@ -108,6 +43,7 @@ async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Resul
     let leader = shard_ref(entry, number);
     let primary_term = shard.primary_term();
     let held = Held::new(&progress).ok_or_else(|| Error::Rejected { reason: format!("[{index}][{number}] is being compared already") })?;
+    *progress.compared.lock() = ShardProgress::default();
     let pinned = PinnedSearcher::new(&services.tasks, Arc::clone(&remote), leader.clone()).await.map_err(|error| match error {
         // The follower often has the same name, and exists.
         Error::IndexNotFound { index: missing } => {
@@ -116,12 +52,12 @@ async fn verify_shard(services: &CcrServices, index: &str, number: u32) -> Resul
         }
         other => other,
     })?;
-    compare_at(&remote, (&shard, number, primary_term), &pinned.response, leader, held).await
+    compare_at((&services.indices, &remote), (&shard, number, primary_term), &pinned.response, leader, held).await
 }
 
 /// Compares a shard with a searcher pinned on the leader.
 async fn compare_at(
-    remote: &RemoteCluster,
+    (indices, remote): (&IndicesService, &RemoteCluster),
     (shard, number, primary_term): (&IndexShard, u32, Option<PrimaryTerm>),
     pinned: &wire::PinSearcherResponse,
     leader: wire::ShardRef,
@@ -135,8 +71,10 @@ async fn compare_at(
     held.go_on_to(checkpoint);
     let searcher = searcher_at((shard, primary_term), checkpoint, clock::now() + LEVEL_LIMIT).await?;
     // Both searchers are pinned, so replication can resume during the comparison.
+    let progress = held.0;
     drop(held);
-    let sides = Sides { remote, leader, pin_id: pinned.pin_id, follower: searcher };
+
+    let sides = Sides { indices, remote, leader, pinned, follower: searcher, progress };
     compare(number, checkpoint, |from, to| sides.digests(from, to)).await
 }
 
@@ -190,10 +128,12 @@ async fn searcher_at(
 }
 
 struct Sides<'a> {
+    indices: &'a IndicesService,
     remote: &'a RemoteCluster,
     leader: wire::ShardRef,
-    pin_id: u64,
+    pinned: &'a wire::PinSearcherResponse,
     follower: ShardSearcher,
+    progress: &'a FollowProgress,
 }
 
 /// Compares the documents up to `checkpoint`. `digests` returns the (follower, leader) digests of a range. Bisection checks the lower half
@@ -218,8 +158,7 @@ where
         let middle = from + (to - from) / 2;
         let lower = digests(from, middle).await?;
         if lower.0 == lower.1 {
-            from = middle + 1;
-            found = digests(from, to).await?;
+            (from, found) = (middle + 1, (found.0.without(lower.0), found.1.without(lower.1)));
         } else {
             (to, found) = (middle, lower);
         }
@@ -232,8 +171,15 @@ where
 impl Sides<'_> {
     /// Returns the (follower, leader) digests of a range.
     async fn digests(&self, from: i64, to: i64) -> Result<(Digest, Digest)> {
-        let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id: self.pin_id, from_seq_no: from, to_seq_no: to };
-        let here = digests::of_range(self.follower.clone(), SeqNo(from), SeqNo(to));
+        let (pin_id, by_murmur) = (self.pinned.pin_id, self.pinned.knows_murmur);
+        let request = wire::DigestRangeRequest { shard: Some(self.leader.clone()), pin_id, from_seq_no: from, to_seq_no: to, by_murmur };
+        let is_whole_shard = from == 0 && to >= self.pinned.checkpoint;
+        let report = |scan: &DigestScan| {
+            if is_whole_shard {
+                *self.progress.compared.lock() = ShardProgress { documents: scan.digest().documents, fraction: scan.fraction_done() };
+            }
+        };
+        let here = digests::of_range(self.indices, self.follower.clone(), SeqNo(from)..=SeqNo(to), digests::method(by_murmur), &report);
         let (here, there) = tokio::try_join!(here, self.remote.digest_range(request, DIGEST_LIMIT))?;
         Ok((here, digests::from_wire(&there)?))
     }
