@@ -383,6 +383,15 @@ impl TestNode {
         cpu_time_of(self.process_id().expect("the node runs")).unwrap_or_else(|error| panic!("the node is gone: {error}\n{}", self.log()))
     }
 
+    /// Returns the bytes that the process has asked of files, whatever the page cache had. A mapped block counts when it is verified.
+    ///
+    /// # Panics
+    /// When the node is not running.
+    pub fn bytes_read(&self) -> u64 {
+        let counters = std::fs::read_to_string(format!("/proc/{}/io", self.process_id().expect("the node runs"))).expect("its counters");
+        counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse().ok()).expect("a counter of reads")
+    }
+
     /// Sets the condition of the node's disk, which lasts through restarts.
     ///
     /// # Panics

@@ -13,6 +13,7 @@ mod cli;
 mod closed;
 mod compression;
 mod console;
+mod costs;
 mod crash;
 mod damage;
 mod delay;
