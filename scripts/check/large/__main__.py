@@ -2,7 +2,7 @@
 
     scripts/check/large.sh [--documents N] [--small] [BINARY]
 
-It fails if a node dies, a search is refused, a document is lost, or the CPU time of a step grows faster than the data.
+It fails if a node dies, a search is refused, a document is lost, or a step takes more CPU time or reads more than limits.py allows.
 """
 
 import argparse
@@ -17,15 +17,18 @@ from lib import Failure
 from lib.cgroups import capped, require_cgroups
 from lib.client import PROBLEMS
 from lib.clusters import Cluster
+from lib.disks import own_disk
 from lib.processes import begin_run, built_release
+from lib.table import Table
 
-from .steps import MERGES, REPLAY, Cost, Steps
+from .limits import GROWTH, judge
+from .meter import MB
+from .steps import MERGES, REPOSITORIES, Steps
 
-GROWTH = 10
-# For the noise of a measurement: a factor, and CPU seconds.
-TOLERANCE, SLACK_SECONDS = 1.2, 1.0
-# Two copies, each with room for its merges and its translog.
+# Two regions with room for their merges and their translogs, a repository, and a restored copy.
 DISK_BYTES_OF_DOCUMENT = 1000
+# A node stops taking writes long before its disk is full. The image is sparse, so this costs nothing.
+DISK_BYTES_SPARE = 100 << 30
 DOCUMENTS_MIN = 10_000
 # An empty node takes most of this.
 MEMORY_MB_MIN = 64
@@ -49,27 +52,31 @@ def measure(binary: str, folder: pathlib.Path, documents: int, options: argparse
     folder.mkdir()
     memory = options.memory_mb << 20
     with contextlib.ExitStack() as stack:
-        east, west, witness = (Cluster(binary, folder, name, 1, [], {}, secured=True) for name in ("east", "west", "witness"))
-        for cluster in (east, west, witness):
+        disk = stack.enter_context(own_disk(folder / "disk", documents * DISK_BYTES_OF_DOCUMENT + DISK_BYTES_SPARE))
+        (disk.folder / REPOSITORIES).mkdir()
+        settings = [f"path.repo={disk.folder / REPOSITORIES}"]
+        east, west, witness, spare = (
+            Cluster(binary, disk.folder, name, 1, settings, {}, secured=True) for name in ("east", "west", "witness", "spare")
+        )
+        for cluster in (east, west, witness, spare):
+            cluster.nodes[0].log = folder / f"{cluster.name}.log"
             stack.enter_context(capped(cluster.nodes[0], memory))
+        for cluster in (east, west, witness):
             stack.enter_context(cluster)
-        steps = Steps(east, west, witness, documents)
+            # Its reads would count for whichever step is running.
+            cluster.call("PUT", "/_cluster/settings", {"persistent": {"indices.scrub.interval": "-1"}})
+
+        steps = Steps(disk, (east, west, witness), spare, documents)
         steps.run(options.shards, memory, must_exceed_memory=documents == options.documents and not options.small)
     return steps
 
 
-def compare(small: dict[str, Cost], full: dict[str, Cost]) -> bool:
-    """Wall times are shown and not judged: they depend on the disk, and on what else the machine does."""
-    print(f"with {GROWTH} times the documents")
-    # A replay costs what was written since the last flush, which is anything up to the threshold at either size.
-    # Whether a few more writes make a large merge due is chance at either size, too.
-    judged = [name for name in full if not name.startswith((REPLAY, MERGES))]
-    too_dear = [name for name in judged if full[name].cpu > small[name].cpu * GROWTH * TOLERANCE + SLACK_SECONDS]
-    for name, cost in full.items():
-        cpu, wall = cost.cpu / max(small[name].cpu, 0.01), cost.wall / small[name].wall
-        verdict = "FAILS" if name in too_dear else "ok" if name in judged else ""
-        print(f"{verdict:<6}{name:<30}{cpu:6.1f} times the CPU {wall:6.1f} times the wall time")
-    return not too_dear
+def print_table(small: Steps, full: Steps) -> None:
+    names = [name for name in full.meter.costs if not name.startswith(MERGES)]
+    table = Table(f"index of {small.stored // MB:,} / {full.stored // MB:,} MB", names, ["CPU s", "wall s", "MB read", "MB written"])
+    for name in names:
+        figures = [(cost.cpu, cost.wall, cost.read / MB, cost.written / MB) for cost in (small.meter.costs[name], full.meter.costs[name])]
+        table.print_cells(name, [" / ".join(f"{figure:,.{1 if figure < 100 else 0}f}" for figure in both) for both in zip(*figures, strict=True)])
 
 
 def main() -> int:
@@ -98,10 +105,11 @@ def main() -> int:
     except PROBLEMS as problem:
         print(f"FAILS {problem}")
         return 1
-    is_linear, failed = compare(small.costs, full.costs), len(small.problems + full.problems)
+    print_table(small, full)
+    limits_hold, failed = judge(small, full), len(small.problems + full.problems)
     if failed:
         print(f"FAILS {failed} searches, see above")
-    return 0 if is_linear and not failed else 1
+    return 0 if limits_hold and not failed else 1
 
 
 if __name__ == "__main__":

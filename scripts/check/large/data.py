@@ -23,7 +23,8 @@ HITS = 10
 class Data:
     def __init__(self) -> None:
         self.documents, self.drawing = generated(), threading.Lock()
-        self.sent = self.acknowledged = 0
+        self.sent = self.sent_bytes = self.acknowledged = 0
+        self.first_source = self.last_source = ""
         # Of the sources of the loaded documents that have an id of ours.
         self.checksums: dict[str, int] = {}
         # The last id of each acknowledged write after the load. In a count, a write that failed but was made would hide a lost one.
@@ -37,7 +38,9 @@ class Data:
                 actions[place], self.checksums[key] = json.dumps({"index": {"_id": key}}), zlib.crc32(sources[place].encode())
             if last_id:
                 actions[-1] = json.dumps({"index": {"_id": last_id}})
-            self.sent += count
+            self.sent, self.sent_bytes = self.sent + count, self.sent_bytes + sum(map(len, sources))
+            if not last_id:
+                self.first_source, self.last_source = self.first_source or sources[0], sources[-1]
         return "\n".join([*itertools.chain.from_iterable(zip(actions, sources, strict=True)), ""]).encode()
 
     def load(self, cluster: Cluster, documents: int) -> None:
@@ -64,6 +67,15 @@ class Data:
         send(cluster, self.bulk(STEADY_DOCUMENTS, last_id=last_id))
         self.last_ids.append(last_id)
         self.acknowledged += STEADY_DOCUMENTS
+
+    def overwrite(self, cluster: Cluster, key: str) -> None:
+        """Replaces a loaded document, for which the shard must look its id up."""
+        del self.checksums[key]
+        if (answer := cluster.call("PUT", f"/{INDEX}/_doc/{key}?refresh=true", json.loads(self.first_source)))["result"] != "updated":
+            raise Failure(f"the document {key} was not replaced: {answer}")
+
+    def verify_overwritten(self, cluster: Cluster, key: str) -> None:
+        awaited(f"{cluster.name} to have the new {key}", lambda: cluster.call("GET", f"/{INDEX}/_doc/{key}?_source=false")["_version"] > 1)
 
     def await_write(self) -> None:
         before = self.acknowledged

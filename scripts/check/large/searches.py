@@ -1,8 +1,12 @@
 """Ordinary searches of logs, of the kinds that the workload big5 has."""
 
+import json
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 from bench_archive.documents import FIRST_SECOND, INDEX
+from lib import Failure
 from lib.client import PROBLEMS
 from lib.clusters import Cluster
 
@@ -39,6 +43,26 @@ def searches(documents: int) -> dict[str, dict[str, object]]:
         "sorted by a keyword": {"sort": {STREAM: "asc"}},
         "hours in a range": {"query": tenth, "size": 0, "aggs": {"it": hours}},
         **{name: {"size": 0, "aggs": {"it": aggregation}} for name, aggregation in aggregations.items()},
+    }
+
+
+def lookups(cluster: Cluster, sources: tuple[str, str]) -> dict[str, tuple[Callable[[str], object], tuple[str, str]]]:
+    """Returns searches for a rare value, each in a field of its own, with the value that each of two documents has there."""
+
+    def find(query: object, **more: object) -> None:
+        if not cluster.call("POST", f"/{INDEX}/_search", {"query": query, **more})["hits"]["hits"]:
+            raise Failure(f"{query} has found nothing")
+
+    def values(pick: Callable[[dict[str, Any]], str]) -> tuple[str, str]:
+        return pick(json.loads(sources[0])), pick(json.loads(sources[1]))
+
+    return {
+        "term query": (lambda value: find({"term": {"event.ingested": value}}), values(lambda source: source["event"]["ingested"])),
+        "match query": (lambda value: find({"match": {"message": value}}), values(lambda source: source["message"].split()[-1])),
+        "sorted term query": (
+            lambda value: find({"term": {"event.id": value}}, sort={"aws.cloudwatch.ingestion_time": "desc"}),
+            values(lambda source: source["event"]["id"]),
+        ),
     }
 
 
