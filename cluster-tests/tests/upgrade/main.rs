@@ -1,9 +1,10 @@
-//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. For `field_names` and `too_old`
-//! it names an older one.
+//! Tests this release together with the one before, whose binary is named by `PREVIOUS_TANDEM`. Some modules are about an
+//! older one; `scripts/check/upgrade-check.sh` chooses them.
 
 mod alter;
 mod archive;
 mod command_line;
+mod copies;
 mod field_names;
 mod groups;
 mod mappings;

@@ -74,7 +74,7 @@ impl Scrub {
     /// Verifies about a megabyte and returns how many bytes that were; 0 at the end. Blocking.
     pub(super) fn step(&mut self) -> Result<usize> {
         let mut read = 0;
-        while let Some(name) = self.names.last().filter(|_| read < STEP_BYTES) {
+        while read < STEP_BYTES && let Some(name) = self.names.last() {
             let mut is_done = true;
             if let Some(file) = self.open_file(name)? {
                 let length = file.len()? as usize;

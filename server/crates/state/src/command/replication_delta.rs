@@ -205,9 +205,9 @@ impl WantedDeltas {
         let entry = Arc::make_mut(entry_of(state, follower)?);
         let wanted = ShardDelta::Wanted { id: self.id, is_lossless: self.is_lossless, keeps_mapping: false };
         entry.deltas.extend(self.shards.iter().map(|shard| (*shard, wanted.clone())));
-        for delta in entry.deltas.values_mut().filter(|_| self.mapping.is_some()) {
+        for delta in entry.deltas.values_mut() {
             if let ShardDelta::Wanted { keeps_mapping, .. } = delta {
-                *keeps_mapping = false;
+                *keeps_mapping &= self.mapping.is_none();
             }
         }
         if let (Some(mapping), Some(index)) = (&self.mapping, state.indices.get_mut(follower)) {
