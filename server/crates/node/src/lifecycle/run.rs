@@ -14,7 +14,7 @@ use tandem_common::{Context, Error, IndexUuid, Result, log};
 use tandem_following::CcrServices;
 use tandem_state::command::lifecycle::LifecycleCommand;
 use tandem_state::lifecycle::{ManagedIndex, Progress, StepStatus};
-use tandem_state::{IndexMetadata, IndexOrigin};
+use tandem_state::{ClusterState, IndexMetadata, IndexOrigin};
 use tokio::sync::Semaphore;
 
 /// A run pauses after this many steps, in case the policy's transitions form a cycle.
@@ -68,7 +68,7 @@ impl<'a> Runner<'a> {
         for _ in 0..STEPS_MAX {
             let state = self.services.cluster.state();
             let Some((index, managed)) = state.index_by_uuid(uuid).zip(state.lifecycle.managed.get(uuid)) else { break };
-            if state.is_standby_member(&index.name) || matches!(index.origin, IndexOrigin::Snapshot(_)) {
+            if !runs_policy(&state, index) {
                 break;
             }
             rest.revision = managed.revision;
@@ -84,6 +84,11 @@ impl<'a> Runner<'a> {
         }
         RunEnd { since: clock::now(), ..rest }
     }
+}
+
+/// The policies of a standby's members run on its leader, and that of a restored index waits until it is whole.
+pub(super) fn runs_policy(state: &ClusterState, index: &IndexMetadata) -> bool {
+    !state.is_standby_member(&index.name) && !matches!(index.origin, IndexOrigin::Snapshot(_))
 }
 
 impl Turn<'_> {

@@ -1,6 +1,6 @@
 //! The loop on the cluster manager: attaches policies by their templates, and runs each managed index when it is due or has changed.
 
-use super::run::{RunEnd, Runner};
+use super::run::{RunEnd, Runner, runs_policy};
 use super::templates::Templates;
 use super::{MANAGE, context_of, submit};
 use futures::StreamExt as _;
@@ -127,8 +127,7 @@ async fn run_while_active(services: &CcrServices) {
             return;
         }
         let (now, interval) = (clock::now(), check_interval(services));
-        // The policies of a standby's members run on its leader.
-        let runs_here = |uuid: &IndexUuid| state.routing.get(uuid).is_some_and(|routing| !state.is_standby_member(&routing.index));
+        let runs_here = |uuid: &IndexUuid| state.index_by_uuid(uuid).is_some_and(|index| runs_policy(&state, index));
         resting.retain(|uuid, _| state.lifecycle.managed.contains_key(uuid) && runs_here(uuid));
         let mut next = now + interval;
         for (uuid, managed) in state.lifecycle.managed.iter().filter(|(uuid, _)| runs_here(uuid)) {
