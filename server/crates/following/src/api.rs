@@ -77,6 +77,7 @@ pub fn new_follower(
         aliases_withheld: Default::default(),
         own_history: false,
         rest: None,
+        rank: None,
         follower_index: request.follower_index.clone(),
         leader_alias: alias,
         leader_index: leader,

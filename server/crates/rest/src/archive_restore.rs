@@ -8,10 +8,10 @@ use crate::framework::routes::Route;
 use crate::framework::typed::Json;
 use crate::{App, Call};
 use http::Method;
-use render::{events_json, off_json, progress_json, restore_json, restores_json, timelines_json};
+use render::{events_json, off_json, progress_json, restore_json, timelines_json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use tandem_api::archive::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, TimelinesJson};
+use tandem_api::archive::{EventsJson, OffJson, ProgressJson, RestoreJson, RestoresJson, TimelinesJson, restore_request_digest};
 use tandem_archive::format::Key;
 use tandem_archive::read::coverage::{Coverage, Patience};
 use tandem_archive::read::events;
@@ -20,7 +20,7 @@ use tandem_archive::restore::{self, At, Progress, RestoreRequest};
 use tandem_common::civil::DAY_MILLIS;
 use tandem_common::json::{self, ObjectField};
 use tandem_common::settings::split_list;
-use tandem_common::{Action, Error, Result, Settings};
+use tandem_common::{Action, Error, Result, Settings, join_all};
 use tandem_repository::Repository;
 use tandem_state::archive_restores::Switch;
 use time::{parse_time, zone_warning};
@@ -100,12 +100,16 @@ async fn start(app: App, call: Call) -> Result<Json<RestoreJson>> {
 }
 
 async fn restores(app: App, call: Call) -> Result<Json<RestoresJson>> {
-    Json::ok(&restores_json(&*app.services.cluster.read_index(&call.context).await?))
+    let state = app.services.cluster.read_index(&call.context).await?;
+    let estimated = Progress::all(&state).into_iter().map(|progress| progress.with_time_left(&app.services, &call.context));
+    let restores = join_all(estimated).await.into_iter().map(progress_json).collect();
+    Json::ok(&RestoresJson { restores, off: off_json(&state).off })
 }
 
 async fn progress(app: App, call: Call) -> Result<Json<ProgressJson>> {
     let state = app.services.cluster.read_index(&call.context).await?;
-    Json::ok(&progress_json(Progress::of(&state, call.value("id"))?))
+    let progress = Progress::of(&state, call.value("id"))?;
+    Json::ok(&progress_json(progress.with_time_left(&app.services, &call.context).await))
 }
 
 async fn turn_on(app: App, call: Call) -> Result<Json<OffJson>> {
@@ -158,7 +162,8 @@ fn request_of(call: &Call) -> Result<RestoreRequest> {
     }
     let at = at.or(request.mark.map(|_| At::Latest));
     let at = at.ok_or_else(|| Error::illegal_argument("[at] is missing: give a time, [latest] or [before_deletion]"))?;
-    Ok(RestoreRequest { at, rename: pattern.zip(replacement), ..request })
+    let digest = Some(restore_request_digest(&tree.to_value()?));
+    Ok(RestoreRequest { at, digest, rename: pattern.zip(replacement), ..request })
 }
 
 /// Returns the `parts` of the body. The default is all.

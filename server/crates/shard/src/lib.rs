@@ -76,6 +76,7 @@ use translog::Translog;
 use write::sequencer::Sequencer;
 
 /// The parameters for opening a shard copy.
+#[derive(Clone)]
 pub struct OpenShard {
     /// The shard.
     pub shard: ShardId,

@@ -64,7 +64,7 @@ pub struct ArchiveRestore {
     pub point: ArchivePoint,
     /// When it began, in epoch milliseconds.
     pub start_millis: i64,
-    /// The restored indices, each with its number of shards. Emptied once all of them are whole.
+    /// The indices that are not whole yet, each with its number of shards. Below feature level 13, all stay until all are whole.
     pub indices: BTreeMap<IndexUuid, u32>,
     /// The number of their shards.
     pub shards: u32,
@@ -73,6 +73,32 @@ pub struct ArchiveRestore {
     /// The key, if the timeline is encrypted. It is dropped once all indices are whole, and no response shows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyText>,
+    /// All its indices in the order of the plan, each with what it takes. Emptied once all are whole, and empty below feature level 13.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub work: Vec<(IndexUuid, RestoreWork)>,
+    /// Identifies the request, so that a command that is repeated finds its restore.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_digest: Option<String>,
+}
+
+/// What it takes to restore an index or a shard.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestoreWork {
+    /// The number of shards.
+    pub shards: u32,
+    /// The size of their bases.
+    pub bytes: u64,
+    /// The operations that they replay.
+    pub operations: u64,
+}
+
+impl ArchiveRestore {
+    /// Drops what was kept for the indices that were not whole yet.
+    pub(crate) fn complete(&mut self) {
+        self.indices.clear();
+        self.work.clear();
+        self.key = None;
+    }
 }
 
 /// Something by which a restored cluster would act on the world, or delete its own data.
@@ -111,7 +137,19 @@ impl ArchiveRestores {
     }
 }
 
+impl crate::IndexMetadata {
+    /// Whether it is being restored from an archive, or that has failed. It then takes neither searches nor writes.
+    pub fn awaits_archive(&self) -> bool {
+        matches!(&self.origin, crate::IndexOrigin::Snapshot(source) if source.replay.is_some())
+    }
+}
+
 impl crate::ClusterState {
+    /// Whether `index`, which may be from an earlier state, still [awaits the archive](crate::IndexMetadata::awaits_archive).
+    pub fn still_awaits_archive(&self, index: &crate::IndexMetadata) -> bool {
+        index.awaits_archive() && self.index_by_uuid(&index.uuid).is_some_and(|now| now.awaits_archive())
+    }
+
     /// Whether a restore of the whole cluster still keeps something off.
     pub fn keeps_off(&self, switch: Switch) -> bool {
         self.snapshots.archive_restores.off.contains(&switch)

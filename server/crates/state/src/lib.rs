@@ -46,6 +46,7 @@ pub mod pause_cause;
 mod persistent_task;
 pub mod promotions;
 pub mod push;
+pub mod recovery_order;
 pub mod rehearsals;
 mod replication;
 pub mod resolve;

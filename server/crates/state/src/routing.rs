@@ -1,5 +1,7 @@
 //! The routing table: the allocation of shard copies to nodes.
 
+use crate::IndexMetadata;
+use crate::recovery_order::RecoveryRank;
 use serde::{Deserialize, Serialize};
 use tandem_common::{AllocationId, NodeId, SessionId};
 
@@ -33,6 +35,9 @@ pub struct ShardRouting {
     /// The number of consecutive failed relocations.
     #[serde(default)]
     pub failed_moves: u32,
+    /// Set for a primary that is restored or bootstrapped, until it has started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rank: Option<RecoveryRank>,
 }
 
 /// Why a copy is unassigned.
@@ -198,6 +203,7 @@ impl ShardRouting {
             unassigned: Some(why),
             relocates: None,
             failed_moves: 0,
+            rank: None,
         }
     }
 
@@ -253,6 +259,7 @@ impl ShardRouting {
             unassigned: None,
             relocates: self.allocation_id.clone(),
             failed_moves: 0,
+            rank: None,
         }
     }
 
@@ -270,6 +277,18 @@ impl ShardRouting {
 }
 
 impl IndexRouting {
+    /// Creates the unassigned copies of a new index. The primaries get `rank`.
+    pub(crate) fn unassigned(index: &IndexMetadata, why: &Unassigned, rank: Option<RecoveryRank>) -> Self {
+        let mut copies = vec![ShardRouting { rank, ..ShardRouting::unassigned(true, why.clone()) }];
+        copies.extend((0..index.number_of_replicas()).map(|_| ShardRouting::unassigned(false, why.clone())));
+        Self { index: index.name.clone(), shards: vec![copies; index.shards.len()] }
+    }
+
+    /// Returns the rank of the index while any of its primaries has one.
+    pub fn rank(&self) -> Option<RecoveryRank> {
+        self.shards.iter().flatten().find_map(|copy| copy.rank)
+    }
+
     /// The primary of a shard.
     pub fn primary(&self, shard: u32) -> Option<&ShardRouting> {
         self.copies(shard).iter().find(|copy| copy.primary)

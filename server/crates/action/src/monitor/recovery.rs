@@ -142,7 +142,8 @@ pub async fn execute(services: &Services, context: &Context, indices: IndexNames
 }
 
 /// Fetches the recovery progress of these indices, by node and shard. Omits nodes that do not respond.
-async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
+#[tandem_common::boxed]
+pub async fn numbers(services: &Services, context: &Context, uuids: Vec<IndexUuid>) -> BTreeMap<(NodeId, ShardKey), RecoveryCounters> {
     let nodes = nodes_of(&services.cluster, &uuids);
     let asked = nodes.iter().map(async |node| {
         let response = ask(services, context, node, GetRecoveries(uuids.clone()), STATS_TIMEOUT).await;

@@ -2,6 +2,8 @@
 
 use crate::state_words::state_words;
 use serde::Deserialize;
+use serde_json::Value;
+use tandem_common::hash::murmur3;
 use tandem_macros::response;
 
 #[response]
@@ -144,6 +146,22 @@ pub struct ProgressJson {
     pub shards: u32,
     pub shards_done: u32,
     pub failures: Vec<RestoreFailureJson>,
+    /// Until it is done: the indices that take searches and writes, and those that do not yet. Absent in release 0.12.
+    pub usable_indices: Option<Vec<String>>,
+    pub pending_indices: Option<Vec<String>>,
+    /// While it runs: an estimate from its rate so far.
+    pub time_left_millis: Option<u64>,
+    /// Whether this cluster writes an archive. If not, it alone has the writes to the restored indices. Absent in release 0.12.
+    pub archive_on: Option<bool>,
+    /// Is equal for restores with the same request, apart from `key`, `timeline` and `mark`.
+    pub request_digest: Option<String>,
+}
+
+/// Returns [`ProgressJson::request_digest`] for the body of a request.
+pub fn restore_request_digest(body: &Value) -> String {
+    let fields = body.as_object().into_iter().flatten().filter(|(name, _)| !["key", "timeline", "mark"].contains(&name.as_str()));
+    let text: String = fields.flat_map(|(name, value)| [name.clone(), value.to_string()]).collect();
+    format!("{:016x}", murmur3(text.as_bytes()))
 }
 
 #[response]

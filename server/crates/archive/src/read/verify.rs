@@ -5,7 +5,7 @@ use super::READS_MAX;
 use super::trace::traces;
 use crate::format::{Base, Catalogue, MarkId, Shelf, StoredBase, damaged};
 use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::{Result, join_in_batches};
+use tandem_common::{Error, IndexUuid, Result, join_in_batches};
 use tandem_indices::ShardKey;
 use tandem_repository::Cipher;
 
@@ -29,6 +29,19 @@ pub enum Depth {
 /// `Error::Corrupt` with the key of one that is not, or of a mark that is missing or damaged.
 #[tandem_common::boxed]
 pub async fn verify(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, depth: Depth) -> Result<()> {
+    verify_logs(shelf, id, catalogue, shards, depth).await?;
+    match broken_bases(shelf, catalogue, shards).await?.pop_first() {
+        Some((_, reason)) => Err(Error::Corrupt { reason }),
+        None => Ok(()),
+    }
+}
+
+/// The part of [`verify`] that checks the marks and packs, which indices share.
+///
+/// # Errors
+/// As [`verify`].
+#[tandem_common::boxed]
+pub async fn verify_logs(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>, depth: Depth) -> Result<()> {
     for mut trace in traces(shelf, id, catalogue, shards)? {
         let mut probes_left = if depth == Depth::Full { usize::MAX } else { QUICK_PROBES_MAX };
         let mut packs = BTreeMap::<String, u64>::new();
@@ -43,6 +56,15 @@ pub async fn verify(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &B
         }
         verify_packs(shelf, packs, &mut probes_left).await?;
     }
+    Ok(())
+}
+
+/// The other part: returns the indices with a base that is not whole, each with the reason.
+///
+/// # Errors
+/// The repository cannot be read.
+#[tandem_common::boxed]
+pub async fn broken_bases(shelf: &Shelf, catalogue: &Catalogue, shards: &BTreeSet<ShardKey>) -> Result<BTreeMap<IndexUuid, String>> {
     let is_encrypted = shelf.record().await?.is_some_and(|record| record.is_encrypted);
     let stored_length: fn(u64) -> u64 = if is_encrypted { Cipher::stored_length } else { std::convert::identity };
     let mut bases = Vec::new();
@@ -50,10 +72,18 @@ pub async fn verify(shelf: &Shelf, id: MarkId, catalogue: &Catalogue, shards: &B
         if let Base::Stored(base) = &log.base
             && shards.contains(&(uuid.clone(), shard))
         {
-            bases.push(verify_base(shelf, base, stored_length));
+            bases.push(async move { (uuid, verify_base(shelf, base, stored_length).await) });
         }
     }
-    join_in_batches(READS_MAX, bases).await.into_iter().collect()
+
+    let mut broken = BTreeMap::new();
+    for (uuid, verified) in join_in_batches(READS_MAX, bases).await {
+        match verified {
+            Err(Error::Corrupt { reason }) => _ = broken.entry(uuid.clone()).or_insert(reason),
+            other => other?,
+        }
+    }
+    Ok(broken)
 }
 
 /// `packs` has the least length of each.

@@ -195,10 +195,15 @@ fn check_name(state: &ClusterState, name: &str, source: &str, mark: MarkId) -> R
     if name != source {
         index_names::validate(name)?;
     }
-    if state.indices.contains_key(name) {
+    if let Some(present) = state.indices.get(name) {
         // Once it is deleted, the latest state lacks it, and the latest deletion is that one.
         let advice = format!("delete it first and then give [at] as [{}], not [before_deletion] or [latest]", iso_time(mark.at_millis));
-        return Err(refusal(format!("index [{name}] exists. Restore it under another name, or {advice}")));
+        let caution = if present.is_restored() && !present.awaits_archive() {
+            ". It was restored before: deleting it loses the writes that it has taken since, which may not be archived yet"
+        } else {
+            ""
+        };
+        return Err(refusal(format!("index [{name}] exists. Restore it under another name, or {advice}{caution}")));
     }
     Ok(())
 }

@@ -2,10 +2,12 @@
 //!
 //! A restore is one command, which stores the definitions and creates the indices. Each primary then rebuilds itself as part of its
 //! recovery, and starts only at the mark. So the restore needs no coordinator, a node that fails only repeats its shards, and nobody
-//! reads a shard that is half replayed.
+//! reads a shard that is half replayed. Allocation takes the primaries in [order](tandem_state::recovery_order), and an index serves once
+//! all of its own have started. Nothing here ever removes an index.
 
 mod definitions;
 mod deletions;
+mod estimate;
 mod files;
 mod indices;
 mod last_whole;
@@ -81,7 +83,7 @@ pub struct RestoreRequest {
     pub include_aliases: Option<bool>,
     /// Whether a definition may replace another of its name.
     pub overwrite: bool,
-    /// Whether indices that the mark lacks are left out.
+    /// Whether indices that the mark lacks, or whose bases lack a file, are left out.
     pub partial: bool,
     /// Settings that replace those in the archive.
     pub index_settings: Settings,
@@ -89,6 +91,8 @@ pub struct RestoreRequest {
     pub ignore_index_settings: Vec<String>,
     /// What the plan says of how the request was read.
     pub warnings: Vec<String>,
+    /// Is equal for a request that is repeated.
+    pub digest: Option<String>,
 }
 
 impl RestoreRequest {

@@ -1,6 +1,7 @@
 //! Plans a restore: reads all that leads to its marks, checks that the objects are there, and tries its command on a copy of the state.
 
 use super::definitions::{Changes, PlannedDefinition};
+use super::estimate::time_of;
 use super::indices::{Indices, PlannedIndex, Restored};
 use super::selection::Selection;
 use super::shards::decryption_key;
@@ -9,7 +10,7 @@ use crate::format::{Catalogue, Key, MarkId};
 use crate::read::coverage::{Coverage, Patience};
 use crate::read::logs::whole_shards;
 use crate::read::refusal;
-use crate::read::verify::{Depth, verify};
+use crate::read::verify::{Depth, broken_bases, verify_logs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,17 +22,13 @@ use tandem_following::CcrServices;
 use tandem_repository::Repository;
 use tandem_script::renaming::Renaming;
 use tandem_security::access;
-use tandem_state::archive_restores::ArchivePoint;
+use tandem_state::archive_restores::{ArchivePoint, RestoreWork};
 use tandem_state::command::snapshots::{FromArchive, SnapshotCommand, StartRestore, WholeCluster};
 use tandem_state::command::{Command, Facts};
+use tandem_state::recovery_order::RestoreWave;
 use tandem_state::{AllocationAttempt, ClusterState, IndexState, resolve};
 
-/// What the estimate assumes: the bytes of bases that a node copies in a second, the operations that a shard replays in a second, and how
-/// many shards of a node do so side by side.
-const BYTES_PER_SECOND: u64 = 80 << 20;
-const OPERATIONS_PER_SECOND: u64 = 10_000;
-const SHARDS_PER_NODE: u64 = 2;
-/// What it adds for the commands, and for opening the shards.
+/// What the estimate adds for the commands, and for opening the shards.
 const FIXED_TIME: Duration = Duration::from_secs(1);
 
 /// What a restore does.
@@ -45,7 +42,7 @@ pub struct Plan {
     pub from_millis: i64,
     /// The newest one.
     pub to_millis: i64,
-    /// The indices.
+    /// The indices, in the order in which they are restored.
     pub indices: Vec<PlannedIndex>,
     /// The definitions.
     pub definitions: Vec<PlannedDefinition>,
@@ -94,35 +91,46 @@ async fn make_from(
     let has_documents = request.is_whole() || !request.indices.is_empty();
     let key = if has_documents { decryption_key(&selection.shelf, &state, request.key.clone()).await? } else { None };
     let mut changes = if request.is_whole() { selection.all_definitions().await? } else { selection.named_definitions(&renaming).await? };
-    let Indices { restored, left_out } = selection.indices(&id, &renaming).await?;
+
+    let mut indices = selection.indices(&id, &renaming).await?;
+    if !request.is_whole() {
+        indices.restored.iter().try_for_each(|one| authorize_names(services, context, one))?;
+    }
+    let (work, tracing) = measure(&mut selection, &mut indices).await?;
+    let Indices { restored, left_out } = indices;
     if restored.is_empty() && !request.indices.is_empty() && request.definitions.is_empty() {
         let reasons: String = left_out.iter().map(|(name, reason)| format!("; [{name}]: {reason}")).collect();
         return Err(refusal(format!("no index is left to restore{reasons}")));
     }
-    for Restored { index, archived, .. } in restored.iter().filter(|_| !request.is_whole()) {
-        // Under another name, the saved objects of a tenant would be open to whoever has that name.
-        access::refuse_private(&services.access, context, "indices:data/read/search", &archived.name)?;
-        access::refuse_private(&services.access, context, "indices:data/write/index", &index.name)?;
-        for alias in index.aliases.keys() {
-            access::require_restore_as(&services.access, context, &archived.name, alias)?;
-        }
-    }
+
     selection.add_analysis_files(&restored, &mut changes).await?;
     selection.warn_of_revoked_access(&changes).await;
     if !request.is_whole() {
         let compared = restored.iter().map(|one| (Arc::clone(&one.archived), one.index.clone())).collect();
         selection.warnings.extend(restrictions::lifted(services, context, compared, usize::MAX).await?);
     }
-    let (indices, estimate) = measure(&mut selection, &restored).await?;
+
+    let mut indices: Vec<PlannedIndex> = restored.iter().map(|one| planned_index(one, &work[&one.index.name])).collect();
     let newest = restored.iter().map(|one| one.asked).max().max(changes.mark);
     let point = point_of(&selection.shelf.timeline, newest.unwrap_or(selection.mark));
     let definitions = changes.planned.clone();
-    let restore = command(id, request, point.clone(), restored, changes, key.as_ref());
+    let mut restore = command(id, request, point.clone(), restored, changes, key.as_ref());
+    let is_ordered = state.feature_level >= feature_level::ORDERED_RESTORE;
+    let first_wave = if is_ordered { put_in_order(&state, request, &mut restore, &mut indices) } else { BTreeSet::new() };
+    let estimate = tracing + duration(&state, &work, &first_wave);
+
     let Selection { extent, mut warnings, .. } = selection;
     let (copy, tried) = (ClusterState::clone(&state), restore.clone());
     warnings.extend(blocking::run(move || try_out(copy, &tried)).await?);
     let (from_millis, to_millis, is_whole) = (extent.oldest.at_millis, extent.newest.at_millis, request.is_whole());
     Ok((Plan { point, is_whole, from_millis, to_millis, indices, definitions, left_out, estimate, warnings }, restore))
+}
+
+fn authorize_names(services: &CcrServices, context: &Context, Restored { index, archived, .. }: &Restored) -> Result<()> {
+    // Under another name, the saved objects of a tenant would be open to whoever has that name.
+    access::refuse_private(&services.access, context, "indices:data/read/search", &archived.name)?;
+    access::refuse_private(&services.access, context, "indices:data/write/index", &index.name)?;
+    index.aliases.keys().try_for_each(|alias| access::require_restore_as(&services.access, context, &archived.name, alias))
 }
 
 /// Waits for the marks that a request is about. One that confirms a plan names its mark.
@@ -153,60 +161,98 @@ fn check(state: &ClusterState, request: &RestoreRequest) -> Result<()> {
     let Some(content) = state.first_content().or_else(archive) else { return Ok(()) };
     let running = if state.snapshots.restores.is_empty() { "" } else { " A restore is running already." };
     let advice = "Name [indices] or [definitions] to restore some.";
-    Err(refusal(format!("a whole cluster is restored only on empty nodes, and this one has {content}. {advice}{running}")))
+    let is_unarchived = state.snapshots.archive_restores.restored_from.is_some() && state.written_archive().is_none();
+    let writes =
+        if is_unarchived { " This cluster was restored before, and the writes that it has taken since are not archived yet." } else { "" };
+    Err(refusal(format!("a whole cluster is restored only on empty nodes, and this one has {content}. {advice}{running}{writes}")))
 }
 
-/// Follows every shard from its base to its mark. Returns the size of each index, and the estimate.
+/// Follows every shard from its base to its mark. Returns the work for each shard by the new name of its index, and how long the nodes
+/// take to do the same. An index with a base that lacks a file is moved to `left_out`, if the request allows that.
 #[tandem_common::boxed]
-async fn measure(selection: &mut Selection<'_>, restored: &[Restored]) -> Result<(Vec<PlannedIndex>, Duration)> {
+async fn measure(selection: &mut Selection<'_>, indices: &mut Indices) -> Result<(BTreeMap<String, Vec<RestoreWork>>, Duration)> {
     let mut by_mark: BTreeMap<MarkId, BTreeSet<IndexUuid>> = BTreeMap::new();
-    for one in restored {
+    for one in &indices.restored {
         by_mark.entry(one.mark).or_default().insert(one.archived.uuid.clone());
     }
-    let (mut planned, mut shards, mut requests) = (Vec::new(), Vec::new(), Duration::ZERO);
+
+    let mut work = BTreeMap::new();
+    let mut requests = Duration::ZERO;
     for (mark, uuids) in by_mark {
-        let (catalogue, began) = (selection.catalogue(mark).await?, clock::now());
+        let catalogue = selection.catalogue(mark).await?;
+        let began = clock::now();
         let wanted = whole_shards(&selection.shelf, mark, &catalogue, &uuids)?;
-        verify(&selection.shelf, mark, &catalogue, &wanted, Depth::Quick).await?;
+        verify_logs(&selection.shelf, mark, &catalogue, &wanted, Depth::Quick).await?;
+        let broken = broken_bases(&selection.shelf, &catalogue, &wanted).await?;
         // Each node traces its shards again, and reads their packs.
         requests += clock::now().saturating_duration_since(began) * 2;
-        for Restored { index, archived, .. } in restored.iter().filter(|one| one.mark == mark) {
-            let work = shard_sizes(&catalogue, &archived.uuid);
-            planned.push(PlannedIndex {
-                name: index.name.clone(),
-                source: archived.name.clone(),
-                at_millis: mark.at_millis,
-                shards: index.number_of_shards(),
-                bytes: work.iter().map(|(bytes, _)| bytes).sum(),
-                operations: work.iter().map(|(_, operations)| operations).sum(),
-            });
-            shards.extend(work);
+
+        for Restored { index, archived, .. } in indices.restored.iter().filter(|one| one.mark == mark) {
+            let name = &archived.name;
+            match broken.get(&archived.uuid) {
+                None => _ = work.insert(index.name.clone(), shard_work(&catalogue, &archived.uuid)),
+                Some(reason) if selection.request.partial => indices.left_out.push((name.clone(), reason.clone())),
+                Some(reason) => return Err(Error::Corrupt { reason: format!("to go without [{name}], set [partial]: {reason}") }),
+            }
         }
     }
-    let nodes = selection.state.nodes.values().filter(|node| node.is_data()).count();
-    Ok((planned, FIXED_TIME + requests + time_of(&shards, nodes as u64)))
+    indices.restored.retain(|one| work.contains_key(&one.index.name));
+    Ok((work, requests))
 }
 
-/// Returns the shards of an index, each as the size of its base and the number of operations after it.
-fn shard_sizes(catalogue: &Catalogue, index: &IndexUuid) -> Vec<(u64, u64)> {
+/// Returns the work for each shard of an index.
+fn shard_work(catalogue: &Catalogue, index: &IndexUuid) -> Vec<RestoreWork> {
     let Some((logs, position)) = catalogue.logs.get(index).zip(catalogue.positions.get(index)) else { return Vec::new() };
-    let sizes = logs.iter().zip(&position.shards).map(|(log, end)| {
-        let operations = log.base.checkpoint().map_or(0, |checkpoint| end.seq_no.0.abs_diff(checkpoint.0));
-        (log.base.files().map_or(0, |base| base.bytes), operations)
+    let work = logs.iter().zip(&position.shards).map(|(log, end)| RestoreWork {
+        shards: 1,
+        bytes: log.base.files().map_or(0, |base| base.bytes),
+        operations: log.base.checkpoint().map_or(0, |checkpoint| end.seq_no.0.abs_diff(checkpoint.0)),
     });
-    sizes.collect()
+    work.collect()
 }
 
-/// Estimates how long shards take, each given as the size of its base and its operations. No shard is shared between nodes. Pure.
-fn time_of(shards: &[(u64, u64)], nodes: u64) -> Duration {
-    let millis = |amount: u64, per_second: u64| amount.saturating_mul(1_000) / per_second;
-    let (mut all, mut longest) = (0u64, 0);
-    for &(bytes, operations) in shards {
-        let (copy, replay) = (millis(bytes, BYTES_PER_SECOND), millis(operations, OPERATIONS_PER_SECOND));
-        all = all.saturating_add(copy + replay / SHARDS_PER_NODE);
-        longest = (copy + replay).max(longest);
+fn planned_index(restored: &Restored, shards: &[RestoreWork]) -> PlannedIndex {
+    PlannedIndex {
+        name: restored.index.name.clone(),
+        source: restored.archived.name.clone(),
+        at_millis: restored.mark.at_millis,
+        shards: restored.index.number_of_shards(),
+        bytes: shards.iter().map(|shard| shard.bytes).sum(),
+        operations: shards.iter().map(|shard| shard.operations).sum(),
     }
-    Duration::from_millis((all / nodes.max(1)).max(longest))
+}
+
+/// Sorts the indices of a plan as they will be restored, and adds to the command what its progress needs. Returns the names of the first
+/// wave.
+fn put_in_order(
+    state: &ClusterState,
+    request: &RestoreRequest,
+    restore: &mut StartRestore,
+    planned: &mut [PlannedIndex],
+) -> BTreeSet<String> {
+    let order = restore.order(state);
+    let positions: BTreeMap<&String, usize> = order.iter().map(|(name, _)| name).zip(0..).collect();
+    planned.sort_by_key(|index| positions[&index.name]);
+
+    let uuids: BTreeMap<&String, &IndexUuid> = restore.indices.iter().map(|index| (&index.name, &index.uuid)).collect();
+    let work = |index: &PlannedIndex| RestoreWork { shards: index.shards, bytes: index.bytes, operations: index.operations };
+    if let Some(archive) = &mut restore.archive {
+        archive.work = planned.iter().map(|index| (uuids[&index.name].clone(), work(index))).collect();
+        archive.request_digest.clone_from(&request.digest);
+    }
+    order.into_iter().filter(|(_, rank)| rank.wave == Some(RestoreWave::First)).map(|(name, _)| name).collect()
+}
+
+/// Estimates the time for all shards. The others wait for those of the `first_wave`.
+fn duration(state: &ClusterState, work: &BTreeMap<String, Vec<RestoreWork>>, first_wave: &BTreeSet<String>) -> Duration {
+    let mut first = Vec::new();
+    let mut rest = Vec::new();
+    for (name, shards) in work {
+        let wave = if first_wave.contains(name) { &mut first } else { &mut rest };
+        wave.extend(shards.iter().copied());
+    }
+    let nodes = state.nodes.values().filter(|node| node.is_data()).count();
+    FIXED_TIME + time_of(&first, nodes) + time_of(&rest, nodes)
 }
 
 fn command(
@@ -232,7 +278,15 @@ fn command(
         indices: restored.into_iter().map(|one| one.index).collect(),
         keep_aliases: false,
         global_state: None,
-        archive: Some(Box::new(FromArchive { point, definitions: changes.changes, closed, cluster, key: key.map(Key::text) })),
+        archive: Some(Box::new(FromArchive {
+            point,
+            definitions: changes.changes,
+            closed,
+            cluster,
+            key: key.map(Key::text),
+            work: Vec::new(),
+            request_digest: None,
+        })),
     }
 }
 
@@ -247,17 +301,4 @@ fn try_out(mut state: ClusterState, restore: &StartRestore) -> Result<Vec<String
     let refused = restore.indices.iter().filter(|index| state.indices.get(&index.name).is_some_and(|placed| is_refused(&placed.uuid)));
     let advice = "if its allocation filters name other nodes, drop them with [ignore_index_settings]";
     Ok(refused.map(|index| format!("no node accepts [{}] now; {advice}", index.name)).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn more_nodes_help_only_as_far_as_there_are_shards() {
-        let shard = (BYTES_PER_SECOND, 2 * OPERATIONS_PER_SECOND);
-        for (shards, nodes, seconds) in [(0, 1, 0), (1, 3, 3), (6, 1, 12), (6, 3, 4), (6, 12, 3)] {
-            assert_eq!(time_of(&vec![shard; shards], nodes), Duration::from_secs(seconds), "{shards} {nodes}");
-        }
-    }
 }

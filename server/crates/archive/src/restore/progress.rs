@@ -1,8 +1,17 @@
 //! How far a restore has come. It follows from the routing table, so every node knows it, also after an election.
 
-use tandem_common::{Error, Result};
-use tandem_state::archive_restores::ArchiveRestore;
-use tandem_state::{ClusterState, ShardRouting};
+use super::estimate::{cost, time_left};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tandem_action::monitor::recovery;
+use tandem_common::env::clock;
+use tandem_common::{Context, Error, IndexUuid, Result};
+use tandem_following::CcrServices;
+use tandem_state::archive_restores::{ArchiveRestore, RestoreWork};
+use tandem_state::{ClusterState, CopyState, IndexState, ShardRouting};
+
+/// How long the nodes get to say how far their shards are. Without them the estimate is only coarser.
+const COUNTERS_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How a restore stands.
 #[derive(Clone, Debug)]
@@ -15,6 +24,14 @@ pub struct Progress {
     pub shards_done: u32,
     /// Why the others have not, once it has failed.
     pub failures: Vec<Failure>,
+    /// Until it is done: the indices that take searches and writes.
+    pub usable: Vec<String>,
+    /// The indices that are not whole yet.
+    pub pending: Vec<String>,
+    /// Set by [`Self::with_time_left`].
+    pub time_left: Option<Duration>,
+    /// Whether this cluster writes an archive.
+    pub is_archive_on: bool,
 }
 
 /// The state of a restore.
@@ -91,6 +108,71 @@ impl Progress {
             (false, _) => Stage::Failed,
         };
         failures.retain(|_| stage == Stage::Failed);
-        Progress { restore: restore.clone(), stage, shards_done: restore.shards.saturating_sub(open), failures }
+
+        let (usable, pending) = usable_and_pending(state, restore);
+        Progress {
+            restore: restore.clone(),
+            stage,
+            shards_done: restore.shards.saturating_sub(open),
+            failures,
+            usable,
+            pending,
+            time_left: None,
+            is_archive_on: state.written_archive().is_some(),
+        }
     }
+
+    /// Estimates the time left, if the restore runs and has recorded its work.
+    #[tandem_common::boxed]
+    pub async fn with_time_left(self, services: &CcrServices, context: &Context) -> Progress {
+        if self.stage != Stage::Running || self.restore.work.is_empty() {
+            return self;
+        }
+
+        // A shard may take many minutes, so the part that has arrived counts too.
+        let state = services.cluster.state();
+        let is_under_way = |uuid: &&IndexUuid| state.shards(uuid).iter().flatten().any(|copy| copy.state == CopyState::Initializing);
+        let under_way = self.restore.indices.keys().filter(is_under_way).cloned().collect();
+        let mut arrived = BTreeMap::<IndexUuid, f64>::new();
+        for ((node, (uuid, shard)), counters) in recovery::numbers(services, &context.within(COUNTERS_TIMEOUT), under_way).await {
+            if state.primary(&uuid, shard).is_some_and(|primary| !primary.is_started() && primary.node == Some(node)) {
+                let work = RestoreWork { shards: 0, bytes: counters.bytes_recovered, operations: counters.operations };
+                *arrived.entry(uuid).or_default() += cost(work);
+            }
+        }
+
+        let mut done = 0.0;
+        let mut left = 0.0;
+        for (uuid, work) in &self.restore.work {
+            let all = cost(*work);
+            if !self.restore.indices.contains_key(uuid) {
+                done += all;
+            } else if let Some(index) = state.index_by_uuid(uuid) {
+                let started = index.shards.iter().filter(|shard| !shard.in_sync.is_empty()).count();
+                let part = all * started as f64 / index.shards.len() as f64 + arrived.get(uuid).copied().unwrap_or(0.0);
+                done += part.min(all);
+                left += all - part.min(all);
+            }
+        }
+
+        let elapsed = u64::try_from(clock::wall_millis().saturating_sub(self.restore.start_millis)).unwrap_or(0);
+        let nodes = state.nodes.values().filter(|node| node.is_data()).count();
+        Progress { time_left: Some(time_left(done, left, Duration::from_millis(elapsed), nodes)), ..self }
+    }
+}
+
+/// Returns the names of the open indices that are whole, and of those that are not yet. Both are in the order of the plan.
+fn usable_and_pending(state: &ClusterState, restore: &ArchiveRestore) -> (Vec<String>, Vec<String>) {
+    let uuids: Vec<&IndexUuid> =
+        if restore.work.is_empty() { restore.indices.keys().collect() } else { restore.work.iter().map(|(uuid, _)| uuid).collect() };
+    let mut usable = Vec::new();
+    let mut pending = Vec::new();
+    for index in uuids.into_iter().filter_map(|uuid| state.index_by_uuid(uuid)) {
+        if index.awaits_archive() {
+            pending.push(index.name.clone());
+        } else if index.state == IndexState::Open && !restore.closed.contains(&index.uuid) {
+            usable.push(index.name.clone());
+        }
+    }
+    (usable, pending)
 }

@@ -7,19 +7,39 @@ use crate::read::refusal;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use tandem_common::Result;
-use tandem_indices::IndicesService;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tandem_common::blocking::{self, Lane};
+use tandem_common::env::{clock, fs};
+use tandem_common::{Error, IndexUuid, Result, log, poll_until};
 use tandem_indices::recovery::restore::{ArchiveReader, ArchivedShard};
+use tandem_indices::{IndicesService, ShardKey};
 use tandem_shard::{IndexShard, OpenShard};
 use tandem_state::archive_restores::Replay;
+use tandem_state::recovery_order::RestoreWave;
 use tandem_state::{ClusterState, IndexOrigin};
 use tokio::sync::OnceCell;
 
-/// What the running restores have read, by their id and the number of a mark.
-type Shared = Arc<Mutex<BTreeMap<(String, u64), Arc<OnceCell<Logs>>>>>;
+/// How long a shard waits for its repository in all. It then fails, and another node may have more luck.
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(600);
+const OUTAGE_POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a node reads a shard that turns out damaged. The first time, the transfer may be at fault.
+const DAMAGED_ATTEMPTS_MAX: u32 = 2;
 
+/// The running restores, by their ids.
 #[derive(Default)]
-struct Reader(Shared);
+struct Reader(Arc<Mutex<BTreeMap<String, Arc<LocalRestore>>>>);
+
+/// What this node knows of one restore.
+#[derive(Default)]
+struct LocalRestore {
+    /// By the number of a mark. Each wave has its own, so that the first does not wait until the older indices are traced.
+    logs: Mutex<BTreeMap<(u64, Option<RestoreWave>), Arc<OnceCell<Logs>>>>,
+    /// Whether this node has read the repository. One that never has may lack the mount or the credentials, and must not keep shards.
+    has_access: AtomicBool,
+    /// How often each shard was found damaged, and the last error. Without it, their retries would keep all other shards waiting.
+    damaged: Mutex<BTreeMap<ShardKey, (u32, Error)>>,
+}
 
 /// Lets a node recover shards from an archive. It must be called before the first recovery.
 pub fn serve_recoveries(indices: &IndicesService) {
@@ -29,43 +49,100 @@ pub fn serve_recoveries(indices: &IndicesService) {
 #[tandem_common::boxed]
 impl ArchiveReader for Reader {
     async fn rebuild(&self, wanted: ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>> {
-        let (shared, state) = (self.shared(&wanted, &open), Arc::clone(&wanted.states.borrow()));
-        let ArchivedShard { repository, restore, replay, progress, .. } = wanted;
-        let repository = match replay.ignore_after_millis {
-            Some(millis) => repository.as_of(millis)?,
-            None => repository,
+        let local = self.local_restore(&wanted, &open);
+        let key = (open.shard.index_uuid.clone(), open.shard.shard);
+        if let Some((_, error)) = local.damaged.lock().get(&key).filter(|(attempts, _)| *attempts >= DAMAGED_ATTEMPTS_MAX) {
+            return Err(error.clone());
+        }
+
+        let repository = match wanted.replay.ignore_after_millis {
+            Some(millis) => wanted.repository.as_of(millis)?,
+            None => Arc::clone(&wanted.repository),
         };
-        let shelf = Shelf { repository, timeline: replay.point.timeline.clone() };
-        let logs = shared.get_or_try_init(|| read(&shelf, state, restore, replay)).await?;
-        logs.rebuild(&(replay.index.clone(), open.shard.shard), None, open, progress).await
+        let shelf = Shelf { repository, timeline: wanted.replay.point.timeline.clone() };
+        // In a folder that is not mounted, every object looks missing. So only the mark tells an outage from damage.
+        let is_reachable = || async { shelf.mark(mark_of(&wanted.replay.point)).await.is_ok() };
+
+        let mut patience = OUTAGE_TIMEOUT;
+        loop {
+            let error = match local.attempt(&shelf, &wanted, open.clone()).await {
+                Ok(shard) => return Ok(shard),
+                Err(error) => error,
+            };
+            if is_reachable().await {
+                local.note_failure(key, &error);
+                return Err(error);
+            }
+            if patience.is_zero() || !local.has_access.load(Ordering::Relaxed) {
+                return Err(error);
+            }
+
+            // A failure would use up the attempts of every shard within seconds, and so fail the restore.
+            log::warn!(shard = %open.shard, %error, "a restore waits for its repository");
+            let began = clock::now();
+            if !poll_until(OUTAGE_POLL_INTERVAL, patience, is_reachable, |is_back| *is_back).await {
+                local.has_access.store(false, Ordering::Relaxed);
+                return Err(error);
+            }
+            patience = patience.saturating_sub((clock::now() - began).max(OUTAGE_POLL_INTERVAL));
+            let folder = open.path.clone();
+            blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&folder)?)).await?;
+        }
     }
 }
 
 impl Reader {
-    /// Returns the place for what a restore reads. It is given up when the restore ends.
-    fn shared(&self, wanted: &ArchivedShard<'_>, open: &OpenShard) -> Arc<OnceCell<Logs>> {
-        let key = (wanted.restore.to_owned(), wanted.replay.point.mark);
+    /// Returns what this node knows of a restore. It is forgotten when the restore ends.
+    fn local_restore(&self, wanted: &ArchivedShard<'_>, open: &OpenShard) -> Arc<LocalRestore> {
         let mut all = self.0.lock();
-        if let Some(known) = all.get(&key) {
+        if let Some(known) = all.get(wanted.restore) {
             return Arc::clone(known);
         }
-        let (kept, mut states, ended) = (Arc::clone(&self.0), wanted.states.clone(), key.clone());
+        let kept = Arc::clone(&self.0);
+        let mut states = wanted.states.clone();
+        let id = wanted.restore.to_owned();
         open.tasks.spawn("archive-restore", async move {
             // An error means that the node is stopping.
-            let _ = states.wait_for(|state| !state.snapshots.restores.contains_key(&ended.0)).await.map(drop);
-            kept.lock().remove(&ended);
+            let _ = states.wait_for(|state| !state.snapshots.restores.contains_key(&id)).await.map(drop);
+            kept.lock().remove(&id);
         });
-        Arc::clone(all.entry(key).or_default())
+        Arc::clone(all.entry(wanted.restore.to_owned()).or_default())
     }
 }
 
-/// Reads the way to the mark for all indices that a restore still fills from it.
+impl LocalRestore {
+    #[tandem_common::boxed]
+    async fn attempt(&self, shelf: &Shelf, wanted: &ArchivedShard<'_>, open: OpenShard) -> Result<Arc<IndexShard>> {
+        let state = Arc::clone(&wanted.states.borrow());
+        let wave = wave_of(&state, &open.shard.index_uuid);
+        let shared = Arc::clone(self.logs.lock().entry((wanted.replay.point.mark, wave)).or_default());
+        let logs = shared.get_or_try_init(|| read(shelf, state, wanted.restore, wanted.replay, wave)).await?;
+        self.has_access.store(true, Ordering::Relaxed);
+        logs.rebuild(&(wanted.replay.index.clone(), open.shard.shard), None, open, wanted.progress).await
+    }
+
+    fn note_failure(&self, key: ShardKey, error: &Error) {
+        if matches!(error, Error::Corrupt { .. }) {
+            log::warn!(%error, "a restore has read a damaged shard");
+            let mut damaged = self.damaged.lock();
+            let attempts = damaged.get(&key).map_or(0, |(attempts, _)| *attempts);
+            damaged.insert(key, (attempts + 1, error.clone()));
+        }
+    }
+}
+
+fn wave_of(state: &ClusterState, index: &IndexUuid) -> Option<RestoreWave> {
+    state.routing.get(index)?.rank()?.wave
+}
+
+/// Reads the way to the mark for all indices of a wave that a restore still fills from it.
 #[tandem_common::boxed]
-async fn read(shelf: &Shelf, state: Arc<ClusterState>, restore: &str, own: &Replay) -> Result<Logs> {
+async fn read(shelf: &Shelf, state: Arc<ClusterState>, restore: &str, own: &Replay, wave: Option<RestoreWave>) -> Result<Logs> {
     let mut indices = BTreeSet::from([own.index.clone()]);
     for index in state.indices.values() {
         if let IndexOrigin::Snapshot(source) = &index.origin
             && let Some(replay) = source.replay.as_ref().filter(|replay| source.restore == restore && replay.point == own.point)
+            && wave_of(&state, &index.uuid) == wave
         {
             indices.insert(replay.index.clone());
         }

@@ -83,7 +83,7 @@ async fn check_duties(service: &ClusterService, retry: &mut Option<(u64, NextRet
     let (now, next) = (clock::wall_millis(), retry.get_or_insert_with(|| (state.version, next_retry(&state))).1);
     let is_over = |until: Option<i64>| until.is_some_and(|until| until <= now);
     let retry_failed = is_over(next.given_up_until);
-    if retry_failed || is_over(next.delayed_until) {
+    if retry_failed || next.is_stalled || is_over(next.delayed_until) {
         let reroute = Reroute { retry_failed, ..Reroute::default() };
         service.submit(&Context::background(ACTION), Command::Reroute(reroute)).await?;
     }

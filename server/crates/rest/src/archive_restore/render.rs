@@ -2,7 +2,7 @@
 
 use tandem_api::archive::{
     ArchiveEventJson, ArchiveParentJson, ArchiveTimelineJson, EventsJson, NotRestoredJson, OffJson, PlannedIndexJson, ProgressJson,
-    RestoreFailureJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, RestoresJson, TimelinesJson,
+    RestoreFailureJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, TimelinesJson,
 };
 use tandem_archive::format::{Event, EventKind};
 use tandem_archive::read::events::Events;
@@ -120,7 +120,9 @@ pub(super) fn restore_json(plan: Plan, progress: Option<Progress>) -> RestoreJso
     RestoreJson { id: progress.as_ref().map(|progress| progress.id.clone()), plan, progress }
 }
 
-pub(super) fn progress_json(Progress { restore, stage, shards_done, failures }: Progress) -> ProgressJson {
+pub(super) fn progress_json(progress: Progress) -> ProgressJson {
+    let Progress { restore, stage, shards_done, failures, usable, pending, time_left, is_archive_on } = progress;
+    let is_open = stage != Stage::Done;
     ProgressJson {
         id: restore.id,
         repository: restore.repository,
@@ -136,11 +138,12 @@ pub(super) fn progress_json(Progress { restore, stage, shards_done, failures }: 
         shards: restore.shards,
         shards_done,
         failures: failures.into_iter().map(|Failure { index, shard, reason }| RestoreFailureJson { index, shard, reason }).collect(),
+        usable_indices: is_open.then_some(usable),
+        pending_indices: is_open.then_some(pending),
+        time_left_millis: time_left.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
+        archive_on: Some(is_archive_on),
+        request_digest: restore.request_digest,
     }
-}
-
-pub(super) fn restores_json(state: &ClusterState) -> RestoresJson {
-    RestoresJson { restores: Progress::all(state).into_iter().map(progress_json).collect(), off: off_json(state).off }
 }
 
 pub(super) fn off_json(state: &ClusterState) -> OffJson {

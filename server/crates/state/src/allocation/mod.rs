@@ -34,6 +34,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use survey::{Survey, all_unknown};
+use tandem_common::settings::catalogue::INITIAL_PRIMARIES;
 use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm, planted};
 
 /// After this many failures, a replica's previous node is no longer preferred.
@@ -123,8 +124,8 @@ impl ChangedShard {
     }
 }
 
-/// Assigns the unassigned copies that can be, in the order of the index names. A shard that goes on waiting is not copied, so nothing takes
-/// it for changed: after a restart thousands wait, and each start of one looks at their gates.
+/// Assigns the unassigned copies that can be: by the names of their indices, and then those with a rank by that. A shard that goes on
+/// waiting is not copied, so nothing takes it for changed: after a restart thousands wait, and each start of one looks at their gates.
 fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &mut Facts) -> Vec<ChangedShard> {
     match scope {
         Scope::All => survey.waiting = all_unknown(state),
@@ -137,7 +138,11 @@ fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &m
     let (waiting, mut changed) = (survey.waiting.clone(), Vec::new());
     let mut routing_nodes = survey.counts.clone().without_branches(state);
     let mut nodes: Vec<&NodeView> = routing_nodes.nodes.values().collect();
-    for (name, gates) in &waiting {
+    let mut in_order: Vec<_> = waiting.iter().collect();
+    if routing_nodes.queued > 0 {
+        in_order.sort_by_cached_key(|(name, _)| allocated(state, name).and_then(|(index, routing)| Some(routing.rank()?.sort_key(index))));
+    }
+    for (name, gates) in in_order {
         if gates.as_ref().is_some_and(|gates| gates.iter().all(|gate| gate.is_closed(&nodes))) {
             continue;
         }
@@ -376,11 +381,13 @@ pub struct NextRetry {
     pub delayed_until: Option<i64>,
     /// The earliest retry of a copy that exhausted its attempts. It is automatic, because the cause of the failures may have gone away.
     pub given_up_until: Option<i64>,
+    /// Whether a restore or a bootstrap waits although none is running. The deletion of an index allocates nothing, and can leave that.
+    pub is_stalled: bool,
 }
 
 /// Returns when allocation must next be retried. Pure.
 pub fn next_retry(state: &ClusterState) -> NextRetry {
-    let mut next = NextRetry::default();
+    let mut next = NextRetry { is_stalled: is_stalled(state), ..NextRetry::default() };
     let sooner = |known: Option<i64>, at: i64| Some(known.map_or(at, |known| known.min(at)));
     for (uuid, routing) in &state.routing {
         for why in routing.shards.iter().flatten().filter(|copy| !copy.is_assigned()).filter_map(|copy| copy.unassigned.as_ref()) {
@@ -395,4 +402,9 @@ pub fn next_retry(state: &ClusterState) -> NextRetry {
         }
     }
     next
+}
+
+fn is_stalled(state: &ClusterState) -> bool {
+    let ranked = || state.routing.values().flat_map(|routing| routing.shards.iter().flatten()).filter(|copy| copy.rank.is_some());
+    ranked().any(ShardRouting::is_throttled) && !ranked().any(ShardRouting::is_assigned) && INITIAL_PRIMARIES.get(state) > 0
 }

@@ -1,7 +1,8 @@
 //! The deciders' view of the nodes: their shard copies and their ongoing recoveries.
 
 use super::rules::Rules;
-use crate::{ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, IndexMetadata, ShardRouting};
+use crate::recovery_order::RestoreWave;
+use crate::{ClusterState, CopyState, DiscoveryNode, DiskFault, DiskPressure, IndexMetadata, ShardRouting, UnassignedReason};
 use std::collections::{BTreeMap, BTreeSet};
 use tandem_common::{IndexUuid, NodeId, Settings};
 
@@ -17,6 +18,10 @@ pub(crate) struct NodeView {
     pub(crate) outgoing: usize,
     /// The primaries that the node is opening or creating.
     pub(crate) initial_primaries: usize,
+    /// The primaries that it is restoring or bootstrapping. They take long, so they are counted apart from those.
+    pub(crate) copied_primaries: usize,
+    /// Those of them that hold up the rest of a restore.
+    pub(crate) first_wave: usize,
     pub(crate) disk: Option<DiskPressure>,
     /// The fault for which its disk takes no documents.
     pub(crate) disk_fault: Option<DiskFault>,
@@ -49,6 +54,8 @@ pub(crate) struct RoutingNodes {
     pub(crate) unassigned: Tally,
     /// The inactive copies of open indices. Relocating copies are active.
     pub(crate) inactive: Tally,
+    /// The unassigned primaries that have a rank.
+    pub(crate) queued: usize,
 }
 
 /// A copy, with the context that the deciders need.
@@ -93,6 +100,8 @@ impl RoutingNodes {
             incoming: 0,
             outgoing: 0,
             initial_primaries: 0,
+            copied_primaries: 0,
+            first_wave: 0,
             disk: state.disks.get(&node.id).copied(),
             disk_fault: state.blocking_disk_fault(&node.id),
         };
@@ -108,6 +117,7 @@ impl RoutingNodes {
             relocating: 0,
             unassigned: Tally::default(),
             inactive: Tally::default(),
+            queued: 0,
         }
     }
 
@@ -139,6 +149,9 @@ impl RoutingNodes {
         let Some(node) = &copy.node else {
             if open {
                 self.unassigned.add(copy, by);
+                if copy.rank.is_some() {
+                    shift(&mut self.queued, by);
+                }
             }
             return;
         };
@@ -162,7 +175,10 @@ impl RoutingNodes {
         let Some(node) = copy.node.as_ref().filter(|_| copy.state == CopyState::Initializing) else { return };
         if copy.primary {
             if let Some(view) = self.nodes.get_mut(node) {
-                shift(&mut view.initial_primaries, by);
+                shift(if copy.rank.is_some() { &mut view.copied_primaries } else { &mut view.initial_primaries }, by);
+                if holds_up_restore(copy) {
+                    shift(&mut view.first_wave, by);
+                }
             }
             return;
         }
@@ -203,6 +219,12 @@ impl RoutingNodes {
         }
         counts
     }
+}
+
+/// A copy that has failed may never succeed, so nothing waits for it.
+fn holds_up_restore(copy: &ShardRouting) -> bool {
+    let has_failed = copy.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::AllocationFailed);
+    !has_failed && copy.rank.is_some_and(|rank| rank.wave == Some(RestoreWave::First))
 }
 
 fn shift(count: &mut usize, by: isize) {

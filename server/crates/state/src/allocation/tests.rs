@@ -1,6 +1,7 @@
 //! Tests of automatic and manual allocation: apply commands, then check the state.
 
 mod cost;
+mod restores;
 mod shortcuts;
 
 pub(super) use cost::count_question;

@@ -2,9 +2,10 @@
 
 use super::{Facts, replicas};
 use crate::allocation::{Scope, allocate};
+use crate::recovery_order::RecoveryRank;
 use crate::{
-    AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexRouting, IndexState, ShardMetadata, ShardRouting, Unassigned,
-    UnassignedReason, index_names,
+    AliasMetadata, ClusterState, IndexMetadata, IndexOrigin, IndexRouting, IndexState, ShardMetadata, Unassigned, UnassignedReason,
+    index_names,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,6 +36,10 @@ pub struct CreateIndex {
 
 impl CreateIndex {
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
+        self.apply_with_rank(state, facts, None)
+    }
+
+    pub(super) fn apply_with_rank(&self, state: &mut ClusterState, facts: &mut Facts, rank: Option<RecoveryRank>) -> Result<()> {
         index_names::refuse_taken(state, &self.name)?;
         if let Some(alias) = self.aliases.keys().find(|alias| state.data_streams.contains_key(*alias)) {
             return Err(index_names::name_clash(alias));
@@ -67,10 +72,7 @@ impl CreateIndex {
         };
         replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
-        let replicas = index.number_of_replicas() as usize;
-        let why = Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis);
-        let copies = || (0..=replicas).map(|copy| ShardRouting::unassigned(copy == 0, why.clone())).collect();
-        let routing = IndexRouting { index: self.name.clone(), shards: self.histories.iter().map(|_| copies()).collect() };
+        let routing = IndexRouting::unassigned(&index, &Unassigned::new(UnassignedReason::IndexCreated, facts.at_millis), rank);
         state.routing.insert(self.uuid.clone(), Arc::new(routing));
         state.indices.insert(self.name.clone(), Arc::new(index));
         if matches!(self.origin, IndexOrigin::Leader { .. }) {

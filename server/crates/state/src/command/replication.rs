@@ -7,6 +7,7 @@ use super::streams::refuse_sources_in_use;
 use super::{CreateIndex, Facts, WantedDeltas};
 use crate::groups::Group;
 use crate::lineage::Contact;
+use crate::recovery_order::RecoveryRank;
 use crate::retired::RetiredReason;
 use crate::{AliasMetadata, ClusterState, IndexOrigin, LeaderVersions, ReplicationEntry, ReplicationState, RestLeader, UseRoles};
 use serde::{Deserialize, Serialize};
@@ -69,6 +70,9 @@ pub struct StartReplication {
     /// Present if the leader is followed over its REST API.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestLeader>,
+    /// The place of its bootstrap among those of its group. Set only from level 13 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rank: Option<RecoveryRank>,
 }
 
 /// Pauses a follower index, or marks its start as failed.
@@ -195,7 +199,7 @@ impl StartReplication {
     }
 
     fn create_index(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
-        self.index.apply(state, facts)?;
+        self.index.apply_with_rank(state, facts, self.rank)?;
         // The follower of a REST leader has sequence numbers of its own. Under other terms, no `if_seq_no` from the leader can match them.
         if let Some((leader, index)) = self.rest.as_ref().zip(state.indices.get_mut(&self.follower_index)) {
             for shard in &mut Arc::make_mut(index).shards {

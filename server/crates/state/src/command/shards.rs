@@ -122,6 +122,7 @@ impl ShardStarted {
         copy.state = CopyState::Started;
         copy.session = Some(self.session);
         copy.unassigned = None;
+        copy.rank = None;
         let from_disk = copy.primary;
         let mut new_term = copy.primary;
         let replaced = copy.relocates.take();
@@ -161,8 +162,10 @@ fn forget_origin(state: &mut ClusterState, uuid: &IndexUuid) {
             && index.all_shards_have_started()
     };
     let name = state.index_by_uuid(uuid).filter(filled).map(|index| index.name.clone());
-    if let Some(index) = name.and_then(|name| state.indices.get_mut(&name)) {
-        Arc::make_mut(index).origin = IndexOrigin::Empty;
+    let Some(index) = name.and_then(|name| state.indices.get_mut(&name)) else { return };
+    let origin = std::mem::replace(&mut Arc::make_mut(index).origin, IndexOrigin::Empty);
+    if let IndexOrigin::Snapshot(source) = origin {
+        super::snapshots::release_whole_index(state, &source.restore, uuid);
     }
 }
 

@@ -132,6 +132,7 @@ pub(super) fn following(index: CreateIndex, leader_index: &str, leader_uuid: Ind
         filled_from: None,
         own_history: false,
         rest: None,
+        rank: None,
     }
 }
 

@@ -21,7 +21,7 @@ settings! {
     INCOMING_RECOVERIES: usize = "cluster.routing.allocation.node_concurrent_incoming_recoveries", "", int(0);
     /// Concurrent outgoing recoveries of a node.
     OUTGOING_RECOVERIES: usize = "cluster.routing.allocation.node_concurrent_outgoing_recoveries", "", int(0);
-    /// Primaries that a node opens concurrently.
+    /// Primaries that a node opens concurrently. It restores or bootstraps as many again.
     INITIAL_PRIMARIES: usize = "cluster.routing.allocation.node_initial_primaries_recoveries", "4", int(0);
     /// Concurrent recoveries of the replicas of new indices, per node and direction.
     INITIAL_REPLICAS: usize = "cluster.routing.allocation.node_initial_replicas_recoveries", "4", int(0);

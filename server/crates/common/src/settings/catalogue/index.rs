@@ -112,6 +112,8 @@ settings! {
     NODE_LEFT_DELAY: Option<Duration> = "index.unassigned.node_left.delayed_timeout", "1m", Time;
     /// The maximum number of consecutive failed attempts to allocate a copy.
     ALLOCATION_MAX_RETRIES: u32 = "index.allocation.max_retries", "5", int(0);
+    /// Restores and a standby's first copy take indices with a higher priority first, after the write indices.
+    INDEX_PRIORITY: u32 = "index.priority", "1", int(0);
     /// The longest text that is analyzed for highlighting, in characters.
     MAX_ANALYZED_OFFSET: usize = "index.highlight.max_analyzed_offset", "1000000", int(1);
     /// The limit on window_size in rescore.

@@ -8,7 +8,6 @@ const ENFORCEMENT: SettingKind = OneOf(&["disabled", "monitor_only", "enforced"]
 not_obeyed! {
     NoEffect;
     "The balancer and the allocator cannot be tuned." {
-        IndexDynamic: "index.priority", "1", int(0);
         ClusterDynamic: "cluster.allocator.gateway.batch_size", "2000", Int { min: 1, max: 10000 };
         ClusterDynamic: "cluster.blocks.create_index.auto_release", "true", Bool;
         ClusterDynamic: "cluster.routing.allocation.balance.index", "0.55", Float;

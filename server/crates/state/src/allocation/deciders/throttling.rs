@@ -4,6 +4,7 @@ use super::{LazyDecision, no, throttle, yes};
 use crate::UnassignedReason;
 use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
 use crate::allocation::rules::Rules;
+use crate::recovery_order::RestoreWave;
 use tandem_common::settings::catalogue::{
     CONCURRENT_RECOVERIES, INCOMING_RECOVERIES, INITIAL_PRIMARIES, INITIAL_REPLICAS, OUTGOING_RECOVERIES,
 };
@@ -13,6 +14,8 @@ use tandem_common::settings::catalogue::{
 pub(crate) enum RecoveryLimit {
     /// A primary is opened or created.
     Initial(usize),
+    /// A primary is restored or bootstrapped.
+    Copied { limit: usize, follows_first_wave: bool },
     /// A copy recovers from its primary, whose node has the position `source` among the data nodes.
     Peer { source: usize, incoming: usize, outgoing: usize },
 }
@@ -21,7 +24,11 @@ impl RecoveryLimit {
     /// Returns `None` if the copy has no primary to recover from.
     pub(crate) fn of(routing_nodes: &RoutingNodes, subject: &Subject<'_>) -> Option<Self> {
         if is_initial_primary(subject) {
-            return Some(Self::Initial(routing_nodes.rules.initial_primaries));
+            let limit = routing_nodes.rules.initial_primaries;
+            return Some(match subject.copy.rank {
+                Some(_) => Self::Copied { limit, follows_first_wave: follows_first_wave(subject) },
+                None => Self::Initial(limit),
+            });
         }
         let primary = subject.primary_node()?;
         let (incoming, outgoing) = peer_limits(&routing_nodes.rules, subject);
@@ -32,6 +39,9 @@ impl RecoveryLimit {
     pub(crate) fn is_reached(self, node: &NodeView, nodes: &[&NodeView]) -> bool {
         match self {
             Self::Initial(limit) => node.initial_primaries >= limit,
+            Self::Copied { limit, follows_first_wave } => {
+                node.copied_primaries >= limit || (follows_first_wave && nodes.iter().any(|node| node.first_wave > 0))
+            }
             Self::Peer { source, incoming, outgoing } => node.incoming >= incoming || nodes[source].outgoing >= outgoing,
         }
     }
@@ -39,6 +49,10 @@ impl RecoveryLimit {
 
 fn is_initial_primary(subject: &Subject<'_>) -> bool {
     subject.copy.primary && !subject.copy.is_assigned()
+}
+
+fn follows_first_wave(subject: &Subject<'_>) -> bool {
+    subject.copy.rank.is_some_and(|rank| rank.wave == Some(RestoreWave::Rest))
 }
 
 fn is_of_new_index(subject: &Subject<'_>) -> bool {
@@ -53,7 +67,11 @@ fn peer_limits(rules: &Rules, subject: &Subject<'_>) -> (usize, usize) {
 pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let rules = &routing_nodes.rules;
     if is_initial_primary(subject) {
-        let (busy, limit) = (node.initial_primaries, rules.initial_primaries);
+        if follows_first_wave(subject) && routing_nodes.nodes.values().any(|node| node.first_wave > 0) {
+            return throttle(|| "waiting for the indices that are restored first".into());
+        }
+        let busy = if subject.copy.rank.is_some() { node.copied_primaries } else { node.initial_primaries };
+        let limit = rules.initial_primaries;
         if busy >= limit {
             return throttle(move || {
                 format!("reached the limit of ongoing initial primary recoveries [{limit}], cluster setting [{INITIAL_PRIMARIES}={limit}]")

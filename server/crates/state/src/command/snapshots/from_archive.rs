@@ -3,7 +3,7 @@
 use super::StartRestore;
 use super::global_state::is_of_peers;
 use crate::archive::KeyText;
-use crate::archive_restores::{ArchivePoint, ArchiveRestore, Switch};
+use crate::archive_restores::{ArchivePoint, ArchiveRestore, RestoreWork, Switch};
 use crate::command::SetIndexState;
 use crate::command::standby::{RestoreDefinition, free_own_administrator};
 use crate::definitions::{Change, Kind};
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tandem_common::settings::parse_bool;
-use tandem_common::{Error, IndexUuid, Result, Settings};
+use tandem_common::{Error, IndexUuid, Result, Settings, feature_level};
 
 /// How many restores are remembered, besides those that run.
 const LATEST_MAX: usize = 16;
@@ -35,6 +35,12 @@ pub struct FromArchive {
     /// The key, if the timeline is encrypted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<KeyText>,
+    /// As [`ArchiveRestore::work`]. Set only from level 13 on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub work: Vec<(IndexUuid, RestoreWork)>,
+    /// As [`ArchiveRestore::request_digest`]. Set only from level 13 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_digest: Option<String>,
 }
 
 /// What a restore of the whole cluster brings besides indices and definitions.
@@ -105,7 +111,30 @@ impl FromArchive {
             indices,
             closed,
             key: self.key.clone(),
+            work: self.work.clone(),
+            request_digest: self.request_digest.clone(),
         });
+    }
+}
+
+/// Takes an index that has just become whole out of its restore, if that is one from an archive. The restore may go on for hours, in which
+/// a user or a policy can close or delete this index like any other.
+pub(in crate::command) fn release_whole_index(state: &mut ClusterState, id: &str, index: &IndexUuid) {
+    if state.feature_level < feature_level::ORDERED_RESTORE {
+        return;
+    }
+    let Some(place) = state.snapshots.archive_restores.latest.iter().position(|restore| restore.id == id) else { return };
+
+    let Snapshots { restores: running, archive_restores: restores, .. } = Arc::make_mut(&mut state.snapshots);
+    if let Some(restore) = running.get_mut(id) {
+        restore.indices.remove(index);
+    }
+    let restore = &mut restores.latest[place];
+    restore.indices.remove(index);
+
+    // A failed restore is completed by later attempts, and does not end again.
+    if restore.indices.is_empty() && !running.contains_key(id) {
+        restore.complete();
     }
 }
 
@@ -114,8 +143,7 @@ pub(super) fn finish(state: &mut ClusterState, facts: &mut Facts, id: &str, fail
     let Some(place) = state.snapshots.archive_restores.latest.iter().position(|restore| restore.id == id) else { return };
     let restore = &mut Arc::make_mut(&mut state.snapshots).archive_restores.latest[place];
     if failed_shards == 0 {
-        restore.indices.clear();
-        restore.key = None;
+        restore.complete();
     }
     let closed: Vec<IndexUuid> = std::mem::take(&mut restore.closed);
     for uuid in closed {

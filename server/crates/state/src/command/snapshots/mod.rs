@@ -10,6 +10,7 @@ mod restore;
 #[cfg(test)]
 mod tests;
 
+pub(super) use from_archive::release_whole_index;
 pub use from_archive::{FromArchive, WholeCluster};
 pub use global_state::GlobalState;
 pub use policies::PolicyCommand;

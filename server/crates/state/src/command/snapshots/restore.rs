@@ -6,9 +6,11 @@ use crate::allocation::{Scope, allocate};
 use crate::command::replicas;
 use crate::command::shards::random_term_in_next_block;
 use crate::facts::Facts;
+use crate::recovery_order::{IndexUsage, RecoveryRank, RestoreWave, recovery_order};
 use crate::snapshots::{RESTORED_HISTORY_PREFIX, Restore};
-use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, ShardRouting, Unassigned, UnassignedReason};
+use crate::{AllocationAttempt, ClusterState, IndexMetadata, IndexRouting, IndexState, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::{ALONE_AFTER, INDEX_UUID};
 use tandem_common::{Error, HistoryId, Result, feature_level};
@@ -36,6 +38,27 @@ pub struct StartRestore {
 }
 
 impl StartRestore {
+    /// Returns the names of the indices in the order in which they are restored into `state`, each with its rank.
+    pub fn order(&self, state: &ClusterState) -> Vec<(String, RecoveryRank)> {
+        // An index that was closed is restored as an open one, and closed at the end.
+        let mut originals = self.indices.clone();
+        for index in &mut originals {
+            if self.archive.as_ref().is_some_and(|archive| archive.closed.contains(&index.name)) {
+                index.state = IndexState::Close;
+            }
+        }
+
+        let mut order = Vec::new();
+        for (index, mut rank) in recovery_order(&originals, state.indices.values().map(Arc::as_ref)) {
+            if self.archive.is_some() {
+                let is_first = order.is_empty() || rank.usage == IndexUsage::WriteIndex;
+                rank.wave = Some(if is_first { RestoreWave::First } else { RestoreWave::Rest });
+            }
+            order.push((index.name.clone(), rank));
+        }
+        order
+    }
+
     pub(super) fn apply(&self, state: &mut ClusterState, facts: &mut Facts) -> Result<()> {
         state.snapshots.repository(&self.repository)?;
         if is_being_deleted(&state.snapshots, &self.snapshot_uuid) {
@@ -51,8 +74,10 @@ impl StartRestore {
         }
         let mut restore =
             Restore { repository: self.repository.clone(), snapshot: self.snapshot_uuid.clone(), indices: Default::default() };
+        let is_ordered = state.feature_level >= feature_level::ORDERED_RESTORE;
+        let ranks: BTreeMap<String, RecoveryRank> = if is_ordered { self.order(state).into_iter().collect() } else { BTreeMap::new() };
         for index in &self.indices {
-            let index = self.insert(&mut changed, index.clone(), facts)?;
+            let index = self.insert(&mut changed, index.clone(), ranks.get(&index.name).copied(), facts)?;
             crate::command::synchronous::index_filled(&mut changed, state, &index.name, true, facts);
             restore.indices.insert(index.uuid.clone(), index.number_of_shards());
         }
@@ -66,7 +91,13 @@ impl StartRestore {
         Ok(())
     }
 
-    fn insert(&self, state: &mut ClusterState, mut index: IndexMetadata, facts: &mut Facts) -> Result<Arc<IndexMetadata>> {
+    fn insert(
+        &self,
+        state: &mut ClusterState,
+        mut index: IndexMetadata,
+        rank: Option<RecoveryRank>,
+        facts: &mut Facts,
+    ) -> Result<Arc<IndexMetadata>> {
         let mut reason = UnassignedReason::NewIndexRestored;
         if state.feature_level < feature_level::FIELD_LENGTH_RULE {
             // Older nodes know only the old rule for field lengths.
@@ -92,9 +123,7 @@ impl StartRestore {
         }
         replicas::expand(&mut index, &replicas::DataNodes::of(state));
         state.check_shards_limit(index.copies_configured())?;
-        let why = Unassigned::new(reason, facts.at_millis);
-        let copies = || (0..=index.number_of_replicas()).map(|copy| ShardRouting::unassigned(copy == 0, why.clone())).collect();
-        let routing = IndexRouting { index: index.name.clone(), shards: index.shards.iter().map(|_| copies()).collect() };
+        let routing = IndexRouting::unassigned(&index, &Unassigned::new(reason, facts.at_millis), rank);
         let index = Arc::new(index);
         state.routing.insert(index.uuid.clone(), Arc::new(routing));
         state.indices.insert(index.name.clone(), Arc::clone(&index));

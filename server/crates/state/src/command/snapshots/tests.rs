@@ -142,7 +142,15 @@ fn a_whole_cluster_is_restored_only_on_empty_nodes_and_each_part_stays_off_until
     settings.set("cluster.remote.west.seeds", "west:9300").set("cluster.blocks.read_only", "true");
     let point = ArchivePoint { timeline: "t".into(), mark: 1, at_millis: 0, tag: 0, is_full: true };
     let cluster = Some(WholeCluster { settings, ..WholeCluster::default() });
-    whole.archive = Some(Box::new(FromArchive { point, definitions: Vec::new(), closed: ["b".to_owned()].into(), cluster, key: None }));
+    whole.archive = Some(Box::new(FromArchive {
+        point,
+        definitions: Vec::new(),
+        closed: ["b".to_owned()].into(),
+        cluster,
+        key: None,
+        work: Vec::new(),
+        request_digest: None,
+    }));
     assert!(apply(&mut state, SnapshotCommand::StartRestore(whole.clone())).is_err());
     Command::DeleteIndex(DeleteIndex { uuids: vec![IndexUuid("u-a".into())] }).apply(&mut state, &mut facts()).unwrap();
     apply(&mut state, SnapshotCommand::StartRestore(whole)).unwrap();

@@ -1,0 +1,58 @@
+//! How long a restore takes: by assumed rates in its plan, and by its own rate once it runs. Pure.
+
+use std::time::Duration;
+use tandem_state::archive_restores::RestoreWork;
+
+/// What the estimate assumes: the bytes of bases that a node copies in a second, the operations that a shard replays in a second, and how
+/// many shards of a node do so side by side.
+const BYTES_PER_SECOND: u64 = 80 << 20;
+const OPERATIONS_PER_SECOND: u64 = 10_000;
+const SHARDS_PER_NODE: u64 = 2;
+/// What each shard takes of its node's time, however small it is.
+const MILLIS_PER_SHARD: u64 = 10;
+
+fn copy_millis(work: RestoreWork) -> f64 {
+    work.bytes as f64 * 1e3 / BYTES_PER_SECOND as f64
+}
+
+fn replay_millis(work: RestoreWork) -> f64 {
+    work.operations as f64 * 1e3 / OPERATIONS_PER_SECOND as f64
+}
+
+/// Returns the milliseconds of one node that some work takes at the assumed rates.
+pub(super) fn cost(work: RestoreWork) -> f64 {
+    copy_millis(work) + replay_millis(work) / SHARDS_PER_NODE as f64 + (u64::from(work.shards) * MILLIS_PER_SHARD) as f64
+}
+
+/// Estimates how long some shards take. No shard is shared between nodes.
+pub(super) fn time_of(shards: &[RestoreWork], nodes: usize) -> Duration {
+    let all: f64 = shards.iter().copied().map(cost).sum();
+    let longest = shards.iter().map(|shard| copy_millis(*shard) + replay_millis(*shard)).fold(0.0, f64::max);
+    Duration::from_millis((all / nodes.max(1) as f64).max(longest) as u64)
+}
+
+/// Estimates how long the [`cost`] `left` takes, if `done` has taken `elapsed`. Before anything is done, the assumed rates count.
+pub(super) fn time_left(done: f64, left: f64, elapsed: Duration, nodes: usize) -> Duration {
+    let millis = if done > 0.0 { left * elapsed.as_millis() as f64 / done } else { left / nodes.max(1) as f64 };
+    Duration::from_millis(millis as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn more_nodes_help_only_as_far_as_there_are_shards() {
+        let shard = RestoreWork { shards: 1, bytes: BYTES_PER_SECOND, operations: 2 * OPERATIONS_PER_SECOND };
+        for (shards, nodes, seconds) in [(0, 1, 0), (1, 3, 3), (6, 1, 12), (6, 3, 4), (6, 12, 3)] {
+            assert_eq!(time_of(&vec![shard; shards], nodes).as_secs(), seconds, "{shards} {nodes}");
+        }
+    }
+
+    #[test]
+    fn the_time_left_follows_the_rate_so_far() {
+        for (done, elapsed, seconds) in [(0.0, 5, 3), (1_000.0, 1, 9), (1_000.0, 10, 90)] {
+            assert_eq!(time_left(done, 9_000.0, Duration::from_secs(elapsed), 3).as_secs(), seconds, "{done} in {elapsed}");
+        }
+    }
+}
