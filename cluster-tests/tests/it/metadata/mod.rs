@@ -4,6 +4,7 @@ mod acknowledgements;
 mod active_active;
 mod alone;
 mod analysis;
+mod bootstrap_order;
 mod clones;
 mod closed;
 pub(crate) mod deleted;

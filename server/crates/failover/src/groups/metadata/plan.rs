@@ -7,11 +7,12 @@ use super::{awaited, repair, replacements, streams};
 use crate::assessment::faults;
 use crate::standby;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use tandem_action::admin::create_index;
 use tandem_common::env::clock;
 use tandem_common::settings::catalogue::{BLOCK_START, PROVIDED_NAME};
-use tandem_common::{Context, Error, IndexUuid, Result, Settings, join_in_batches};
+use tandem_common::{Context, Error, IndexUuid, Result, Settings, feature_level, join_in_batches};
 use tandem_following::api::{self, StartRequest};
 use tandem_following::resync::{self, Leader};
 use tandem_following::retired::highest_op_terms;
@@ -22,6 +23,7 @@ use tandem_state::command::groups::{GroupCommand, Removal, TakeMetadata, TakeSte
 use tandem_state::definitions::Definitions;
 use tandem_state::groups::Group;
 use tandem_state::pause_cause::LACKS;
+use tandem_state::recovery_order::{RecoveryRank, recovery_order};
 use tandem_state::retired::RetiredReason;
 use tandem_state::standby::Taking;
 use tandem_state::{ClusterState, IndexMetadata};
@@ -73,6 +75,7 @@ pub(super) async fn plan(
     let replacements = replacements::plan(services, context, (state, group), there, &mut found).await;
     let begins = found.wanted.iter().filter(|wanted| is_first && !matches!(wanted.here, Here::Member(..)));
     let mut begun_by_choice: BTreeSet<&IndexUuid> = begins.map(|wanted| &wanted.listed.uuid).collect();
+    let ranks = order_bootstraps(state, there, &mut found.wanted);
     let (mut plan, mut created) = (Plan::default(), 0);
     found.wanted.retain(|wanted| {
         created += usize::from(matches!(wanted.here, Here::Nothing));
@@ -92,7 +95,10 @@ pub(super) async fn plan(
     let steps = join_in_batches(AT_ONCE, found.wanted.iter().map(|wanted| planner.step(wanted))).await;
     for (wanted, step) in found.wanted.iter().zip(steps) {
         match (step, &wanted.here) {
-            (Ok((step, retired)), _) => {
+            (Ok((mut step, retired)), _) => {
+                if let TakeStep::Create { start, .. } = &mut step {
+                    start.rank = ranks.get(&wanted.leader.uuid).map(|(_, rank)| *rank);
+                }
                 found.removed.extend(retired.map(|(uuid, reason)| (uuid, Some(reason))));
                 if !matches!(step, TakeStep::Update(_)) && wanted.leader.backed_stream().is_some() {
                     begun.push(wanted.name.clone());
@@ -136,6 +142,22 @@ pub(super) async fn plan(
         ..plan.command
     };
     Ok(plan)
+}
+
+/// Sorts the indices that may need a bootstrap, because the first ones take the free places, and one command may not hold all. Returns the
+/// position and the rank of each, by its UUID on the leader.
+fn order_bootstraps(state: &ClusterState, there: &LeaderState, wanted: &mut [Wanted<'_>]) -> BTreeMap<IndexUuid, (usize, RecoveryRank)> {
+    let new: Vec<&IndexMetadata> = wanted.iter().filter(|one| !matches!(one.here, Here::Member(..))).map(|one| &**one.leader).collect();
+    if new.is_empty() || state.feature_level < feature_level::ORDERED_RESTORE {
+        return BTreeMap::new();
+    }
+
+    // The leader sends no metadata that a follower has already.
+    let known = state.indices.values().chain(there.indices.iter().filter_map(|listed| listed.metadata.as_ref()));
+    let order = recovery_order(new, known.map(Arc::as_ref)).into_iter().enumerate();
+    let ranks: BTreeMap<_, _> = order.map(|(position, (index, rank))| (index.uuid.clone(), (position, rank))).collect();
+    wanted.sort_by_key(|one| ranks.get(&one.leader.uuid).map(|(position, _)| *position));
+    ranks
 }
 
 /// Adds to each index the highest op term that its copies have.
