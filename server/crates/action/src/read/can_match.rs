@@ -56,7 +56,7 @@ fn by_node(asking: &ShardRequestParams<'_>, source: &SearchSource, targets: &[Ta
     let mut by_node: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
     let needs_every_shard = source.profile || source.reports_checkpoint || source.awaited.is_some() || !source.derived.is_empty();
     // The shards of one index have about the same dates.
-    let is_one_index = targets.windows(2).all(|pair| Arc::ptr_eq(&pair[0].index, &pair[1].index));
+    let is_one_index = asking.is_one_index;
     let Some(query) = source.query.as_ref().filter(|_| asking.pre_filter && !needs_every_shard && !is_one_index) else { return by_node };
     let (ranges, state) = (query.required_ranges(), asking.services.cluster.state());
     for (position, target) in targets.iter().enumerate().filter(|(_, target)| ranges.has_date(&target.index.mapping)) {

@@ -11,6 +11,8 @@ use tandem_state::{ClusterState, DiscoveryNode, IndexMetadata, IndexOrigin, Inde
 
 /// How long a read waits when a shard has no started copy.
 pub(super) const NO_COPY_WAIT: Duration = Duration::from_secs(2);
+/// How long a search of several indices waits for one that is being restored, in case this node has only not heard of the end yet.
+const UNRESTORED_WAIT: Duration = Duration::from_millis(100);
 /// How long a read waits for a newer cluster state before it retries, when its copy is no longer on the expected node.
 const MOVED_WAIT: Duration = Duration::from_millis(50);
 
@@ -151,7 +153,7 @@ pub(crate) async fn of_shard(
 /// Whether an index is being copied from another, and so is not readable until all of its shards have been.
 fn is_part(state: &ClusterState, index: &IndexMetadata) -> bool {
     let is_copied = |index: &IndexMetadata| match &index.origin {
-        IndexOrigin::Snapshot(source) => source.replay.is_some(),
+        IndexOrigin::Snapshot(_) => index.awaits_archive(),
         origin => *origin != IndexOrigin::Empty,
     };
     is_copied(index) && state.index_by_uuid(&index.uuid).is_some_and(|now| is_copied(now) && !now.all_shards_have_started())
@@ -239,8 +241,19 @@ fn is_closed(state: &ClusterState, index: &IndexUuid) -> bool {
     !state.retired.contains_key(index) && state.index_by_uuid(index).is_some_and(|index| index.state != IndexState::Open)
 }
 
+/// Fails almost at once for an index that is still to come from the archive. That may take hours, in which a search of several indices
+/// should not be slow for those that are whole.
+pub(super) async fn refuse_unrestored(services: &Services, context: &Context, index: &IndexMetadata, shard: u32) -> Result<()> {
+    if !index.awaits_archive() {
+        return Ok(());
+    }
+    let restored = services.cluster.wait_for(context, |state| (!state.still_awaits_archive(index)).then_some(()));
+    clock::timeout(UNRESTORED_WAIT, restored).await.flatten().ok_or_else(|| no_active_copy(index, shard))
+}
+
 fn no_active_copy(index: &IndexMetadata, shard: u32) -> Error {
-    Error::NoShardAvailable { reason: format!("no active copy of shard [{}][{shard}]", index.name) }
+    let cause = if index.awaits_archive() { ": the index is not restored yet" } else { "" };
+    Error::NoShardAvailable { reason: format!("no active copy of shard [{}][{shard}]{cause}", index.name) }
 }
 
 /// Returns the shard numbers of a `_shards:` preference, or `None` for all shards.

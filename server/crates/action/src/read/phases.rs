@@ -80,6 +80,8 @@ pub(super) struct ShardRequestParams<'a> {
     pub(super) keep: Keep,
     /// Whether the search targets a single shard.
     pub(super) is_single: bool,
+    /// Whether all its shards are of one index.
+    pub(super) is_one_index: bool,
     /// Whether shards may count as skipped.
     pub(super) pre_filter: bool,
 }
@@ -93,6 +95,9 @@ pub(super) async fn query_any(
     let ShardRequestParams { services, context, preference, .. } = *asking;
     let shard = (&*target.index, target.shard);
     let failure = |error| shards::failure(&services.cluster, target.index.name.clone(), target.shard, error);
+    if !asking.is_one_index {
+        copies::refuse_unrestored(services, context, &target.index, target.shard).await.map_err(failure)?;
+    }
     let mut copies = copies::CopyIterator::new(services, context, shard, preference, copies::NO_COPY_WAIT);
     loop {
         let copy = copies.next().await.map_err(failure)?;

@@ -89,6 +89,9 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
         };
         bulk.index = index;
     }
+    if let Err(error) = wait_until_restored(&services.cluster, context, &bulk).await {
+        return refuse(error);
+    }
     if let Err(error) = services.cluster.wait_for_lease(context).await {
         return refuse(error);
     }
@@ -153,6 +156,18 @@ pub(super) async fn execute(services: &Services, context: &Context, mut bulk: Sh
     let failures = FailureLimit::share(services, bulk.shard_bulks);
     outcomes.iter_mut().filter_map(|(_, outcome)| outcome.as_mut().err()).for_each(|error| failures.admit_error(error));
     outcomes
+}
+
+/// Holds a write until all shards of its index are restored from the archive. If one of them fails for good, the index has to be deleted,
+/// and an acknowledged write would go with it.
+async fn wait_until_restored(cluster: &ClusterService, context: &Context, bulk: &ShardBulk) -> Result<()> {
+    if !bulk.index.awaits_archive() {
+        return Ok(());
+    }
+    let restored = cluster.wait_for(context, |state| (!state.still_awaits_archive(&bulk.index)).then_some(())).await;
+    restored.ok_or_else(|| Error::UnavailableShards {
+        reason: format!("[{}][{}] primary shard is not active: the index is not restored yet", bulk.index.name, bulk.shard),
+    })
 }
 
 /// Fails if there are fewer in-sync copies than `index.write.min_in_sync_copies`. Checked before sequencing and again before acknowledging,

@@ -98,7 +98,8 @@ impl Search<'_> {
             _ => Keep::Searcher,
         };
         let pre_filter = can_match::applies(source, targets.len(), request.pre_filter_shard_size);
-        let asking = &ShardRequestParams { services, context, preference, now_millis, keep, is_single, pre_filter };
+        let is_one_index = targets.windows(2).all(|pair| Arc::ptr_eq(&pair[0].index, &pair[1].index));
+        let asking = &ShardRequestParams { services, context, preference, now_millis, keep, is_single, is_one_index, pre_filter };
         let mut restrictions = BTreeMap::new();
         let indices: BTreeMap<&str, &IndexMetadata> = targets.iter().map(|target| (target.index.name.as_str(), &*target.index)).collect();
         for index in indices.into_values() {
