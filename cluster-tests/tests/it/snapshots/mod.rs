@@ -12,6 +12,7 @@ mod faults;
 mod followers;
 mod hung;
 mod policies;
+mod restore_order;
 mod restore_plans;
 mod shared;
 mod to_a_time;

@@ -16,6 +16,7 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const BAR_DELAY: Duration = Duration::from_millis(300);
 /// The interval between lines when there is no terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(5);
+const BAR: &str = "[{bar:16}] {wide_msg}";
 
 /// What is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,8 +52,24 @@ impl Progress {
             let (since, _, first) = self.first.filter(|first| first.1 == unit && first.2 <= done).unwrap_or((now, unit, done));
             self.first = Some((since, unit, first));
             let rate = (done > first && now > since).then(|| (done - first) as f64 / (now - since).as_secs_f64());
-            ("[{bar:16}] {wide_msg}", summary(unit, done, total, rate))
+            (BAR, summary(unit, done, total, rate))
         };
+        self.draw(template, &summary, done, total);
+    }
+
+    /// Updates the progress of work whose items differ in size, so that the caller knows the time left better.
+    pub(crate) fn update_with_time_left(&mut self, unit: Unit, done: u64, total: u64, left: Duration) {
+        let summary = format!("{}, about {} left", summary(unit, done, total, None), seconds(left.as_secs_f64().ceil()));
+        self.draw(BAR, &summary, done, total);
+    }
+
+    /// Prints a line that stays above the bar.
+    pub(crate) fn note(&self, text: &str) {
+        self.bar.suspend(|| complain(text));
+    }
+
+    fn draw(&mut self, template: &str, summary: &str, done: u64, total: u64) {
+        let now = clock::now();
         if self.bar.is_hidden() {
             if now >= self.next_line {
                 self.next_line = now + LINE_INTERVAL;

@@ -2,7 +2,7 @@
 
 use super::key::{DEFAULT_FILE, KeyFile};
 use super::source::Source;
-use super::{WORK_WAIT_MAX, history, path_of, restoring};
+use super::{API, WORK_WAIT_MAX, history, path_of, restoring};
 use crate::api::Api;
 use crate::output::{Output, Page, Tone, failure_if, to_json};
 use crate::plan::{Consent, Plan};
@@ -14,7 +14,9 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use tandem_api::archive::{PlannedIndexJson, ProgressJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson};
+use tandem_api::archive::{
+    PlannedIndexJson, ProgressJson, RestoreJson, RestorePlanJson, RestoreState, RestoredDefinitionJson, RestoresJson,
+};
 use tandem_api::client::unreadable;
 use tandem_common::env::fs;
 use tandem_common::units::{format_bytes, iso_time};
@@ -84,7 +86,7 @@ pub(super) struct Restore {
     /// Replace existing cluster metadata
     #[arg(long, requires = "definitions")]
     overwrite: bool,
-    /// Go without the indices that the archive lacks at that time
+    /// Go without the indices that the archive lacks at that time, or that have lost a file
     #[arg(long)]
     partial: bool,
     /// Return as soon as it has begun
@@ -113,10 +115,23 @@ struct Request<'a> {
     partial: bool,
 }
 
+/// What `--json` prints for a restore that was running already. The cluster does not keep its plan.
+#[derive(Serialize)]
+struct Rejoined<'a> {
+    id: &'a str,
+    progress: &'a ProgressJson,
+}
+
 impl Restore {
     pub(super) async fn run(&self, api: &Api, output: Output) -> Result<ExitCode> {
         let mut body = self.body()?;
         let repository = Box::pin(self.source.register(api)).await?;
+        if !self.consent.dry_run
+            && let Some(running) = Box::pin(restoring::find_running(api, &repository.name, &body, self.timeline.as_deref())).await
+        {
+            return Box::pin(self.rejoin(api, running, output)).await;
+        }
+
         let confirmed = Box::pin(self.confirm(api, &repository.name, body.clone(), output)).await;
         let Ok(Some(planned)) = &confirmed else {
             Box::pin(repository.release(api)).await;
@@ -136,8 +151,23 @@ impl Restore {
             response.progress = Some(Box::pin(restoring::follow(api, begun)).await?);
         }
         let progress = response.progress.as_ref().ok_or_else(|| unreadable("the response to the restore lacks `progress`"))?;
-        output.print(&response, &outcome(api, &response.plan, progress));
-        Ok(failure_if(progress.state != RestoreState::Done && !(self.no_wait && progress.state == RestoreState::Running)))
+        output.print(&response, &outcome(api, Some(&response.plan), &response.plan.stays_off, progress));
+        Ok(self.exit_code(progress))
+    }
+
+    /// Follows the restore that an earlier run of this command has started.
+    async fn rejoin(&self, api: &Api, mut progress: ProgressJson, output: Output) -> Result<ExitCode> {
+        crate::complain(&format!("this restore has been running since {}, and is not started again", iso_time(progress.start_millis)));
+        let RestoresJson { off, .. } = api.read(&format!("{API}/_restores")).await?;
+        if !self.no_wait {
+            progress = Box::pin(restoring::follow(api, progress)).await?;
+        }
+        output.print(&Rejoined { id: &progress.id, progress: &progress }, &outcome(api, None, &off, &progress));
+        Ok(self.exit_code(&progress))
+    }
+
+    fn exit_code(&self, progress: &ProgressJson) -> ExitCode {
+        failure_if(progress.state != RestoreState::Done && !(self.no_wait && progress.state == RestoreState::Running))
     }
 
     /// Shows the plan, and returns it once it is confirmed; `None` after a dry run.
@@ -209,6 +239,9 @@ fn plan(planned: &RestorePlanJson) -> Plan {
     plan.steps.push(format!("Restore {what} to {at}: {indices} and {definitions}."));
     let (bytes, operations) = (format_bytes(planned.bytes), counted(planned.operations, "operation"));
     plan.steps.push(format!("Copy {bytes} and replay {operations}, in about {}.", millis(planned.estimated_millis)));
+    if planned.indices.len() > 1 {
+        plan.steps.push("Take the indices in the order above. Each serves searches and writes as soon as it is whole.".to_owned());
+    }
     let off = &planned.stays_off;
     if !off.is_empty() {
         plan.steps.push(format!("Leave these off until you turn them on: {}.", off.join(", ")));
@@ -233,22 +266,31 @@ fn left_out(planned: &RestorePlanJson) -> Vec<String> {
     planned.left_out.iter().map(|one| format!("{} is left out: {}", one.name, one.reason)).collect()
 }
 
-fn outcome(api: &Api, planned: &RestorePlanJson, progress: &ProgressJson) -> Page {
+fn outcome(api: &Api, planned: Option<&RestorePlanJson>, stays_off: &[String], progress: &ProgressJson) -> Page {
     let mut page = Page::default();
-    match progress.state {
-        RestoreState::Done => {
+    match (progress.state, planned) {
+        (RestoreState::Done, Some(planned)) => {
             let definitions = planned.definitions.iter().filter(|one| one.action != "delete").map(|one| &one.name);
             let names: Vec<&String> = planned.indices.iter().map(|index| &index.name).chain(definitions).collect();
             page.toned(Tone::Good, &format!("Restored to {}: {}", iso_time(planned.at_millis), listed(&names)));
             left_out(planned).iter().for_each(|line| page.toned(Tone::Warning, line));
         }
-        RestoreState::Running => page.line(&format!("The restore goes on. To see how far it is: {}", api.command("archive status"))),
-        RestoreState::Failed => page.toned(Tone::Bad, "The restore has failed."),
+        (RestoreState::Done, None) => page.toned(Tone::Good, &format!("Restored to {}.", iso_time(progress.at_millis))),
+        (RestoreState::Running, _) => page.line(&format!("The restore goes on. To see how far it is: {}", api.command("archive status"))),
+        (RestoreState::Failed, _) => page.toned(Tone::Bad, "The restore has failed."),
     }
     for failure in &progress.failures {
         page.line(&format!("  {}: {}", failure.index, failure.reason));
     }
-    if !planned.stays_off.is_empty() {
+
+    restoring::add_standing(progress, &mut page);
+    if progress.state == RestoreState::Failed && progress.pending_indices.as_ref().is_some_and(|names| !names.is_empty()) {
+        page.line("The usable indices stay. The others are tried again until you delete them.");
+    }
+    if let Some(warning) = restoring::unarchived_writes(api, progress) {
+        page.toned(Tone::Warning, &warning);
+    }
+    if !stays_off.is_empty() {
         page.line(&format!("Once the original is gone for good, turn on what has stayed off: {}", api.command("archive turn-on")));
     }
     page

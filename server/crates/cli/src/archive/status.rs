@@ -1,6 +1,6 @@
 //! `tandem archive status`.
 
-use super::{API, time};
+use super::{API, restoring, time};
 use crate::api::{Api, segment};
 use crate::output::{Output, Page, Tone, trouble_if};
 use crate::words::{counted, millis, quoted};
@@ -175,6 +175,15 @@ fn add_restores(api: &Api, restores: &RestoresJson, page: &mut Page) {
         (if restore.state == RestoreState::Failed { Tone::Bad } else { Tone::Plain }, cells)
     };
     page.table(&["RESTORE BEGUN", "TO", "STATE", ">SHARDS", "REASON"], &restores.restores.iter().map(row).collect::<Vec<_>>());
+    for restore in &restores.restores {
+        restoring::add_standing(restore, page);
+    }
+    if let Some(latest) = restores.restores.last().filter(|latest| latest.archive_on == Some(false))
+        && let Some(warning) = restoring::unarchived_writes(api, latest)
+    {
+        page.toned(Tone::Warning, &warning);
+    }
+
     let off = &restores.off;
     if !off.is_empty() {
         page.gap();
