@@ -7,6 +7,7 @@
 |-------------|--------|
 | loss        | The acknowledged writes that are missing after three busy nodes are killed and wiped. |
 | serve       | The time until an empty node serves the documents again, and the size of the log. |
+| first_write | The time until today's index takes a write in a restore, with 3 and with 30 older indices. |
 | cpu         | The CPU time of bulk requests, with and without the archive. |
 | encryption  | The same, with a plain and an encrypted archive. |
 | latency     | The time of a single write, with and without the archive. |
@@ -26,17 +27,19 @@ from lib.client import PROBLEMS
 from lib.stores import KINDS, KINDS_HELP, stores
 
 from .cost import cpu, encryption, latency, objects
+from .first_write import first_write
 from .history import history
 from .recovery import loss, serve
 from .switchovers import switchovers
 
-PARTS = {part.__name__: part for part in (loss, serve, cpu, encryption, latency, objects, switchovers, history)}
+PARTS = {part.__name__: part for part in (loss, serve, first_write, cpu, encryption, latency, objects, switchovers, history)}
 # The name of an option, its default, its default with --small, and its meaning.
 SIZES = (
     ("rate", 5000, 500, "operations a second before the kill"),
     ("seconds", 30, 5, "of writes before the kill, and to the busy shards"),
     ("documents", 2_000_000, 20_000, "that are restored"),
     ("shards", 1, 1, "that those are in"),
+    ("index-documents", 200_000, 10_000, "of each index for the first write"),
     ("bulk-documents", 400_000, 10_000, "of one round of bulk requests"),
     ("rounds", 5, 1, "of bulk requests, with and without the archive"),
     ("writes", 10_000, 500, "single writes to each node"),
