@@ -136,7 +136,9 @@ pub const ALTER: u32 = 12;
 
 /// A former leader that has nothing to drop follows by operations, and its replicas stay in sync.
 pub const RESYNC_IN_PLACE: u32 = 13;
-/// Digests of documents by MurmurHash3.
+/// A primary that was being bootstrapped or restored waits for its node, and returns to it.
+pub const RESUMED_COPIES: u32 = 13;
+/// Digests of documents by MurmurHash3, and the progress of a verification.
 pub const FAST_DIGESTS: u32 = 13;
 /// The indices of a restore from the archive start in order, and each serves as soon as it is whole.
 pub const ORDERED_RESTORE: u32 = 13;

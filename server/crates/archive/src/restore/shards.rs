@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tandem_common::blocking::{self, Lane};
-use tandem_common::env::{clock, fs};
+use tandem_common::env::clock;
 use tandem_common::{Error, IndexUuid, Result, log, poll_until};
 use tandem_indices::recovery::restore::{ArchiveReader, ArchivedShard};
 use tandem_indices::{IndicesService, ShardKey};
-use tandem_shard::{IndexShard, OpenShard};
+use tandem_shard::{IncomingFiles, IndexShard, OpenShard};
 use tandem_state::archive_restores::Replay;
 use tandem_state::recovery_order::RestoreWave;
 use tandem_state::{ClusterState, IndexOrigin};
@@ -86,7 +86,7 @@ impl ArchiveReader for Reader {
             }
             patience = patience.saturating_sub((clock::now() - began).max(OUTAGE_POLL_INTERVAL));
             let folder = open.path.clone();
-            blocking::run_in(Lane::Stores, move || Ok(fs::remove_folder(&folder)?)).await?;
+            blocking::run_in(Lane::Stores, move || IncomingFiles::clear_store(&folder)).await?;
         }
     }
 }

@@ -26,7 +26,9 @@ pub use survey::AllocationCache;
 pub(crate) use survey::release_old_indices;
 
 use crate::facts::Facts;
-use crate::{AllocationAttempt, ClusterState, CopyState, IndexMetadata, IndexRouting, ShardRouting, Unassigned, UnassignedReason};
+use crate::{
+    AllocationAttempt, ClusterState, CopyState, IndexMetadata, IndexOrigin, IndexRouting, ShardRouting, Unassigned, UnassignedReason,
+};
 use deciders::{Verdict, may_allocate};
 use gate::{Gate, Wait};
 use routing_nodes::{NodeView, RoutingNodes, Subject};
@@ -35,7 +37,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use survey::{Survey, all_unknown};
 use tandem_common::settings::catalogue::INITIAL_PRIMARIES;
-use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm, planted};
+use tandem_common::{AllocationId, IndexUuid, NodeId, PrimaryTerm, feature_level, planted};
 
 /// After this many failures, a replica's previous node is no longer preferred.
 const HOME_ATTEMPTS: u32 = 3;
@@ -154,7 +156,9 @@ fn assign(state: &ClusterState, scope: Scope<'_>, survey: &mut Survey, facts: &m
         let (mut of_index, mut waits, changed_before) = (RoutingNodes::of_index(&routing.shards), Vec::new(), changed.len());
         for (number, copies) in waiting_shards(&index.uuid, routing, scope) {
             let (routing_nodes, of_index, waits) = (&mut routing_nodes, &mut of_index, &mut waits);
-            let mut allocation = Allocation { index, number, copies: Cow::Borrowed(copies), routing_nodes, of_index, waits, facts };
+            let resumes = state.resumes_first_copies(index);
+            let mut allocation =
+                Allocation { index, resumes, number, copies: Cow::Borrowed(copies), routing_nodes, of_index, waits, facts };
             let promoted = allocation.run();
             if promoted.is_some() || matches!(allocation.copies, Cow::Owned(_)) {
                 let copies = allocation.copies.into_owned();
@@ -189,9 +193,23 @@ fn drop_lost_targets(state: &mut ClusterState, uuid: &IndexUuid) {
     }
 }
 
+impl ClusterState {
+    /// Whether the primaries of an index begin as copies of files, which go on where they were if they return to their node.
+    pub(crate) fn resumes_first_copies(&self, index: &IndexMetadata) -> bool {
+        let copies_files = match index.origin {
+            IndexOrigin::Leader { .. } => !self.follows_with_own_history(&index.name),
+            IndexOrigin::Snapshot(_) => true,
+            _ => false,
+        };
+        copies_files && self.feature_level >= feature_level::RESUMED_COPIES
+    }
+}
+
 /// Assigns the copies of one shard to nodes.
 struct Allocation<'a> {
     index: &'a IndexMetadata,
+    /// See [`ClusterState::resumes_first_copies`].
+    resumes: bool,
     number: u32,
     /// Owned from the first change on.
     copies: Cow<'a, [ShardRouting]>,
@@ -268,6 +286,9 @@ impl Allocation<'_> {
             self.note(position, AllocationAttempt::NoData);
             return None;
         }
+        if self.resumes && self.return_first_copy(position) {
+            return None;
+        }
         match self.lightest(position) {
             (Verdict::Yes, Some(node)) => {
                 let id = self.facts.allocation_id();
@@ -277,6 +298,27 @@ impl Allocation<'_> {
             _ => self.note(position, AllocationAttempt::Refused),
         }
         None
+    }
+
+    /// Gives a primary whose node left while it was being copied back to that node, which has a part of its files, or lets it wait for
+    /// that. Returns `false` if any node will do.
+    fn return_first_copy(&mut self, position: usize) -> bool {
+        let copy = &self.copies[position];
+        let Some(why) = copy.unassigned.as_ref().filter(|why| why.failed_attempts == 0) else { return false };
+        let Some(home) = self.home_of(copy) else {
+            let is_delayed = why.delayed_until.is_some_and(|until| until > self.facts.at_millis);
+            self.waits.extend(is_delayed.then_some(Wait::Delayed));
+            return is_delayed;
+        };
+        match self.verdict(position, &home) {
+            Verdict::Yes => {
+                let id = self.facts.allocation_id();
+                self.place(position, home, id);
+            }
+            Verdict::Throttle => self.throttle(position, Some(home)),
+            Verdict::No => return false,
+        }
+        true
     }
 
     /// Returns an unassigned copy's previous node, if the copy has retries left and the node is a member with no other copy of the shard.

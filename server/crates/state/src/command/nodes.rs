@@ -4,9 +4,10 @@ use super::{Facts, ingest, replicas, take_identity};
 use crate::allocation::{Scope, allocate};
 use crate::{ClusterState, DiscoveryNode, FEATURE_LEVEL, Unassigned, UnassignedReason};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tandem_common::settings::catalogue::NODE_LEFT_DELAY;
-use tandem_common::{NodeId, Result, SessionId, Settings, feature_level, planted};
+use tandem_common::{IndexUuid, NodeId, Result, SessionId, Settings, feature_level, planted};
 
 /// A node has joined.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -119,6 +120,8 @@ impl NodeLeft {
 
 /// Unassigns all copies on a node. The in-sync sets do not change.
 pub(super) fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: UnassignedReason, details: &str, facts: &Facts) {
+    let resumed: BTreeSet<IndexUuid> =
+        state.indices.values().filter(|index| state.resumes_first_copies(index)).map(|index| index.uuid.clone()).collect();
     let ClusterState { routing, indices, .. } = state;
     planted!(GoneCopyForgotten, {
         for index in indices.values_mut().map(Arc::make_mut) {
@@ -132,10 +135,16 @@ pub(super) fn unassign_all(state: &mut ClusterState, node: &NodeId, reason: Unas
     for index in indices.values() {
         let Some(routing) = routing.get_mut(&index.uuid).map(Arc::make_mut) else { continue };
         let delay = delay_millis(&index.settings);
-        for copies in &mut routing.shards {
+        for (copies, shard) in routing.shards.iter_mut().zip(&index.shards) {
+            let is_first_copy = shard.in_sync.is_empty() && resumed.contains(&index.uuid);
             // Drop the relocation targets on this node; their sources stay. `allocate` drops the targets whose source was on this node.
             copies.retain(|copy| copy.relocates.is_none() || copy.node.as_ref() != Some(node));
             for copy in copies.iter_mut().filter(|copy| copy.node.as_ref() == Some(node)) {
+                // To wait for longer than the copy has taken so far would cost more than to begin it anew.
+                let delay = match &copy.unassigned {
+                    Some(before) if is_first_copy => (facts.at_millis - before.at_millis).clamp(0, delay),
+                    _ => delay,
+                };
                 let delayed_until = Some(facts.at_millis + delay);
                 copy.unassign(Unassigned { details: details.to_owned(), delayed_until, ..Unassigned::new(reason, facts.at_millis) });
             }

@@ -1,14 +1,14 @@
 //! The order in which the primaries of a restore are allocated.
 
-use super::{apply, cluster, create, join, leave, set, starts};
+use super::{apply, apply_at, cluster, create, join, leave, set, starts};
 use crate::allocation::next_retry;
 use crate::archive_restores::ArchivePoint;
 use crate::command::snapshots::{FromArchive, SnapshotCommand, StartRestore};
-use crate::command::{Command, DeleteIndex, Reroute, ShardFailed, UpdateIndexSettings};
+use crate::command::{Command, DeleteIndex, NodeLeft, Reroute, ShardFailed, UpdateIndexSettings};
 use crate::snapshots::RepositoryMetadata;
 use crate::{AliasMetadata, ClusterState, CopyState, IndexMetadata};
 use std::collections::BTreeSet;
-use tandem_common::{IndexUuid, Settings, feature_level};
+use tandem_common::{IndexUuid, SessionId, Settings, feature_level};
 
 /// Returns indices of one shard, oldest first. Each has the aliases that follow its name, and a `*` marks it as their write index.
 fn indices(described: &[&str]) -> Vec<IndexMetadata> {
@@ -139,4 +139,23 @@ fn a_restore_goes_on_after_the_deletion_of_the_index_that_it_was_copying() {
     apply(&mut state, Command::Reroute(Reroute::default())).unwrap();
     assert_eq!(under_way(&state), ["old"]);
     assert!(!next_retry(&state).is_stalled);
+}
+
+#[test]
+fn a_shard_that_is_being_restored_waits_for_its_node_as_long_as_it_has_taken() {
+    let node_of = |state: &ClusterState| state.routing.values().next().unwrap().shards[0][0].node.clone();
+    let mut state = cluster(&["a", "b", "c"]);
+    restore(&mut state, &["x"], &[]);
+    let home = node_of(&state).unwrap();
+    let left = NodeLeft { node: home.clone(), session: SessionId(1), reason: "gone".into() };
+    apply_at(&mut state, &Command::NodeLeft(left), 21_000).unwrap();
+    assert_eq!((node_of(&state), next_retry(&state).delayed_until), (None, Some(41_000)));
+
+    let mut returned = state.clone();
+    join(&mut returned, "0");
+    join(&mut returned, home.as_str());
+    assert_eq!(node_of(&returned), Some(home.clone()));
+
+    apply_at(&mut state, &Command::Reroute(Reroute::default()), 41_000).unwrap();
+    assert!(node_of(&state).is_some_and(|node| node != home));
 }
