@@ -646,7 +646,7 @@ pub fn level(follower: &TestNode, index: &str, max_seq_no: i64) {
     eventually(Duration::from_secs(60), "the follower is level with its leader", || {
         last = replication_status(follower, index);
         let details = &last["syncing_details"];
-        details["follower_checkpoint"] == max_seq_no && details["leader_checkpoint"] == max_seq_no
+        details["follower_checkpoint"] == max_seq_no && details["leader_checkpoint"] == max_seq_no && last["status"] != "BOOTSTRAPPING"
     });
     assert_eq!(last["status"], "SYNCING", "{last}");
 }

@@ -1,6 +1,6 @@
 //! The replication progress of a follower shard. The shard task writes it and the status API reads it.
 
-use crate::verify::ShardProgress;
+use crate::reports::ShardProgress;
 use parking_lot::Mutex;
 use std::time::Duration;
 use tandem_cluster::transport::REMOTE_SILENCE_MAX;

@@ -256,6 +256,15 @@ pub struct VerifiedShard {
     pub difference: Option<Difference>,
 }
 
+/// How far the follower has come in reading one shard for a comparison.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct ShardProgress {
+    /// The documents read.
+    pub documents: u64,
+    /// Their part of the shard, from 0 to 1.
+    pub fraction: f64,
+}
+
 /// Where two copies differ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {

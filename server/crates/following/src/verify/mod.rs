@@ -6,8 +6,8 @@
 mod progress;
 mod shard;
 
-pub use super::reports::{Depth, Difference, VerifiedShard};
-pub use progress::{ShardProgress, VerifyProgress};
+pub use super::reports::{Depth, Difference, ShardProgress, VerifiedShard};
+pub use progress::VerifyProgress;
 
 use super::CcrServices;
 use super::api::{entry_of, refuse_member};

@@ -1,20 +1,11 @@
 //! The progress of a verification that runs as a background task.
 
-use super::VerifiedShard;
+use super::{ShardProgress, VerifiedShard};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use tandem_action::task_manager::Progress;
-
-/// How far the follower has come in reading one shard.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct ShardProgress {
-    /// The documents read.
-    pub documents: u64,
-    /// Their part of the shard, from 0 to 1.
-    pub fraction: f64,
-}
 
 /// The `status` of the task.
 #[derive(Debug, Default)]
@@ -22,18 +13,30 @@ pub struct VerifyProgress(Mutex<Counts>);
 
 #[derive(Debug, Default)]
 struct Counts {
-    total: usize,
-    equal: usize,
-    different: usize,
-    failed: usize,
+    shards: ShardCounts,
     /// The documents of the shards that have been compared.
     documents: u64,
     running: BTreeMap<(String, u32), ShardProgress>,
 }
 
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+struct ShardCounts {
+    total: usize,
+    equal: usize,
+    different: usize,
+    failed: usize,
+}
+
+#[derive(Serialize)]
+struct StatusJson {
+    percent: f64,
+    documents: u64,
+    shards: ShardCounts,
+}
+
 impl VerifyProgress {
     pub(super) fn expect(&self, shards: usize) {
-        self.0.lock().total = shards;
+        self.0.lock().shards.total = shards;
     }
 
     pub(super) fn advance(&self, index: &str, shard: u32, reached: ShardProgress) {
@@ -46,29 +49,32 @@ impl VerifyProgress {
         counts.running.remove(&(index.to_owned(), shard));
         counts.documents += verified.map_or(0, |verified| verified.follower_documents);
         match verified.map(|verified| verified.difference) {
-            Some(None) => counts.equal += 1,
-            Some(Some(_)) => counts.different += 1,
-            None => counts.failed += 1,
+            Some(None) => counts.shards.equal += 1,
+            Some(Some(_)) => counts.shards.different += 1,
+            None => counts.shards.failed += 1,
         }
     }
 }
 
 impl Progress for VerifyProgress {
     fn status(&self, _cancelled: Option<&str>) -> Value {
-        let Counts { total, equal, different, failed, documents, running } = &*self.0.lock();
+        let Counts { shards, documents, running } = &*self.0.lock();
         // A shard that the follower has read may still wait for the leader, or for a bisection.
-        let shards_done = (equal + different + failed) as f64 + running.values().map(|shard| shard.fraction.min(0.99)).sum::<f64>();
-        json!({
-            "percent": (shards_done * 1000.0 / (*total).max(1) as f64).floor() / 10.0,
-            "documents": documents + running.values().map(|shard| shard.documents).sum::<u64>(),
-            "shards": {"total": total, "equal": equal, "different": different, "failed": failed},
-        })
+        let in_part: f64 = running.values().map(|shard| shard.fraction.min(0.99)).sum();
+        let done = (shards.equal + shards.different + shards.failed) as f64 + in_part;
+        let status = StatusJson {
+            percent: (done * 1000.0 / shards.total.max(1) as f64).floor() / 10.0,
+            documents: documents + running.values().map(|shard| shard.documents).sum::<u64>(),
+            shards: *shards,
+        };
+        serde_json::to_value(status).unwrap_or_default()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn a_shard_counts_in_part_until_it_has_a_result() {

@@ -110,7 +110,9 @@ impl DigestScan {
     pub fn step(&mut self) -> Result<u64> {
         let Self { searcher, range, method, stored, digest, .. } = self;
         stored.bytes_read = 0;
-        while stored.bytes_read < STEP_BYTES && let Some(first) = self.blocks.get(self.blocks_done) {
+        while stored.bytes_read < STEP_BYTES
+            && let Some(first) = self.blocks.get(self.blocks_done)
+        {
             budget::checkpoint();
             searcher.visit_live_in(*first, range, |seq_no, address| {
                 let document = searcher.stored_in_order(address, stored)?;

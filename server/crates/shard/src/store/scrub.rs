@@ -74,7 +74,9 @@ impl Scrub {
     /// Verifies about a megabyte and returns how many bytes that were; 0 at the end. Blocking.
     pub(super) fn step(&mut self) -> Result<usize> {
         let mut read = 0;
-        while read < STEP_BYTES && let Some(name) = self.names.last() {
+        while read < STEP_BYTES
+            && let Some(name) = self.names.last()
+        {
             let mut is_done = true;
             if let Some(file) = self.open_file(name)? {
                 let length = file.len()? as usize;
