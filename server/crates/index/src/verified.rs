@@ -8,6 +8,7 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use tandem_common::env::fs;
 use tantivy::HasLen;
 use tantivy::directory::{FileHandle, FileSlice, OwnedBytes};
 
@@ -204,6 +205,17 @@ impl LazyBytes {
     pub fn read_last<const N: usize>(&self) -> io::Result<[u8; N]> {
         let bytes = self.read(self.len().saturating_sub(N)..self.len())?;
         bytes.try_into().map_err(|_| io::ErrorKind::UnexpectedEof.into())
+    }
+
+    /// Starts to read an existing range from the disk, with the rest of its blocks if those are yet to be verified.
+    pub(crate) fn will_need(&self, range: Range<usize>) {
+        match &self.place {
+            Some(Place { file, start, .. }) if !self.has_verified(range.clone()) => {
+                let first = (start + range.start) / BLOCK_BYTES * BLOCK_BYTES;
+                fs::will_need(&file.bytes[first..file.bytes.len().min((start + range.end).next_multiple_of(BLOCK_BYTES))]);
+            }
+            _ => fs::will_need(&self.bytes[range]),
+        }
     }
 
     /// Whether a range has been verified, as far as it exists.

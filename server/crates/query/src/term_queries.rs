@@ -1,12 +1,14 @@
-//! tantivy's queries for a term and for a phrase, whose scorers would verify the whole dictionary of a field to look their terms up.
+//! Queries for a term, a phrase and a set of terms. tantivy's scorers would verify the whole dictionary of a field to look their terms up.
 //!
 //! Here they get a reader in which just those terms have been verified. Filters and score plans do not use these scorers.
 
 use crate::term_lookups::inverted_index;
 use std::ops::Deref;
-use tantivy::query::{self as library, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
+use std::sync::Arc;
+use tandem_common::budget;
+use tantivy::query::{self as library, BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query as IndexQuery, Scorer, Weight};
 use tantivy::schema::IndexRecordOption;
-use tantivy::{DocId, Score, SegmentReader, Term};
+use tantivy::{BitSet, DocId, DocSet as _, Score, SeekDangerResult, SegmentReader, TantivyError, Term};
 
 pub(crate) type TermQuery = OfTerms<library::TermQuery>;
 pub(crate) type PhraseQuery = OfTerms<library::PhraseQuery>;
@@ -70,7 +72,63 @@ impl Weight for OfTermsWeight {
         self.with_reader(segment, |reader| self.inner.scorer(reader, boost))
     }
 
+    fn scorer_danger(&self, segment: &SegmentReader, target: DocId, boost: Score) -> tantivy::Result<(SeekDangerResult, Box<dyn Scorer>)> {
+        self.with_reader(segment, |reader| self.inner.scorer_danger(reader, target, boost))
+    }
+
     fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
         self.with_reader(segment, |reader| self.inner.explain(reader, doc))
+    }
+}
+
+/// The documents that have any of the terms, with a constant score.
+#[derive(Clone, Debug)]
+pub(crate) struct TermSetQuery(Arc<[Term]>);
+
+impl TermSetQuery {
+    pub(crate) fn new(mut terms: Vec<Term>) -> Self {
+        terms.sort_unstable();
+        terms.dedup();
+        Self(terms.into())
+    }
+}
+
+impl IndexQuery for TermSetQuery {
+    fn weight(&self, scoring: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        match self.0.iter().map(|term| scoring.schema().get_field_entry(term.field())).find(|field| !field.is_indexed()) {
+            Some(field) => Err(TantivyError::SchemaError(format!("Field {:?} is not indexed.", field.name()))),
+            None => Ok(Box::new(self.clone())),
+        }
+    }
+
+    fn query_terms<'a>(&'a self, visitor: &mut dyn FnMut(&'a Term, bool)) {
+        self.0.iter().for_each(|term| visitor(term, false));
+    }
+}
+
+impl Weight for TermSetQuery {
+    fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
+        let mut documents = BitSet::with_max_value(segment.max_doc());
+        for terms in self.0.chunk_by(|one, next| one.field() == next.field()) {
+            let index = inverted_index(segment, terms[0].field())?;
+            for term in terms {
+                budget::spend(16);
+                let Some(mut postings) = index.read_block_postings(term, IndexRecordOption::Basic)? else { continue };
+                while !postings.docs().is_empty() {
+                    budget::tick();
+                    postings.docs().iter().for_each(|doc| _ = documents.insert(*doc));
+                    postings.advance();
+                }
+            }
+        }
+        Ok(Box::new(ConstScorer::new(BitSetDocSet::from(documents), boost)))
+    }
+
+    fn explain(&self, segment: &SegmentReader, doc: DocId) -> tantivy::Result<Explanation> {
+        let mut scorer = self.scorer(segment, 1.0)?;
+        match scorer.doc() <= doc && scorer.seek(doc) == doc {
+            true => Ok(Explanation::new("TermSetQuery", 1.0)),
+            false => Err(TantivyError::InvalidArgument(format!("document [{doc}] does not match"))),
+        }
     }
 }

@@ -228,19 +228,28 @@ impl SegmentView {
 #[derive(Default)]
 pub struct SegmentViews {
     kept: Mutex<HashMap<SegmentId, Arc<SegmentView>>>,
+    last_unsearched: Mutex<Option<(SegmentId, Arc<SegmentView>)>>,
     pub(crate) across_segments: Arc<Cache>,
 }
 
 impl SegmentViews {
-    /// Returns the view of a segment. If no searcher has that yet, the view is not kept.
+    /// Returns the view of a segment. If no searcher has that yet, the view is kept until the next searcher is made.
     pub fn of_one(&self, segment: &SegmentReader) -> Arc<SegmentView> {
-        let kept = self.kept.lock().get(&segment.segment_id()).cloned();
-        kept.unwrap_or_else(|| SegmentView::new(segment))
+        if let Some(view) = self.kept.lock().get(&segment.segment_id()) {
+            return Arc::clone(view);
+        }
+        // The end of a merge applies hundreds of removals to its segment, which no searcher has yet.
+        let mut last = self.last_unsearched.lock();
+        match &*last {
+            Some((id, view)) if *id == segment.segment_id() => Arc::clone(view),
+            _ => Arc::clone(&last.insert((segment.segment_id(), SegmentView::new(segment))).1),
+        }
     }
 
     /// Returns the views of a searcher's segments, in order. Views of other segments are evicted, and live on only while a searcher holds
     /// them.
     pub fn of(&self, segments: &[SegmentReader]) -> Arc<[Arc<SegmentView>]> {
+        *self.last_unsearched.lock() = None;
         let mut kept = self.kept.lock();
         kept.retain(|_, view| view.files.is_complete());
         let views: Arc<[Arc<SegmentView>]> = segments

@@ -238,8 +238,14 @@ impl NumberColumn {
         match &self.index {
             _ if doc >= self.documents => 0..0,
             ColumnIndex::Full => doc..doc + 1,
-            index => index.value_row_ids(doc),
+            index => self.unless_damaged(index.value_row_ids(doc)),
         }
+    }
+
+    /// A damaged offset reads as 0, so the rows that begin there would be all those before, and their values would fill the memory.
+    #[inline]
+    fn unless_damaged(&self, rows: Range<u32>) -> Range<u32> {
+        if rows.len() > 16 * BLOCK && self.check_store().is_err() { 0..0 } else { rows }
     }
 
     /// The first value of a document.
@@ -320,7 +326,7 @@ impl NumberColumn {
     /// Returns the rows of the documents in a range of blocks.
     fn rows_of_blocks(&self, blocks: &Range<usize>) -> Range<u32> {
         let first_document = |block: usize| u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
-        self.index.docid_range_to_rowids(first_document(blocks.start)..first_document(blocks.end))
+        self.unless_damaged(self.index.docid_range_to_rowids(first_document(blocks.start)..first_document(blocks.end)))
     }
 
     fn exact_ends(&self, block: usize, numbers: &mut Vec<u64>) -> Option<(u64, u64)> {
@@ -405,8 +411,7 @@ impl NumberColumn {
     /// Reads all values of a block's documents.
     pub fn read_block(&self, block: usize, into: &mut BlockValues) {
         let first = u32::try_from(block * BLOCK).unwrap_or(u32::MAX).min(self.documents);
-        let end = first.saturating_add(BLOCK as u32).min(self.documents);
-        let (rows, present) = (self.index.docid_range_to_rowids(first..end), self.present(block));
+        let (rows, present) = (self.rows_of_blocks(&(block..block + 1)), self.present(block));
         into.values.resize(rows.len(), 0);
         self.read(rows.start, &mut into.values);
         // The row after the last value of each document that has one.

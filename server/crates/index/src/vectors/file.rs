@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::io::Write as _;
 use std::ops::Range;
+use tandem_common::env::fs;
 use tandem_mapping::field_types::{Quantization, SpaceType};
 use tantivy::directory::error::OpenReadError;
 use tantivy::directory::{FileSlice, TerminatingWrite as _, WritePtr};
@@ -160,13 +161,24 @@ impl<'v> Items<'v> {
         self.bytes.len()
     }
 
-    /// Returns an item. Any bytes make a vector or a code, so those of a damaged one do no harm until the store voids the result.
+    /// Returns an item. A damaged one reads as zeros, until the store voids the result: its mapped bytes could raise SIGBUS.
     #[inline]
     pub(super) fn get(&self, ordinal: u32, item_bytes: usize) -> &'v [u8] {
+        /// Aligned for floats, and longer than the vector of the most dimensions.
+        static ZEROS: [u32; 1 << 14] = [0; 1 << 14];
         let start = ordinal as usize * item_bytes;
-        if let Some(lazy) = self.lazy {
-            drop(lazy.verify(start..start + item_bytes));
+        if self.lazy.is_some_and(|lazy| lazy.verify(start..start + item_bytes).is_err()) {
+            return &bytemuck::cast_slice(&ZEROS)[..item_bytes];
         }
         &self.bytes[start..][..item_bytes]
+    }
+
+    /// Starts to read an item from the disk, and does not wait for it.
+    pub(super) fn will_need(&self, ordinal: u32, item_bytes: usize) {
+        let start = ordinal as usize * item_bytes;
+        match self.lazy {
+            Some(lazy) => lazy.will_need(start..start + item_bytes),
+            None => fs::will_need(&self.bytes[start..][..item_bytes]),
+        }
     }
 }

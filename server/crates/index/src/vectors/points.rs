@@ -54,6 +54,10 @@ impl<'v> Points<'v> {
         self.rows.get(ordinal, self.info.row_bytes())
     }
 
+    pub(super) fn will_need(&self, ordinal: u32) {
+        self.rows.will_need(ordinal, self.info.row_bytes());
+    }
+
     /// Returns a vector of floats with its norm.
     #[inline]
     pub(super) fn point(&self, ordinal: u32) -> Point<'v> {

@@ -4,7 +4,6 @@ use super::graph::Neighbor;
 use super::points::Probe;
 use std::collections::BinaryHeap;
 use tandem_common::budget;
-use tandem_common::env::fs;
 use tandem_mapping::field_types::SpaceType;
 
 /// The disk is asked for this many vectors at once.
@@ -46,7 +45,7 @@ pub(super) fn rescore(probe: &Probe<'_>, mut candidates: Vec<Neighbor>, wanted: 
         if batch.is_empty() {
             break;
         }
-        batch.iter().for_each(|ordinal| fs::will_need(probe.points.row(*ordinal)));
+        batch.iter().for_each(|ordinal| probe.points.will_need(*ordinal));
         let known = found.len();
         probe.exact(&batch, &mut found);
         for neighbor in &found[known..] {

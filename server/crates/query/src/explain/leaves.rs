@@ -2,7 +2,7 @@
 
 use super::{Explain, Explainer, Explanation, describe, java_float};
 use crate::query::{Between, ColumnRanges, Fitting};
-use crate::term_queries::{PhraseQuery, TermQuery};
+use crate::term_queries::{PhraseQuery, TermQuery, TermSetQuery};
 use std::ops::Bound;
 use tandem_common::Result;
 use tandem_common::json::java_double;
@@ -10,7 +10,7 @@ use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::FieldType;
 use tandem_mapping::field_types::print_ip;
 use tantivy::Term;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, ExistsQuery, Occur, Query as IndexQuery, TermSetQuery};
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, ExistsQuery, Occur, Query as IndexQuery};
 use tantivy::schema::Type;
 
 const MATCH_NONE: &str = "User requested \"match_none\" query.";

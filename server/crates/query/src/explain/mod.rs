@@ -50,7 +50,7 @@ const TYPES: &[Downcast] = &[
     downcast::<library::ExistsQuery>,
     downcast::<term_queries::PhraseQuery>,
     downcast::<term_queries::TermQuery>,
-    downcast::<library::TermSetQuery>,
+    downcast::<term_queries::TermSetQuery>,
     downcast::<query::join::BlockJoinQuery>,
     downcast::<query::join::JoinQuery>,
     downcast::<query::Between>,

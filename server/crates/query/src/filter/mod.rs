@@ -28,7 +28,7 @@ use crate::query::scoring::FormulaQuery;
 use crate::sort::columns::{OrdinalLookup, spot_of_address};
 use crate::sort::keys::index_error;
 use crate::term_lookups::term_info;
-use crate::term_queries::TermQuery;
+use crate::term_queries::{TermQuery, TermSetQuery};
 use at_least::AtLeast;
 use column::{AmongTexts, InColumn};
 use matcher::{Any, Every, Found, Matcher, Not, Same, scan};
@@ -43,7 +43,7 @@ use tandem_index::columns::{BLOCK, CacheLookup, CachedMatches, NumberColumn, Seg
 use tandem_index::inverted::InvertedIndex;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::columnar::Cardinality;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, TermSetQuery, Weight};
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, EnableScoring, Occur, Query as IndexQuery, Weight};
 use tantivy::schema::{Field, Type};
 use tantivy::{SegmentReader, Term};
 
@@ -52,9 +52,6 @@ const LARGE: u32 = 10_000;
 
 /// In a conjunction, a term more than this many times as frequent as the rarest clause is checked against doc values.
 const FREQUENT: u32 = 4;
-
-/// A set of more terms than this is left to tantivy, which walks the dictionary with an automaton.
-const LOOKUPS_MAX: usize = 65_536;
 
 /// A non-scoring query.
 pub(crate) enum Filter {
@@ -195,7 +192,7 @@ impl Filter {
         if query.is::<TermSetQuery>() {
             let mut terms = Vec::new();
             query.query_terms(&mut |term, _| terms.push(term.clone()));
-            if terms.len() <= LOOKUPS_MAX && terms.iter().all(|term| shard.schema.tantivy().get_field_entry(term.field()).is_indexed()) {
+            if terms.iter().all(|term| shard.schema.tantivy().get_field_entry(term.field()).is_indexed()) {
                 return Ok(Filter::Terms(terms));
             }
         }

@@ -97,7 +97,7 @@ use super::expansions::Expansions;
 use super::failure::Failure;
 use super::resolved::{Lookup, Resolved};
 use super::source::SearchSource;
-use crate::term_queries::TermQuery;
+use crate::term_queries::{TermQuery, TermSetQuery};
 use catalogue::PARSERS;
 use original_json::OriginalJson;
 use serde::Deserialize;
@@ -115,7 +115,7 @@ use tandem_index::searcher::ShardSearcher;
 use tandem_mapping::{DerivedFields, FieldType};
 use tandem_script::Script;
 use tantivy::Term;
-use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery, TermSetQuery};
+use tantivy::query::{AllQuery, BooleanQuery, EmptyQuery, Query as IndexQuery};
 use tantivy::schema::IndexRecordOption;
 
 /// The maximum number of terms that one fuzzy term or one phrase expands to.
@@ -437,11 +437,10 @@ fn nothing() -> Built {
     Box::new(EmptyQuery)
 }
 
-/// Larger sets of terms are looked up in one pass over a segment's term dictionary.
+/// The matches of a larger set of terms are collected for the whole segment.
 const SINGLE_TERMS_MAX: usize = 16;
 
-/// Matches documents that have any of the terms. Small sets avoid tantivy's `TermSetQuery`, which first builds an automaton (about a
-/// megabyte) and a bitset over the segment.
+/// Matches documents that have any of the terms. Small sets avoid `TermSetQuery`, which first builds a bitset over the segment.
 fn any_of(terms: impl IntoIterator<Item = Term>) -> Built {
     let mut terms: Vec<Term> = terms.into_iter().collect();
     if terms.len() > SINGLE_TERMS_MAX {

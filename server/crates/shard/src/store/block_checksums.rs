@@ -156,6 +156,8 @@ impl BlockChecksums {
     }
 
     /// Reads the blocks that hold `range` with `read`, and verifies them even if that was done before. Returns the bytes of `range`.
+    ///
+    /// It marks no block as verified. Searches take that mark to mean that they have read the block, so that reading it again is cheap.
     pub(super) fn read_anew(&self, range: Range<usize>, read: impl FnOnce(&mut [u8], u64) -> io::Result<()>) -> Result<Bytes> {
         let blocks = self.blocks_of(&range);
         let start = blocks.start * BLOCK_BYTES;
@@ -174,6 +176,10 @@ impl BlockChecksums {
         bytes.start / BLOCK_BYTES..bytes.end.min(self.length).div_ceil(BLOCK_BYTES)
     }
 
+    fn has_verified(&self, bytes: &Range<usize>) -> bool {
+        self.blocks_of(bytes).all(|block| self.verified[block].load(Ordering::Relaxed))
+    }
+
     fn bytes_of(&self, block: usize) -> Range<usize> {
         block * BLOCK_BYTES..self.length.min((block + 1) * BLOCK_BYTES)
     }
@@ -183,7 +189,13 @@ impl BlockChecksums {
         let bytes = self.bytes_of(block);
         buffer.resize(bytes.len(), 0);
         file.read_exact_at(buffer, bytes.start as u64)?;
-        self.compare(block, buffer)
+        self.accept(block, buffer)
+    }
+
+    fn accept(&self, block: usize, bytes: &[u8]) -> Result<()> {
+        self.compare(block, bytes)?;
+        self.verified[block].store(true, Ordering::Relaxed);
+        Ok(())
     }
 
     fn compare(&self, block: usize, bytes: &[u8]) -> Result<()> {
@@ -193,7 +205,6 @@ impl BlockChecksums {
                 &format!("the checksum of the block at offset [{}] does not match", block * BLOCK_BYTES),
             ));
         }
-        self.verified[block].store(true, Ordering::Relaxed);
         Ok(())
     }
 
@@ -207,7 +218,7 @@ impl BlockChecksums {
         match File::open_read(&self.path) {
             Ok(file) => unverified.try_for_each(|block| self.read_block(&file, block, &mut buffer)),
             // A merge has deleted the file under an older searcher, or the process is out of file descriptors.
-            Err(_) => unverified.try_for_each(|block| self.compare(block, mapped.get(self.bytes_of(block)).unwrap_or_default())),
+            Err(_) => unverified.try_for_each(|block| self.accept(block, mapped.get(self.bytes_of(block)).unwrap_or_default())),
         }
     }
 }
@@ -224,6 +235,10 @@ impl BlockVerifier for StoreVerifier {
     }
 
     fn verify(&self, mapped: &[u8], range: Range<usize>) -> io::Result<()> {
+        // A reader that cannot return an error asks again for each value, and a failing disk may take seconds each time.
+        if !self.checksums.has_verified(&range) {
+            self.check_store()?;
+        }
         let verified = self.checksums.verify(mapped, &range);
         verified.map_err(|error| io::Error::other(self.damage.report(&self.checksums.path, error)))
     }

@@ -85,6 +85,7 @@ fn search(shard: &IndexShard, body: &Value) -> Result<String> {
 fn point_searches(n: usize) -> Vec<Value> {
     let (tag, text) = (word(n, "tag"), word(n, "text"));
     let one = json!({"term": {"tag": tag}});
+    let many: Vec<String> = (0..20).map(|extra| format!("{tag}{}", "x".repeat(extra))).collect();
     vec![
         json!({"query": one}),
         json!({"query": {"ids": {"values": [word(n, "id")]}}}),
@@ -93,6 +94,7 @@ fn point_searches(n: usize) -> Vec<Value> {
         json!({"query": {"prefix": {"tag": tag[..5]}}}),
         json!({"query": {"wildcard": {"text": format!("{}*?", &text[..5])}}}),
         json!({"query": {"bool": {"filter": {"terms": {"tag": [tag, "none"]}}, "must_not": {"term": {"text": "none"}}}}}),
+        json!({"query": {"function_score": {"query": one, "functions": [{"filter": {"terms": {"tag": many}}, "weight": 2}]}}}),
         json!({"query": {"range": {"time": {"gte": n, "lte": n + 3}}}}),
         json!({"query": one, "sort": ["number", "tag"]}),
         json!({"query": one, "docvalue_fields": ["tag", "number", "sparse"], "seq_no_primary_term": true, "version": true}),
@@ -129,6 +131,12 @@ async fn the_first_use_of_a_field_reads_a_small_part_of_it() {
     shard.refresh().await.unwrap();
     assert_eq!(shard.stats().docs, 99_999);
     assert!(disk.take_bytes_read() < of_dictionary, "a write by id");
+
+    // The scrub leaves nothing in the page cache, so a search must not take what it has verified for read.
+    shard.scrub(Duration::ZERO, &unthrottled()).await.unwrap();
+    disk.take_bytes_read();
+    search(&shard, &json!({"query": searches[0]["query"], "docvalue_fields": ["number"]})).unwrap();
+    assert!(disk.take_bytes_read() > 0);
 }
 
 #[tokio::test]
@@ -162,6 +170,7 @@ async fn no_answer_and_no_write_rests_on_a_block_of_garbage() {
     }
     intact.close().await.unwrap();
 
+    let disk = TestDisk::install(wide.store.path()).unwrap();
     for file in [".term", ".fast"].map(|extension| wide.file(extension)) {
         let checksums = file.with_file_name(format!("crc.{}", file.file_name().unwrap().display()));
         let [good, good_checksums] = [&file, &checksums].map(|path| fs::read(path).unwrap());
@@ -180,6 +189,7 @@ async fn no_answer_and_no_write_rests_on_a_block_of_garbage() {
                     }
                 }
                 let Some(shard) = &open else { break };
+                disk.take_bytes_read();
                 match answer(shard, request).await {
                     Ok(found) => {
                         assert_eq!(&found, expected, "block {block} of {file:?}: {:?}", searches.get(request));
@@ -188,6 +198,7 @@ async fn no_answer_and_no_write_rests_on_a_block_of_garbage() {
                     Err(error) => {
                         assert!(error.to_string().contains(file.to_str().unwrap()), "{:?}: {error}", searches.get(request));
                         assert!(names(&open.take().unwrap().close().await.unwrap_err(), &file), "the shard has failed");
+                        assert!(disk.take_bytes_read() < 4 * good.len() as u64, "the damaged block is read again and again");
                         refused += 1;
                     }
                 }

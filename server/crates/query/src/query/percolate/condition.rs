@@ -5,14 +5,14 @@ use crate::query::bool::BoolQuery;
 use crate::query::positional::PositionalQuery;
 use crate::query::transparent::DisMax;
 use crate::query::{Between, Query, QueryContext, SynonymQuery, matching};
-use crate::term_queries::{PhraseQuery, TermQuery};
+use crate::term_queries::{PhraseQuery, TermQuery, TermSetQuery};
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::ops::Bound;
 use tandem_common::Result;
 use tandem_index::searcher::ShardSearcher;
 use tantivy::Term;
-use tantivy::query::{BooleanQuery, Occur, Query as IndexQuery, TermSetQuery};
+use tantivy::query::{BooleanQuery, Occur, Query as IndexQuery};
 use tantivy::schema::Field;
 
 /// The hash of a field and a term.
