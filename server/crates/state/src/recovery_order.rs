@@ -7,8 +7,8 @@ use crate::streams::split_backing_name;
 use crate::{IndexMetadata, IndexState};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
-use tandem_common::settings::catalogue::INDEX_PRIORITY;
+use std::collections::BTreeMap;
+use tandem_common::settings::catalogue::{BLOCKS_READ_ONLY, BLOCKS_WRITE, INDEX_PRIORITY};
 
 /// What the place of an index in the order depends on, as it was at the source. Stored from feature level 13 on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,8 +26,10 @@ pub struct RecoveryRank {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum IndexUsage {
-    /// An alias or a data stream writes to it.
+    /// It is the write index of a data stream, or an alias names it as its write index.
     WriteIndex,
+    /// It is the only index of an alias, which therefore writes to it. Years of old indices may each have one.
+    OnlyIndexOfAlias,
     /// It is any other open index.
     Open,
     /// It serves nobody.
@@ -38,7 +40,7 @@ pub enum IndexUsage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RestoreWave {
-    /// The write indices, or the first index if there are none.
+    /// The write indices of the most urgent kind that there is, or the first index if there are none.
     First,
     /// All others. They do not begin while a primary of the first wave is on its first attempt.
     Rest,
@@ -63,8 +65,8 @@ pub fn recovery_order<'a>(
     let rank = |index: &IndexMetadata| {
         let usage = match index.state {
             IndexState::Close => IndexUsage::Closed,
-            IndexState::Open if written.contains(index.name.as_str()) => IndexUsage::WriteIndex,
-            IndexState::Open => IndexUsage::Open,
+            IndexState::Open if BLOCKS_WRITE.get(&index.settings) || BLOCKS_READ_ONLY.get(&index.settings) => IndexUsage::Open,
+            IndexState::Open => written.get(index.name.as_str()).copied().unwrap_or(IndexUsage::Open),
         };
         RecoveryRank { usage, creation_date: index.creation_date, wave: None }
     };
@@ -74,7 +76,7 @@ pub fn recovery_order<'a>(
 }
 
 /// Returns the names of the indices that an alias or a data stream writes to. The streams need not exist in this cluster yet.
-fn write_indices<'a>(by_name: &BTreeMap<&'a str, &'a IndexMetadata>) -> BTreeSet<&'a str> {
+fn write_indices<'a>(by_name: &BTreeMap<&'a str, &'a IndexMetadata>) -> BTreeMap<&'a str, IndexUsage> {
     let mut alias_sizes = BTreeMap::<&str, usize>::new();
     let mut last_of_stream = BTreeMap::<&str, (u64, &str)>::new();
     for (name, index) in by_name {
@@ -89,12 +91,13 @@ fn write_indices<'a>(by_name: &BTreeMap<&'a str, &'a IndexMetadata>) -> BTreeSet
         }
     }
 
-    let mut written: BTreeSet<&str> = last_of_stream.into_values().map(|(_, name)| name).collect();
+    let mut written: BTreeMap<_, _> = last_of_stream.into_values().map(|(_, name)| (name, IndexUsage::WriteIndex)).collect();
     for (name, index) in by_name {
         for (alias, metadata) in &index.aliases {
-            // An alias of one index writes to it without saying so.
-            if metadata.writes_when_promoted || metadata.is_write_index.unwrap_or(alias_sizes[alias.as_str()] == 1) {
-                written.insert(name);
+            if metadata.writes_when_promoted || metadata.is_write_index == Some(true) {
+                written.insert(name, IndexUsage::WriteIndex);
+            } else if metadata.is_write_index.is_none() && alias_sizes[alias.as_str()] == 1 {
+                written.entry(name).or_insert(IndexUsage::OnlyIndexOfAlias);
             }
         }
     }

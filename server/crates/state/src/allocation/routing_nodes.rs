@@ -222,7 +222,7 @@ impl RoutingNodes {
 }
 
 /// A copy that has failed may never succeed, so nothing waits for it.
-fn holds_up_restore(copy: &ShardRouting) -> bool {
+pub(super) fn holds_up_restore(copy: &ShardRouting) -> bool {
     let has_failed = copy.unassigned.as_ref().is_some_and(|why| why.reason == UnassignedReason::AllocationFailed);
     !has_failed && copy.rank.is_some_and(|rank| rank.wave == Some(RestoreWave::First))
 }

@@ -2,7 +2,7 @@
 
 use super::{LazyDecision, no, throttle, yes};
 use crate::UnassignedReason;
-use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject};
+use crate::allocation::routing_nodes::{NodeView, RoutingNodes, Subject, holds_up_restore};
 use crate::allocation::rules::Rules;
 use crate::recovery_order::RestoreWave;
 use tandem_common::settings::catalogue::{
@@ -15,7 +15,7 @@ pub(crate) enum RecoveryLimit {
     /// A primary is opened or created.
     Initial(usize),
     /// A primary is restored or bootstrapped.
-    Copied { limit: usize, follows_first_wave: bool },
+    Copied { limit: usize, wave: Option<RestoreWave> },
     /// A copy recovers from its primary, whose node has the position `source` among the data nodes.
     Peer { source: usize, incoming: usize, outgoing: usize },
 }
@@ -26,7 +26,7 @@ impl RecoveryLimit {
         if is_initial_primary(subject) {
             let limit = routing_nodes.rules.initial_primaries;
             return Some(match subject.copy.rank {
-                Some(_) => Self::Copied { limit, follows_first_wave: follows_first_wave(subject) },
+                Some(_) => Self::Copied { limit, wave: wave_of(subject) },
                 None => Self::Initial(limit),
             });
         }
@@ -39,8 +39,8 @@ impl RecoveryLimit {
     pub(crate) fn is_reached(self, node: &NodeView, nodes: &[&NodeView]) -> bool {
         match self {
             Self::Initial(limit) => node.initial_primaries >= limit,
-            Self::Copied { limit, follows_first_wave } => {
-                node.copied_primaries >= limit || (follows_first_wave && nodes.iter().any(|node| node.first_wave > 0))
+            Self::Copied { limit, wave } => {
+                competing_copies(node, wave) >= limit || (wave == Some(RestoreWave::Rest) && nodes.iter().any(|node| node.first_wave > 0))
             }
             Self::Peer { source, incoming, outgoing } => node.incoming >= incoming || nodes[source].outgoing >= outgoing,
         }
@@ -51,8 +51,15 @@ fn is_initial_primary(subject: &Subject<'_>) -> bool {
     subject.copy.primary && !subject.copy.is_assigned()
 }
 
-fn follows_first_wave(subject: &Subject<'_>) -> bool {
-    subject.copy.rank.is_some_and(|rank| rank.wave == Some(RestoreWave::Rest))
+/// Returns the copies of a node that a primary of `wave` must wait for. One of the first wave that has lost its node does not queue behind
+/// the older indices that have begun meanwhile.
+fn competing_copies(node: &NodeView, wave: Option<RestoreWave>) -> usize {
+    if wave == Some(RestoreWave::First) { node.first_wave } else { node.copied_primaries }
+}
+
+/// A copy of the first wave that has failed belongs to none.
+fn wave_of(subject: &Subject<'_>) -> Option<RestoreWave> {
+    subject.copy.rank?.wave.filter(|wave| *wave == RestoreWave::Rest || holds_up_restore(subject.copy))
 }
 
 fn is_of_new_index(subject: &Subject<'_>) -> bool {
@@ -67,10 +74,10 @@ fn peer_limits(rules: &Rules, subject: &Subject<'_>) -> (usize, usize) {
 pub(super) fn allocate<'a>(routing_nodes: &'a RoutingNodes, subject: &'a Subject<'a>, node: &'a NodeView) -> LazyDecision<'a> {
     let rules = &routing_nodes.rules;
     if is_initial_primary(subject) {
-        if follows_first_wave(subject) && routing_nodes.nodes.values().any(|node| node.first_wave > 0) {
+        if wave_of(subject) == Some(RestoreWave::Rest) && routing_nodes.nodes.values().any(|node| node.first_wave > 0) {
             return throttle(|| "waiting for the indices that are restored first".into());
         }
-        let busy = if subject.copy.rank.is_some() { node.copied_primaries } else { node.initial_primaries };
+        let busy = if subject.copy.rank.is_some() { competing_copies(node, wave_of(subject)) } else { node.initial_primaries };
         let limit = rules.initial_primaries;
         if busy >= limit {
             return throttle(move || {

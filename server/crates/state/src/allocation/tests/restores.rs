@@ -159,3 +159,21 @@ fn a_shard_that_is_being_restored_waits_for_its_node_as_long_as_it_has_taken() {
     apply_at(&mut state, &Command::Reroute(Reroute::default()), 41_000).unwrap();
     assert!(node_of(&state).is_some_and(|node| node != home));
 }
+
+#[test]
+fn old_indices_with_aliases_of_their_own_do_not_hold_up_a_write_index() {
+    let mut state = cluster(&["a"]);
+    restore(&mut state, &["orders w*", "january j", "february f", "plain"], &[]);
+    assert_eq!(under_way(&state), ["orders"]);
+}
+
+#[test]
+fn a_write_index_that_has_lost_its_node_does_not_queue_behind_older_data() {
+    let mut state = narrow_cluster(&["a", "b"]);
+    restore(&mut state, &["older", "old", "today w*"], &[]);
+    let home = state.primary_node(&IndexUuid("today".into()), 0).unwrap().clone();
+    apply_at(&mut state, &Command::NodeLeft(NodeLeft { node: home, session: SessionId(1), reason: "gone".into() }), 2_000).unwrap();
+    assert_eq!(under_way(&state), ["old"]);
+    apply_at(&mut state, &Command::Reroute(Reroute::default()), 3_000).unwrap();
+    assert!(under_way(&state).contains(&"today"));
+}

@@ -48,10 +48,10 @@ impl StartRestore {
             }
         }
 
-        let mut order = Vec::new();
+        let mut order: Vec<(String, RecoveryRank)> = Vec::new();
         for (index, mut rank) in recovery_order(&originals, state.indices.values().map(Arc::as_ref)) {
             if self.archive.is_some() {
-                let is_first = order.is_empty() || rank.usage == IndexUsage::WriteIndex;
+                let is_first = order.first().is_none_or(|(_, first)| rank.usage == first.usage && rank.usage < IndexUsage::Open);
                 rank.wave = Some(if is_first { RestoreWave::First } else { RestoreWave::Rest });
             }
             order.push((index.name.clone(), rank));
